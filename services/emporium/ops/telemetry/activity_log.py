@@ -4,9 +4,9 @@
 second process on, and a replica that is alone in its group has `catalog_log` or `order_log`, as in
 seed 001. The lines are for people and for the comparison with the seeds' logs. No promise rests on
 them, so nothing waits for them: `write` puts a line into a bounded queue, and one thread appends
-the lines of 10 ms at once, because waking that thread for each line would cost the caller more than
-the line. When the queue is full, or the disk fails, lines are dropped and counted. A kill
--9 can lose the lines of the last milliseconds; `close` loses none.
+the lines of 100 ms at once, because waking that thread for each line would cost the caller more
+than the line. When the queue is full, or the disk fails, lines are dropped and counted. SIGKILL
+can lose the lines of the last milliseconds; `close` loses none.
 """
 
 from __future__ import annotations
@@ -90,6 +90,7 @@ class ActivityLog:
         self._writing = False
         self._closed = False
         self._hurry = False
+        self._idle = False  # the writer sleeps until the next line
         self.dropped = 0  # lines that were not written
         self._thread = threading.Thread(target=self._run, name="activity-log", daemon=True)
         self._thread.start()
@@ -107,7 +108,8 @@ class ActivityLog:
                 self.dropped += 1
                 return
             self._lines.append(text)
-            if len(self._lines) == 1:  # else the writer is awake already
+            if self._idle:
+                self._idle = False
                 self._changed.notify_all()
 
     def flush(self, timeout_s: float = CLOSE_TIMEOUT_S) -> bool:
@@ -137,16 +139,21 @@ class ActivityLog:
                 self._bound()
             except (OSError, ValueError) as problem:  # ValueError: closed standard output
                 self._refused(len(lines), problem)
-            with self._changed:
-                self._writing = False
-                self._changed.notify_all()
 
     def _next(self) -> list[str]:
-        """The waiting lines; none when the log is closed."""
+        """Gather the next lines; none once the log is closed. While lines keep arriving, only the
+        timer wakes the writer."""
         with self._changed:
-            self._changed.wait_for(lambda: bool(self._lines) or self._closed)
-            self._changed.wait_for(lambda: self._hurry or self._closed, timeout=GATHER_S)
-            self._hurry = False
+            self._writing = False
+            self._changed.notify_all()
+            while not self._closed:
+                if not self._hurry:
+                    self._changed.wait(GATHER_S)
+                self._hurry = False
+                if self._lines:
+                    break
+                self._idle = True
+                self._changed.wait_for(lambda: self._lines or self._closed)
             lines = list(self._lines)
             self._lines.clear()
             self._writing = bool(lines)
