@@ -48,7 +48,7 @@ def expiry_of(placed: LedgerRecord) -> OrderChange:
 
 def places_order(record: LedgerRecord) -> bool:
     """Whether the record is a new order."""
-    return isinstance(record, Sale) or (
+    return not isinstance(record, LedgerEvent) or (
         isinstance(record.change, OrderChange) and not record.change.previous
     )
 
@@ -67,13 +67,13 @@ def order_of(placed: LedgerRecord, state: OrderStatus | None = None) -> Order:
     """The order that a record placed, in `state` or else in its initial state."""
     change = as_ordered(order_change_of(placed))
     details = (change.lines, change.customer, state or change.state, change.expires_at)
-    order = Order(*_sale_fields(placed, change), *details, cart=bool(_stored_fingerprint(placed)))
+    order = Order(*_sale_fields(placed, change), *details, bool(_stored_fingerprint(placed)))
     return order if type(change) is OrderChange else extended(order, extension(change))
 
 
 def sale_of(placed: LedgerRecord) -> Sale:
     """The order that a record placed, for requests that predate events."""
-    if isinstance(placed, Sale):
+    if not isinstance(placed, LedgerEvent):
         return placed
     if placed.fingerprint:
         return order_of(placed)
@@ -84,8 +84,8 @@ def _sale_fields(
     placed: LedgerRecord, change: OrderChange
 ) -> tuple[int, str, str, int, str, int, int, str]:
     line = change.lines[0]
-    terms = (line.item, line.quantity, change.side, line.price)
-    return (change.number, placed.request_id, *terms, placed.stamp, placed.chain)
+    key, stamp, chain = placed.request_id, placed.stamp, placed.chain
+    return (change.number, key, line.item, line.quantity, change.side, line.price, stamp, chain)
 
 
 def _stored_fingerprint(record: LedgerRecord) -> str:
@@ -119,7 +119,7 @@ def caused_by(record: LedgerRecord, fingerprint: tuple[object, ...]) -> bool:
 def payload_bytes(record: LedgerRecord) -> int:
     """An upper bound on the size of the record's lines or items. The rest has a small fixed limit,
     so batches bound it by count."""
-    if isinstance(record, Sale):
+    if not isinstance(record, LedgerEvent):
         return 0
     if isinstance(record.change, OrderChange):
         return _MAX_LINE_BYTES * (len(record.change.lines) + len(later_of(record.change).used))

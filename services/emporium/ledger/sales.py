@@ -112,13 +112,18 @@ def _check_extra_fields(number: int, text: str) -> None:
 def decode_row(text: str) -> LedgerRecord:
     """Decode a row whose checksum or hash has been verified. Raises Unsupported."""
     try:
-        if _event_start(text):
+        if _is_event(text):
             return LedgerEvent(*_decode_event(text)[:-1])
         fields = decode_fields(text)
     except msgspec.DecodeError as error:
         raise Unsupported(f"unknown layout of the sale {text!r:.60}: {error}") from None
     check_side(fields[0], fields[4])
     return Sale(*fields[:-1])
+
+
+def _is_event(text: str) -> bool:
+    """Before its hash, an event has a list, and a sale has a number."""
+    return text.endswith("]", 0, text.rfind(_CHAIN_BEGINS))
 
 
 def decode_rows(texts: Sequence[str]) -> list[LedgerRecord]:
@@ -300,10 +305,11 @@ class Ledger:
         are `orders` orders. Other rows are not decoded."""
         size = None if self.orders == self.length else PAGE_CHARACTERS
         texts = self._rows.after(first - 1, self.length, limit, size)
-        for number, text in enumerate(texts, first):
-            if orders_in(text, number) > orders:
-                orders += 1
-                yield decode_row(text)
+        last = first + len(texts) - 1
+        if texts and orders_in(texts[-1], last) < orders + len(texts):  # some place no order
+            counts = [orders, *map(orders_in, texts, range(first, last + 1))]
+            texts = [text for at, text in enumerate(texts) if counts[at + 1] > counts[at]]
+        yield from map(decode_row, texts)
 
     def visible(self, visible_index: int) -> int:
         """The number of the newest sale whose log index is at most `visible_index`."""

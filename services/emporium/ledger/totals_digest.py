@@ -19,10 +19,11 @@ def add_totals(digest: int, item: str, bought: int, sold_back: int, held: int) -
     """The digest after an item's totals have changed by these amounts."""
     if not (bought or sold_back or held):
         return digest
-    weights = _weights(item)
-    return (digest + weights[0] * bought + weights[1] * sold_back + weights[2] * held) % _MODULUS
+    return (digest + _weighted(item, bought, sold_back, held)) % _MODULUS
 
 
-@lru_cache(1_024)
-def _weights(item: str) -> tuple[int, ...]:
-    return _WEIGHTS.unpack_from(hashlib.blake2b(item.encode("utf-8", "surrogatepass")).digest())
+@lru_cache(4_096)  # most orders are for a few units of a few items
+def _weighted(item: str, bought: int, sold_back: int, held: int) -> int:
+    hashed = hashlib.blake2b(item.encode("utf-8", "surrogatepass")).digest()
+    weights: tuple[int, ...] = _WEIGHTS.unpack_from(hashed)
+    return weights[0] * bought + weights[1] * sold_back + weights[2] * held

@@ -45,32 +45,7 @@ class Totals:
 
     def add(self, item: str, bought: int, sold_back: int, held: int = 0) -> None:
         """Change the totals of an item by these amounts."""
-        self._add(item, bought, sold_back, held)
         self.digest = add_totals(self.digest, item, bought, sold_back, held)
-
-    def count_records(self, records: Iterable[LedgerRecord]) -> None:
-        """Add the next rows of the ledger. The table changes once per item and kind of event."""
-        moved: dict[tuple[str, int, int, int], int] = {}
-        digest, remember = self.digest, self._recent.append
-        for record in records:
-            change = change_of(record)
-            if isinstance(change, OrderChange):
-                bought, sold, held = stock_effect(change.previous, change.state, change.side)
-                for line in change.lines:
-                    item, units = line.item, line.quantity
-                    kind = (item, bought, sold, held)
-                    moved[kind] = moved.get(kind, 0) + units
-                    digest = add_totals(digest, item, bought * units, sold * units, held * units)
-            elif isinstance(change, _ExpiredBatch):
-                for item, units in change.units:
-                    moved[item, -1, 0, -1] = moved.get((item, -1, 0, -1), 0) + units
-                    digest = add_totals(digest, item, -units, 0, -units)
-            remember((record.number, record.chain, digest))
-        self.digest = digest
-        for (item, bought, sold, held), units in moved.items():
-            self._add(item, bought * units, sold * units, held * units)
-
-    def _add(self, item: str, bought: int, sold_back: int, held: int) -> None:
         total = self._items.get(item)
         if total is None:
             total = self._items[item] = Total(item, len(self._all))
@@ -85,6 +60,20 @@ class Totals:
         if held:
             total.held += held
             self.columns.changed(total.place, "held")
+
+    def count_records(self, records: Iterable[LedgerRecord]) -> None:
+        """Add the next rows of the ledger."""
+        for record in records:
+            change = change_of(record)
+            if isinstance(change, OrderChange):
+                bought, sold, held = stock_effect(change.previous, change.state, change.side)
+                for line in change.lines:
+                    units = line.quantity
+                    self.add(line.item, bought * units, sold * units, held * units)
+            elif isinstance(change, _ExpiredBatch):
+                for item, units in change.units:
+                    self.add(item, -units, 0, -units)
+            self._recent.append((record.number, record.chain, self.digest))
 
     def sold(self, item: str) -> int:
         """The item's units in confirmed orders."""
