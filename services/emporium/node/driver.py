@@ -53,6 +53,7 @@ from emporium.replication.effects import (
     Persisted,
     Pushed,
     Received,
+    Reply,
     Reported,
     Request,
 )
@@ -142,16 +143,6 @@ class _CallEnded:
         self.payload = payload
 
 
-class _Look:
-    """A request for the status."""
-
-    __slots__ = ("ready", "status")
-
-    def __init__(self) -> None:
-        self.ready = threading.Event()
-        self.status: dict[str, Any] = {}
-
-
 class Driver:
     """One node, one journal, one step at a time."""
 
@@ -185,8 +176,10 @@ class Driver:
         self._queue: deque[Any] = deque()
         self._unhurried: deque[Any] = deque()  # events that the next step takes along
         self._large = LargeEvents()
+        self._looks: deque[queue.SimpleQueue[dict[str, Any]]] = deque()  # status requests
         self._stepping = threading.Lock()
         self._transport: Transport | None = None
+        self._publisher: VitalsPublisher | None = None
         self._persisted = 0  # steps in a row that persisted
         self._sync_ms: float | None = None  # the duration of the last write, if it synced
         self._waits = False  # something waits for `Persisted`
@@ -209,6 +202,7 @@ class Driver:
     def start(self, transport: Transport) -> None:
         """Begin to step."""
         self._transport = transport
+        self._publisher = transport if isinstance(transport, VitalsPublisher) else None
         self._threads = [
             threading.Thread(target=self._run, name="driver", daemon=True),
             threading.Thread(target=self._repeat_heartbeats, args=(transport,), daemon=True),
@@ -258,9 +252,10 @@ class Driver:
         if type(event) is Request or self._node.awaits(event):
             self._put(event)
             return True
+        if isinstance(event, Received):
+            event = Received(event.envelope, self._clock.now_ms())
         self._unhurried.append(event)
-        # A step may have changed that meanwhile. Its thread looks at all after the step, this one
-        # at its own now.
+        # A concurrent step may have made the event urgent, and ended before it was queued.
         if self._node.awaits(event):
             self._step_soon()
         return True
@@ -281,63 +276,71 @@ class Driver:
 
     def status(self, timeout_s: float = STATUS_WAIT_S) -> dict[str, Any]:
         """The node's status between two steps; empty when the thread doesn't answer in time."""
-        look = _Look()
-        if not self._stopping.is_set():
-            self._put(look)
-            look.ready.wait(timeout_s)
-        return look.status
+        if self._stopping.is_set():
+            return {}
+        look: queue.SimpleQueue[dict[str, Any]] = queue.SimpleQueue()
+        self._looks.append(look)
+        self._work_here(steps=0)
+        try:
+            return look.get(timeout=timeout_s)
+        except queue.Empty:
+            return {}
 
     # --- who steps ---
 
     def _pending(self) -> bool:
-        """Whether there is something to do at once: a step, or the end."""
-        queued = self._queue or self._large.queue
-        return bool(queued or self._waits or self._stopping.is_set() or self._awaited())
-
-    def _awaited(self) -> bool:
-        """Whether somebody waits now for an event for which nobody did when it came."""
+        """Whether a step is needed at once, perhaps for an event that could wait when it came."""
+        if self._queue or self._large.queue or self._waits:
+            return True
         return bool(self._unhurried) and any(map(self._node.awaits, self._unhurried.copy()))
 
     def _run(self) -> None:
         """The driver's own thread."""
         while not self._stopping.is_set():
             with self._stepping:
-                self._steps(1)
+                # A reader may have done the work while this thread waited for the lock.
+                needed = self._clock.now_ms() >= self._due or self._pending()
+                self._work(steps=int(needed))
             self._sleep()
 
     def _sleep(self) -> None:
-        """Until the next due time, or until there is something to do that no other thread does."""
-        while not self._pending():
+        """Wait until the next step is due, or another thread has left work for this one."""
+        # This thread sets `_sleeps_until` before it checks for work, and the others add work before
+        # they check `_sleeps_until`. So no wake-up is lost.
+        while True:
+            self._sleeps_until = math.inf  # a reader may change `_due` during the next line
             self._sleeps_until = due = self._due
-            # Events and due times are looked at after `_sleeps_until` is set, and others look at it
-            # after they have changed them: one of both sides sees the other.
             wait_ms = due - self._clock.now_ms()
-            if wait_ms <= 0:
+            if wait_ms <= 0 or self._pending() or self._looks or self._stopping.is_set():
                 break
-            if not self._pending() and self._due >= due:
-                with contextlib.suppress(queue.Empty):
-                    self._alarm.get(timeout=wait_ms / 1000)
+            with contextlib.suppress(queue.Empty):
+                self._alarm.get(timeout=wait_ms / 1000)
         self._sleeps_until = -math.inf
 
     def _step_here(self) -> None:
-        """Step in the thread of a reader, unless another thread steps."""
-        while self._pending() and self._stepping.acquire(blocking=False):
+        if self._pending():
+            self._work_here(READER_STEPS)
+
+    def _work_here(self, steps: int) -> None:
+        """Work in the calling thread, unless another one is working and will take it along."""
+        if self._stepping.acquire(blocking=False):
             try:
-                self._steps(READER_STEPS)
+                self._work(steps)
             finally:
                 self._stepping.release()
-            if self._pending() or self._due < self._sleeps_until:
+            if self._pending() or self._looks or self._due < self._sleeps_until:
                 self._wake()
-                return
 
-    def _steps(self, most: int) -> None:
-        """Step, and go on while events wait. The caller holds `_stepping`. An error ends the
-        process."""
+    def _work(self, steps: int) -> None:
+        """Answer status requests, then make up to `steps` steps while events wait. The caller holds
+        `_stepping`. An error stops the replica."""
         transport = self._transport
-        if transport is None:
+        if transport is None or self._stopping.is_set():
             return
         try:
-            for _ in range(most):
+            if self._looks:
+                self._answer_looks()
+            for _ in range(steps):
                 self._run_once(transport)
                 if not self._pending():
                     self._due = self._next_due()
@@ -355,6 +358,10 @@ class Driver:
         except Exception as error:  # noqa: BLE001 (logged; the process ends)
             _log.exception("internal error in the replica")
             self._end(f"{type(error).__name__}: {error}", FatalError.exit_code)
+
+    def _answer_looks(self) -> None:
+        for _ in range(len(self._looks)):  # later ones must not hold up the next step
+            self._looks.popleft().put(self._node.status())
 
     def _end(self, sentence: str, exit_code: int) -> None:
         self._stopping.set()
@@ -377,7 +384,8 @@ class Driver:
         # After the queue was drained: a read must not meet a lease that was over when it arrived.
         self._step_began = now = self._clock.now_ms()
         processor = self._clock.processor_ms()
-        self._expire_calls(now, events)
+        if self._call_deadlines:
+            self._expire_calls(now, events)
         effects = self._node.step(events, now, self._clock.stamp_ms())
         if effects.heartbeat and not (effects.persist or effects.replies or effects.events):
             with all_gathered():  # the heartbeat and the vitals wake each peer once
@@ -410,9 +418,6 @@ class Driver:
             correlation_id = self._calls.pop(item.number, None)
             if correlation_id is not None:
                 events.append(CallReply(correlation_id, item.payload))
-        elif isinstance(item, _Look):
-            item.status = self._node.status()
-            item.ready.set()
         elif isinstance(item, LargeEvent):
             self._large.add(item)
         elif self._large.queue and isinstance(item, Pushed):  # pushes must stay in order
@@ -421,8 +426,10 @@ class Driver:
             events.append(item)
 
     def _expire_calls(self, now: float, events: list[Any]) -> None:
-        while self._call_deadlines and self._call_deadlines[0][0] <= now:
-            _, number = heapq.heappop(self._call_deadlines)
+        """End the calls that are overdue. Answered ones are dropped, so they cause no step."""
+        deadlines = self._call_deadlines
+        while deadlines and (deadlines[0][0] <= now or deadlines[0][1] not in self._calls):
+            _, number = heapq.heappop(deadlines)
             correlation_id = self._calls.pop(number, None)
             if correlation_id is not None:
                 events.append(CallReply(correlation_id, None))
@@ -437,8 +444,8 @@ class Driver:
             transport.notify(holder, message)
         if effects.heartbeat is not None and not effects.heartbeat.leading:
             self._heartbeat = None  # the last one may have said "leading"
-        if effects.vitals is not None and isinstance(transport, VitalsPublisher):
-            transport.publish(effects.vitals)
+        if effects.vitals is not None and self._publisher is not None:
+            self._publisher.publish(effects.vitals)
         if effects.persist is not None:
             self._write(effects.persist)
         for replica, message in effects.send:
@@ -459,11 +466,11 @@ class Driver:
             self._call(transport, call)
         for (role, replica), messages in effects.pushes.items():
             transport.push(role, replica, tuple(messages))
-        if effects.replies:
-            with gathered() if effects.replies[1:] else contextlib.nullcontext():
-                for reply in effects.replies:
-                    correlation_id: Any = reply.correlation_id
-                    correlation_id.answer(reply.payload, reply.timings)
+        if len(effects.replies) > 1:
+            with gathered():
+                _respond(effects.replies)
+        elif effects.replies:
+            _respond(effects.replies)
         for report in effects.events:
             self._report(report)
 
@@ -516,3 +523,9 @@ class Driver:
             _log.info(
                 report.name.replace("_", " "), extra=logs.fields(detail="further events suppressed")
             )
+
+
+def _respond(replies: list[Reply]) -> None:
+    for reply in replies:
+        correlation_id: Any = reply.correlation_id
+        correlation_id.answer(reply.payload, reply.timings)

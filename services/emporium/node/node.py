@@ -161,11 +161,15 @@ class Node(Timed, GroupMember):
     """Core and service together, which a driver or a simulation steps. It is the `Context` of the
     service. A new one is made at every start of the process."""
 
+    now: float  # see `Context`
+
     def __init__(
         self, core: Core, service: Service, stopwatch: Callable[[], float] = float
     ) -> None:
         """`stopwatch` returns ms. It decides only how work is spread over steps (`_shares.py`)."""
         self.core, self.service, self.stopwatch = core, service, stopwatch
+        self.now = core.replica.now
+        self._prefetching = service if isinstance(service, Prefetching) else None
         # Heap of (index, order, reply or message). Each entry belongs to a request whose client
         # waits, and the services refuse more requests than they can hold: that bounds it.
         self._held: list[tuple[int, int, fx.Reply | HeldMessage]] = []
@@ -189,8 +193,9 @@ class Node(Timed, GroupMember):
         4. The service gets the core's events, and the replies leave whose index is visible."""
         core = self.core
         core.begin(now, clock)
-        if len(events) > 1 and isinstance(self.service, Prefetching):
-            self.service.prefetch(self, events)
+        self.now = core.replica.now
+        if len(events) > 1 and self._prefetching is not None:
+            self._prefetching.prefetch(self, events)
         for event in events:
             handler = self._service_events.get(type(event))
             if handler is None:
@@ -237,6 +242,10 @@ class Node(Timed, GroupMember):
             for answer in core.outbox.take_answers():
                 self.service.answered(self, answer)
 
+    def _hold(self, index: int, held: fx.Reply | HeldMessage) -> None:
+        self._order += 1
+        heapq.heappush(self._held, (index, self._order, held))
+
     def _release(self) -> None:
         """Let the replies and messages leave whose index is visible."""
         effects = self.core.outbox.effects
@@ -245,7 +254,7 @@ class Node(Timed, GroupMember):
             if isinstance(held, fx.Reply):
                 effects.replies.append(held)
             else:
-                effects.pushes.setdefault(held.target, []).append(held.message)
+                self.push(*held.target, held.message)
 
     def _may_leave(self, index: int) -> bool:
         """Whether no lease holder has a copy that contradicts the state at `index` (PROTOCOL
@@ -259,7 +268,7 @@ class Node(Timed, GroupMember):
     def awaits(self, event: object) -> bool:
         """Whether somebody waits for a step with this event; else the next step takes it along. Any
         thread may ask."""
-        return self.core.replicator.awaits(event)
+        return self.core.awaits(event)
 
     def wake_at(self) -> float:
         """Return when the next step is due at the latest, in ms of `now`."""
@@ -273,11 +282,6 @@ class Node(Timed, GroupMember):
         return status | self._stalls.fields(self.core.replica, status)
 
     # --- the context of the service ---
-
-    @property
-    def now(self) -> float:
-        """See `Context`."""
-        return self.core.replica.now
 
     @property
     def clock(self) -> int:
@@ -307,7 +311,7 @@ class Node(Timed, GroupMember):
     @property
     def leading(self) -> bool:
         """See `Context`."""
-        return self.core.replica.open and not self.core.replica.transferring
+        return self.core.replica.accepting
 
     @property
     def leader(self) -> int:
@@ -352,13 +356,18 @@ class Node(Timed, GroupMember):
         timings: tuple[tuple[str, float], ...] = (),
     ) -> None:
         """See `Context`."""
-        self._order += 1
-        heapq.heappush(self._held, (index, self._order, fx.Reply(correlation_id, payload, timings)))
+        reply = fx.Reply(correlation_id, payload, timings)
+        if index:
+            self._hold(index, reply)
+        else:
+            self.core.outbox.effects.replies.append(reply)
 
     def push(self, role: str, replica: int, message: object, index: int = 0) -> None:
         """See `Context`."""
-        self._order += 1
-        heapq.heappush(self._held, (index, self._order, HeldMessage((role, replica), message)))
+        if index:
+            self._hold(index, HeldMessage((role, replica), message))
+        else:
+            self.core.outbox.effects.pushes.setdefault((role, replica), []).append(message)
 
     def log_activity(self, fact: object) -> None:
         """See `Context`."""

@@ -20,6 +20,7 @@ handler or set `changed`. It sets that before it changes anything that an error 
 from __future__ import annotations
 
 import heapq
+import math
 from collections.abc import Callable, Generator
 from dataclasses import dataclass
 from functools import partial
@@ -189,9 +190,13 @@ class PendingRequests:
             self._go_on(context, work, answer)
 
     def tick(self, context: Context) -> None:
-        """Once in every step: end what is past its deadline, go on with what waits for a step."""
-        while self._deadlines and self._deadlines[0][0] <= context.now:
-            _, _, correlation_id = heapq.heappop(self._deadlines)
+        """Once per step: resume the handlers that are overdue or wait for a step. Deadlines of
+        answered requests are dropped, so that they cause no step."""
+        while self._deadlines:
+            deadline, _, correlation_id = self._deadlines[0]
+            if deadline > context.now and correlation_id in self._waiting:
+                break
+            heapq.heappop(self._deadlines)
             if correlation_id in self._waiting:
                 need = self._waiting[correlation_id][1]
                 self.resume(context, correlation_id, _too_late(correlation_id, need))
@@ -203,7 +208,7 @@ class PendingRequests:
 
     def wake_at(self) -> float:
         """The earliest deadline (ms of now), perhaps of a request already answered."""
-        step = min([until for _, until in self._for_step]) if self._for_step else float("inf")
+        step = min([until for _, until in self._for_step]) if self._for_step else math.inf
         if self._shares is not None:
             step = min(step, self._shares.wake_at())
         return min(step, self._deadlines[0][0]) if self._deadlines else step
@@ -242,15 +247,15 @@ class PendingRequests:
             case JoinWaiters():
                 need.waiters.append(correlation_id)
                 self._joined += 1
-            case CommitCommand(command=command, keys=keys):
-                context.propose(correlation_id, command, keys)
-            case ReadState(level=level):
-                context.read(correlation_id, level)
-            case CallReplica(role=role, replica=replica, payload=payload):
-                context.call(role, replica, correlation_id, payload, work.deadline)
+            case CommitCommand():
+                context.propose(correlation_id, need.command, need.keys)
+            case ReadState():
+                context.read(correlation_id, need.level)
+            case CallReplica():
+                context.call(need.role, need.replica, correlation_id, need.payload, work.deadline)
 
     def _add_deadline(self, correlation_id: CorrelationId, deadline: float) -> None:
-        if deadline != float("inf"):
+        if deadline != math.inf:
             heapq.heappush(self._deadlines, (deadline, correlation_id.number, correlation_id))
         if len(self._deadlines) > 2 * len(self._waiting) + _HEAP_SLACK:
             self._deadlines = [one for one in self._deadlines if one[2] in self._waiting]

@@ -77,6 +77,9 @@ _ROUTINE_EVENTS: Final = frozenset(
     {fx.Received, fx.Persisted, fx.Propose, fx.Read, fx.FromLeaseHolder, fx.Seen, fx.Reported}
 )
 """These can only postpone supervision, unless they change the role or a peer's incarnation."""
+_EARLY_HEARTBEAT: Final = 1 / 8
+"""A heartbeat that is due within this part of its interval leaves with a round, so that the
+followers wake once for both."""
 
 
 class Core:
@@ -249,6 +252,18 @@ class Core:
             return self.leadership.completes_majority()
         return lags or replica.state is not State.FOLLOWER or self.state_transfer.writing
 
+    def awaits(self, event: object) -> bool:
+        """Whether the event needs a step of its own. Any thread may ask. A follower's heartbeat
+        can wait while there is nothing to supervise."""
+        if not isinstance(event, fx.Received) or not isinstance(
+            event.envelope.message, m.Heartbeat
+        ):
+            return self.replicator.awaits(event)
+        replica, heartbeat = self.replica, event.envelope.message
+        peer = replica.peers.get(event.envelope.sender)
+        known = peer and peer.incarnation == event.envelope.incarnation and replica.alive(peer)
+        return heartbeat.leading or not known or replica.now >= self._supervision_due
+
     def wake_at(self) -> float:
         """When the next step is due at the latest, in ms of `now`."""
         return self._step_due
@@ -295,6 +310,9 @@ class Core:
         self._confirm()
         if self.replicator.flush():
             self._confirm()  # a lone voter confirms its rounds when it sends them
+            early_ms = _EARLY_HEARTBEAT * self.replica.settings.heartbeat_interval_ms
+            if self._next_heartbeat - self.replica.now <= early_ms:
+                self._heartbeat_now()
 
     def _replicate_as_follower(self) -> None:
         self.reads.tick()
@@ -459,9 +477,10 @@ class Core:
             peer.incarnation, peer.heartbeat = envelope.incarnation, None
             peer.steady_since = math.inf
             self._tracker.forget(peer.id)
-        if replica.now - peer.received > replica.timeout:
+        arrived = min(event.arrived, replica.now)
+        if arrived - peer.received > replica.timeout:
             peer.steady_since = math.inf
-        peer.received, peer.dead = replica.now, False
+        peer.received, peer.dead = max(peer.received, arrived), False
         handler = self._messages.get(kind)
         return None if handler is None else handler(peer, envelope.message)
 
@@ -571,7 +590,7 @@ class Core:
         self.transfer.review()
 
     def _heartbeat_now(self) -> None:
-        """Send a heartbeat in this step, because peers are waiting for a change."""
+        """Send the next heartbeat in this step."""
         self._next_heartbeat = self.replica.now
         self._supervise_now()
 

@@ -6,6 +6,7 @@ fields of `Effects` is the order in which the driver must apply them.
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -60,10 +61,9 @@ class Persist:
     def fetched(self) -> bool:
         """Whether it has only keys and rows that came from another replica, which no state counts
         yet."""
-        own = any(row.key != INDEXED for row in self.rows)
         return (
             bool(self.keys or self.rows)
-            and not own
+            and all(row.key == INDEXED for row in self.rows)
             and self
             == Persist(keys=self.keys, rows=self.rows, secondary_counts=self.secondary_counts)
         )
@@ -74,9 +74,11 @@ class Persist:
 
 @dataclass(frozen=True, slots=True)
 class Received:
-    """A message from another replica of the group."""
+    """A message from another replica of the group. `arrived` (ms) is set if it had to wait for a
+    later step."""
 
     envelope: Envelope
+    arrived: float = field(default=math.inf, compare=False)
 
 
 @dataclass(frozen=True, slots=True)

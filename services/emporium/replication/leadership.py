@@ -13,7 +13,6 @@ from emporium.replication.log_writer import LogWriter
 from emporium.replication.outbox import Outbox
 from emporium.replication.rounds import Rounds
 from emporium.replication.state import ReplicaState
-from emporium.replication.states import State
 from emporium.replication.tracker import MATCH, Progress, Tracker
 
 REPLACED_TIMEOUTS: Final = 2
@@ -66,7 +65,7 @@ class Leadership:
     def on_propose(self, event: fx.Propose) -> int:
         """Append a command of the service: its index; 0, answered, when it wasn't appended."""
         replica, settings, proposals = self.replica, self.replica.settings, self.replica.proposals
-        if replica.state is not State.LEADER or not replica.open:
+        if not replica.accepting:
             self.outbox.answer(event.correlation_id, fx.NOT_LEADER)
         elif len(proposals) >= settings.pending_proposals:
             self.outbox.answer(event.correlation_id, fx.OVERLOADED)
@@ -166,5 +165,5 @@ class Leadership:
         return min(rounds.next, rounds.unheard_since + timeout, review)
 
     def wake_at(self) -> float:
-        """When the next round is due, which also checks the quorum."""
-        return self.rounds.next
+        """When the next round is due, or just after a silent majority's timeout."""
+        return min(self.rounds.next, self.rounds.unheard_since + self.replica.timeout + 1.0)

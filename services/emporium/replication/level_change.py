@@ -13,7 +13,6 @@ from emporium.replication import messages as m
 from emporium.replication.log_writer import LogWriter
 from emporium.replication.outbox import Outbox
 from emporium.replication.state import ReplicaState
-from emporium.replication.states import State
 
 
 class LevelChange:
@@ -42,7 +41,7 @@ class LevelChange:
             self._append(levels.of_heartbeat(seen.heartbeat))
 
     def _leads(self) -> bool:
-        return self.replica.open and self.replica.state is State.LEADER
+        return self.replica.accepting
 
     def _check(self, request: fx.LevelRequest) -> m.LevelChecked:
         replica, role = self.replica, self.replica.settings.role

@@ -27,7 +27,6 @@ from emporium.replication.log_writer import LogWriter
 from emporium.replication.outbox import Outbox
 from emporium.replication.rounds import Rounds
 from emporium.replication.state import ReplicaState
-from emporium.replication.states import State
 from emporium.replication.tracker import Progress, Tracker
 from emporium.replication.voters import addition, majority, removal, replacement
 
@@ -61,7 +60,7 @@ class Membership:
     def _leads(self) -> bool:
         """Whether this replica is a leader that may append a change, if none is under way."""
         replica = self.replica
-        return replica.open and replica.state is State.LEADER and replica.voter
+        return replica.accepting and replica.voter
 
     def _changing(self) -> bool:
         """Whether another change is under way."""

@@ -8,10 +8,13 @@ from emporium.replication import effects as fx
 class Outbox:
     """The effects of the present step, and the answers to the service."""
 
+    answering: bool  # whether there are answers to take
+
     def __init__(self) -> None:
         """No step has begun."""
         self.effects = fx.Effects()
         self._answers: list[fx.Answer] = []
+        self.answering = False
 
     def begin(self) -> None:
         """Begin a step with empty effects. Answers that were not taken stay."""
@@ -36,13 +39,9 @@ class Outbox:
     ) -> None:
         """Answer a proposal or read of the service."""
         self._answers.append(fx.Answer(correlation_id, status, index, fact))
-
-    @property
-    def answering(self) -> bool:
-        """Whether there are answers to take."""
-        return bool(self._answers)
+        self.answering = True
 
     def take_answers(self) -> list[fx.Answer]:
         """The answers since the last call."""
-        answers, self._answers = self._answers, []
+        answers, self._answers, self.answering = self._answers, [], False
         return answers

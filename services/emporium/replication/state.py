@@ -124,6 +124,11 @@ class ReplicaState:
         return self.state in LEADING and self.applied >= self.noop_index
 
     @property
+    def accepting(self) -> bool:
+        """Whether this replica takes new commands: it is open and not transferring."""
+        return self.state is State.LEADER and self.applied >= self.noop_index
+
+    @property
     def known_leader(self) -> int:
         """The other replica that was observed as the leader within the timeout; -1: none."""
         fresh = self.now - self.leader_observed <= self.timeout and not self.leader_transferring

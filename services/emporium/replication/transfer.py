@@ -64,7 +64,7 @@ class LeadershipTransfer:
     def tick(self) -> ev.Happened:
         """Begin a transfer when another replica is to lead, or go on with one."""
         replica = self.replica
-        if replica.state is State.LEADER and replica.open:
+        if replica.accepting:
             target = self._choose()
             return None if target is None else ev.TransferDue(target.id)
         return self.go_on() if replica.transferring else None

@@ -19,6 +19,7 @@ from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts.failures import Overloaded
 from emporium.leases.manager import LeaseManager
+from emporium.net._audience import needs_heartbeat
 from emporium.node.driver import REPEATING_TIMEOUTS
 from emporium.node.node import Node
 from emporium.ops.errors import JournalError
@@ -254,6 +255,8 @@ class Replica:
         leader = self.rolled_back_under
         if leader and isinstance(event, fx.Received) and event.envelope.sender != leader.replica:
             return
+        if isinstance(event, fx.Received) and not self.paused and not self.node.awaits(event):
+            event = fx.Received(event.envelope, self.local)
         self._inbox.append(event)
         if not self._run_due and self._syncing is None and not self.paused and self._awaited():
             self._run_soon()
@@ -459,11 +462,12 @@ class Replica:
             if peer is not self:
                 network.send(self.name, peer.name, peer.deliver, event)
         seen = fx.Seen(heartbeat)
-        if self.role == "catalog":
+        if needs_heartbeat("order", heartbeat):
             for order in self.store.replicas["order"]:
                 network.send(self.name, order.name, order.deliver, seen)
         for listener in self.store.listeners:
-            network.send(self.name, listener.name, listener.heard, heartbeat)
+            if needs_heartbeat("cache" if listener in self.store.caches else "frontend", heartbeat):
+                network.send(self.name, listener.name, listener.heard, heartbeat)
 
     def _publish(self, vitals) -> None:
         if self.world.tracing:

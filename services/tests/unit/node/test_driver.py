@@ -152,7 +152,9 @@ def test_an_event_that_nobody_waits_for_goes_with_the_next_one(
     late = Received(Envelope("g", 1, "a", StaleEpoch(1)))
     world.unhurried = (late,)
     with driven(world) as driver:
+        before = SYSTEM.now_ms()
         driver.submit(late)
+        after = SYSTEM.now_ms()
         never(lambda: bool(world.steps), "a step for it alone", for_s=0.05)
         driver.submit(first := request())
         eventually(lambda: bool(world.steps), "the step")
@@ -162,6 +164,29 @@ def test_an_event_that_nobody_waits_for_goes_with_the_next_one(
         driver.status()
         eventually(lambda: len(world.steps) == 2, "the step that somebody waits for now")
     assert world.steps == [[late, first], [late]]
+    assert before <= world.steps[0][0].arrived <= after
+
+
+def test_a_status_needs_no_step(monkeypatch):
+    """The gauges ask for it several times a second."""
+    monkeypatch.setattr(driver_module, "LONGEST_WAIT_MS", 60_000.0)
+    world, steps = World(), []
+    world.react = lambda events, _effects: steps.append(events)
+    with driven(world) as driver:
+        eventually(lambda: steps, "the first step")
+        assert [driver.status() for _ in range(20)] == [world.seen] * 20
+    assert len(steps) == 1
+
+
+def test_an_error_in_a_status_ends_the_process():
+    """A status reads the journal, like a step."""
+    world = World()
+    with driven(world) as driver:
+        assert driver.status()
+        world.seen = None
+        assert driver.status(timeout_s=0.01) == {}
+        eventually(lambda: world.fatal, "the end")
+        world.seen = {}
 
 
 def test_a_node_that_persists_for_ever_does_not_starve_the_queue() -> None:

@@ -270,6 +270,49 @@ def test_a_lease_holders_answer_is_awaited_when_its_entry_is_applied() -> None:
     assert core.replicator.awaits(fx.FromLeaseHolder(m.ReturnLease("f", "s")))
 
 
+def heartbeat_of(wired, replica, arrived=math.inf):
+    """The current heartbeat of a replica, as an event."""
+    state = wired.state(replica)
+    envelope = m.Envelope(state.group, replica, state.incarnation, status.heartbeat(state, 0))
+    return fx.Received(envelope, arrived)
+
+
+def test_a_followers_heartbeat_waits_only_in_a_steady_group():
+    """Campaigns and transfers depend on it."""
+    wired = Wired()
+    leader, follower = (wired.group._processes[each].core for each in (0, 1))
+    heartbeat = heartbeat_of(wired, 2)
+    assert not leader.awaits(heartbeat)
+    assert not follower.awaits(heartbeat)
+    assert follower.awaits(heartbeat_of(wired, 0))
+    assert leader.awaits(fx.Received(replace(heartbeat.envelope, incarnation="another")))
+    for core, event in ((leader, fx.ShutDown()), (follower, fx.Probed(0, refused=True))):
+        core.step([event], core.replica.now, 1)
+        assert core.awaits(heartbeat)
+
+
+def test_a_heartbeat_that_waited_counts_from_its_arrival():
+    """Otherwise a dead peer would delay campaigns for longer."""
+    wired = Wired()
+    core = wired.group._processes[1].core
+    replica, arrived = core.replica, core.replica.now + 1
+    core.step([heartbeat_of(wired, 2, arrived)], arrived + replica.timeout - 1, 1)
+    assert replica.alive(replica.peers[2])
+    core.step([], replica.now + 2, 1)
+    assert not replica.alive(replica.peers[2])
+
+
+@pytest.mark.parametrize(("elapsed", "sent"), [(0.5, False), (0.9, True)])
+def test_a_heartbeat_that_is_nearly_due_leaves_with_a_round(elapsed, sent):
+    """The followers then wake once."""
+    core = Wired().group._processes[0].core
+    replica, interval_ms = core.replica, core.replica.settings.heartbeat_interval_ms
+    assert core.step([], replica.now + interval_ms, 1).heartbeat
+    effects = core.step([fx.Read("r", "linearizable")], replica.now + elapsed * interval_ms, 1)
+    assert effects.send_early
+    assert bool(effects.heartbeat) == sent
+
+
 def test_a_heartbeat_of_another_group_says_nothing() -> None:
     """Such a replica was not erased when the group was restored from a backup."""
     wired = Wired()
