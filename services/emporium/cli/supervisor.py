@@ -8,6 +8,7 @@ logs, too.
 
 from __future__ import annotations
 
+import math
 import threading
 import time
 from collections.abc import Callable, Iterable
@@ -21,6 +22,9 @@ from emporium.local.layout import Endpoint
 from emporium.local.modes import DEFAULT_MODE
 from emporium.local.processes import ProcessKey, process_state
 from emporium.local.readiness import status_of
+from emporium.ops._watched_files import identity
+from emporium.ops.files import HIGH_WATER_MARK
+from emporium.storage.high_water_mark import read_slots
 
 CHECK_S = 0.25
 PRIMARY_CHECKS = 4  # checks of the processes for each check of the primaries
@@ -47,6 +51,7 @@ class Supervisor:
         self._on_states = on_states
         self._restarts = Restarts()
         self._keys: list[ProcessKey | None] = []  # of `states`; empty after a failed check
+        self._run_file: tuple[int, ...] = ()  # its identity when it was last read
 
     def watch(self) -> None:
         """Check four times a second, until an interrupt."""
@@ -65,13 +70,17 @@ class Supervisor:
 
     def check(self, *, primaries: bool) -> None:
         """Check the processes once, and the primaries where asked to. Raises LocalError."""
-        if primaries or not self._still_up():
+        if not self._still_up() or (primaries and self._run_file_changed()):
             self._check_processes()
         self._restart_due()
         self._on_states(self.states)
         if primaries:
             self._check_primaries()
+            self.launcher.reap()
             self.launcher.rotate_logs()
+
+    def _run_file_changed(self) -> bool:
+        return not self._run_file or self._run_file != identity(self.launcher.folder.run_file)
 
     def _still_up(self) -> bool:
         """Whether all known processes were and are running, without reading the run file."""
@@ -81,7 +90,7 @@ class Supervisor:
     def _check_processes(self) -> None:
         """Report each process that ended, came back, was paused or resumed since the last check.
         `emporium group` may have changed which processes there are."""
-        self._keys = []
+        self._keys, self._run_file = [], identity(self.launcher.folder.run_file)
         self.launcher.read_plan()
         names = [endpoint.name for endpoint in self.launcher.plan.endpoints]
         self.states = {name: self.states.get(name, "dead") for name in names}
@@ -139,10 +148,10 @@ class Supervisor:
                 self.console.line(f"{name} was restarted (pid {key.pid})", "green")
 
     def _check_primaries(self) -> None:
-        """Report a new primary of a group."""
+        """Report a new primary of a group. Requests are costly, so they wait for an election."""
         for role in GROUPS:
             known, endpoints = self.primaries.get(role), self.launcher.plan.of(role)
-            if known and known in self._leaders(e for e in endpoints if e.replica == known[1]):
+            if known and max(map(self._voted_epoch, endpoints)) == known[0]:
                 continue
             found = self._leaders(endpoints)
             if not found or max(found) == known:
@@ -153,6 +162,14 @@ class Supervisor:
                 name = "primary" if mode == DEFAULT_MODE else "leader"
                 self.console.line(f"{role}-{replica} is the new {name} (epoch {epoch})", "bold")
             self.primaries[role] = (epoch, replica)
+
+    def _voted_epoch(self, endpoint: Endpoint) -> float:
+        """The epoch of the last vote in a replica's durability marker; infinity if unknown."""
+        try:
+            slots = read_slots(self.launcher.folder.replica(endpoint.name) / HIGH_WATER_MARK)
+        except OSError:
+            return math.inf
+        return max((slot.voted_epoch for slot in slots), default=math.inf)
 
     def _leaders(self, endpoints: Iterable[Endpoint]) -> list[tuple[int, int]]:
         """The epoch and id of each of these replicas that reports itself as the leader."""

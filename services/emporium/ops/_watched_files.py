@@ -23,7 +23,7 @@ class WatchedFiles(Generic[T]):
         self, what: str, paths: Sequence[str], load: Callable[[], T], fallback: T | None = None
     ) -> None:
         """`load` raises OSError or ValueError. So does the constructor, without a `fallback`."""
-        self._what, self._paths, self._load = what, [Path(each) for each in paths], load
+        self.what, self._paths, self._load = what, [Path(each) for each in paths], load
         self._lock = threading.Lock()
         self.problem = ""
         self._seen = self._identities() if fallback is None else None
@@ -41,23 +41,25 @@ class WatchedFiles(Generic[T]):
                     self.value, self.problem = self._load(), ""
                 except (OSError, ValueError) as error:
                     if str(error) != self.problem:
-                        _log.warning("cannot reload %s: %s", self._what, error)
+                        _log.warning("cannot reload %s: %s", self.what, error)
                     self.problem = str(error)
                 else:
                     if not first:
-                        _log.info("reloaded %s", self._what)
+                        _log.info("reloaded %s", self.what)
             return self.value
 
     def _identities(self) -> list[tuple[int, ...]]:
-        return [_identity(path) for path in self._paths]
+        return [identity(path) for path in self._paths]
 
 
 def problems() -> dict[str, str]:
     """The `problem` of everything that this process watches, as of its last refresh."""
-    return {what: each.problem for what, each in _watched.items()}
+    references = _watched.valuerefs()  # a copy, because another thread may add files
+    return {each.what: each.problem for reference in references if (each := reference())}
 
 
-def _identity(path: Path) -> tuple[int, ...]:
+def identity(path: Path) -> tuple[int, ...]:
+    """A value that changes with the file; empty if there is none."""
     try:
         stat = path.stat()
     except OSError:

@@ -19,6 +19,8 @@ from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Plan, default_endpoints
+from emporium.ops.files import HIGH_WATER_MARK
+from emporium.storage.high_water_mark import Slot
 
 COUNTS = {"frontend": 1, "catalog": 3, "order": 1}
 
@@ -69,6 +71,34 @@ def test_a_quick_check_reads_the_run_file_only_after_a_change(tmp_path, number, 
         finally:
             child.kill()
     assert set(supervisor.states.values()) == {state}
+
+
+def test_leaders_are_queried_only_after_a_vote(tmp_path, monkeypatch):
+    """The old leader may know nothing of the vote, and the election may take several checks."""
+    folder, epochs = StoreFolder(tmp_path), {"catalog-0": 1, "order-0": 1}
+    launcher = Launcher(folder, Plan("bookstore", "off", default_endpoints(COUNTS)))
+    supervisor = Supervisor(launcher, Console(io.StringIO(), colour=False))
+    monkeypatch.setattr(launcher, "states", lambda names: dict.fromkeys(names, "up"))
+    ask = mock.Mock(
+        side_effect=lambda e: {"leading": e.name in epochs, "epoch": epochs.get(e.name)}
+    )
+    monkeypatch.setattr("emporium.cli.supervisor.status_of", ask)
+
+    def vote(name, epoch):
+        folder.replica(name).mkdir(parents=True, exist_ok=True)
+        (folder.replica(name) / HIGH_WATER_MARK).write_bytes(Slot("i", 1, epoch, 0).encode())
+
+    for name in supervisor.states:
+        vote(name, 1)
+    supervisor.check(primaries=True)
+    ask.reset_mock()
+    supervisor.check(primaries=True)
+    ask.assert_not_called()
+    vote("catalog-1", 2)
+    supervisor.check(primaries=True)
+    epochs["catalog-1"] = 2
+    supervisor.check(primaries=True)
+    assert supervisor.primaries["catalog"] == (2, 1)
 
 
 def test_delays_grow_and_start_again() -> None:
