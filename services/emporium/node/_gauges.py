@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import shutil
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -28,6 +28,7 @@ from emporium.node.row_copying import PATIENCE_MS
 from emporium.ops import _watched_files
 from emporium.ops.clock import SYSTEM
 from emporium.ops.files import JOURNAL
+from emporium.replication.state import ReplicaState
 from emporium.replication.wire import NEWEST_MESSAGE_VERSION, Record
 
 
@@ -46,21 +47,35 @@ def disk_space(directory: str) -> dict[str, int]:
     return found
 
 
+def keeps_up(replica: ReplicaState) -> bool:
+    """Whether a follower has applied all that its live leader has announced. For any thread."""
+    leader = replica.peers.get(replica.known_leader)
+    heartbeat = leader.heartbeat if leader else None
+    verified = replica.verified_epoch == replica.leader_epoch
+    return verified and heartbeat is not None and heartbeat.commit <= replica.applied
+
+
 class Reporter:
     """Reports a replica's gauges when they have changed."""
 
-    def __init__(self) -> None:
-        self._reported: object = None
+    def __init__(self, status: Callable[[], Mapping[str, Any]]) -> None:
+        self._status = status
+        self._situation: object = None
+        self._steady: list[Record] = []  # the last report, without the values that drift
 
-    def update(
-        self, status: Mapping[str, Any], streams: Sequence[Stream], *, refresh: bool
-    ) -> None:
-        """Report after a change, also of the streams. Values that drift wait for a `refresh`."""
+    def update(self, streams: Sequence[Stream], *, keeping_up: bool, refresh: bool) -> None:
+        """Report what has changed. Values that drift wait for a `refresh`, and so does the status
+        of a follower that is `keeping_up`, on which the store's health does not depend."""
+        situation = (streams, keeping_up, _watched_files.problems())
+        due, self._situation = refresh or situation != self._situation, situation
+        if keeping_up and not due:
+            return
+        status = self._status()
         offset = round(status.get("clock_offset_seconds", 0))
-        steady = {**status, "commit": 0, "disk_free_bytes": 0, "clock_offset_seconds": offset}
-        state = (streams, _records(steady, streams, NEWEST_MESSAGE_VERSION))
-        if refresh or state != self._reported:
-            self._reported = state
+        masked = {**status, "commit": 0, "disk_free_bytes": 0, "clock_offset_seconds": offset}
+        steady = _records(masked, streams, NEWEST_MESSAGE_VERSION)
+        if due or steady != self._steady:
+            self._steady = steady
             report(status, streams)
 
 

@@ -95,6 +95,7 @@ class Running:
     folder: DataFolder
     driver: Driver
     transport: StreamTransport
+    keeps_up: Callable[[], bool] = lambda: False
 
 
 Assemble = Callable[[], Running | HaltedReplica]
@@ -128,7 +129,7 @@ class ReplicaHandle:
         self._changing = threading.Lock()
         self._waiters: set[Waiter] = set()
         self._disk_space: dict[str, int] = {}
-        self._gauges, self._refresh_due = _gauges.Reporter(), -math.inf
+        self._gauges, self._refresh_due = _gauges.Reporter(self.status), -math.inf
         self.gauge_ticker = Ticker("gauges", self._update_gauges, clock)
         self.marker_ticker = Ticker("marker", self._sync_marker, clock)
         self._permits = RequestPermits(
@@ -238,7 +239,9 @@ class ReplicaHandle:
             self._refresh_due = now + REFRESH_MS
             self._disk_space = _gauges.disk_space(self.settings.data_dir)
         if (replica := self._running or self._halted) is not None:
-            self._gauges.update(self.status(), replica.transport.server.streams(), refresh=refresh)
+            streams = replica.transport.server.streams()
+            keeping_up = isinstance(replica, Running) and replica.keeps_up()
+            self._gauges.update(streams, keeping_up=keeping_up, refresh=refresh)
         return PERIOD_MS
 
     def _sync_marker(self) -> float:
@@ -545,7 +548,7 @@ def _assemble(
         driver.stop()
         folder.close()
         raise
-    return Running(folder, driver, transport)
+    return Running(folder, driver, transport, partial(_gauges.keeps_up, core.replica))
 
 
 def _data_folder(

@@ -113,11 +113,11 @@ def test_changes_are_reported_at_once_and_the_rest_is_refreshed(change, at_once)
     status = STATUS | {"role": "order", "commit": 7, "voters": [], "caught_up": True}
     status["can_commit"] = True
     old, new = (Mock(peer=Peer("frontend", n), version=11, rows_requested_at=0) for n in (0, 1))
-    reporter = _gauges.Reporter()
+    reporter = _gauges.Reporter(lambda: status)
 
     def reaches(*streams, refresh=False):
         streams[-1].reset_mock()
-        reporter.update(status, streams, refresh=refresh)
+        reporter.update(streams, keeping_up=False, refresh=refresh)
         return streams[-1].send.called
 
     assert reaches(old)
@@ -125,3 +125,17 @@ def test_changes_are_reported_at_once_and_the_rest_is_refreshed(change, at_once)
     assert [reaches(old), reaches(old)] == [at_once, False]
     assert reaches(old, refresh=True)
     assert reaches(old, new)
+
+
+@pytest.mark.parametrize("trouble", [{"known_leader": -1}, {"applied": 6}, {"leader_epoch": 2}])
+def test_a_follower_is_checked_at_every_tick_unless_it_keeps_up(trouble):
+    """Stalls are timed from the first status that shows them, and end with the next one."""
+    peers = {0: SimpleNamespace(heartbeat=SimpleNamespace(commit=7))}
+    well = {"peers": peers, "known_leader": 0, "applied": 7, "leader_epoch": 1, "verified_epoch": 1}
+    status, checked = Mock(return_value=STATUS), []
+    reporter = _gauges.Reporter(status)
+    for state in (well, well, well | trouble, well | trouble, well, well):
+        status.reset_mock()
+        reporter.update((), keeping_up=_gauges.keeps_up(SimpleNamespace(**state)), refresh=False)
+        checked.append(status.called)
+    assert checked == [True, False, True, True, True, False]
