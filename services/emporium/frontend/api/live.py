@@ -41,10 +41,10 @@ class Live:
         changed = stopped != self._stopped or seen != self._seen
         if due or changed or any((news.changes, news.gaps, news.steps, news.seconds)):
             self._published_at, self._stopped, self._seen = now, stopped, seen
-            self.feed.publish(self._facts(news), _event("cluster", self._document()))
+            self.feed.publish_lazily(self._facts(news), self._state)
 
-    def _document(self) -> dict[str, object]:
-        return cluster_with_aliases(cluster_document.cluster(self._parts))
+    def _state(self) -> bytes:
+        return _event("cluster", cluster_with_aliases(cluster_document.cluster(self._parts)))
 
     def _facts(self, news: News) -> list[tuple[int, bytes]]:
         """The events with the number of the last change before each."""

@@ -127,7 +127,7 @@ class ClusterObserver:
                 self.sales.add(replica, report.seconds)
             seconds, gaps = self.sales.close(stamp)
             steps, self._steps = self._steps, []
-        if now - self._reported_at >= REPORT_MS:
+        if self.peers.others and now - self._reported_at >= REPORT_MS:
             self._reported_at = now
             self._report()
         return News(changes, seconds, gaps, steps)

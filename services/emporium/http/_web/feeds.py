@@ -16,6 +16,7 @@ import itertools
 import threading
 from collections import deque
 from collections.abc import Callable, Sequence
+from functools import cache
 from typing import Final
 
 from emporium.ops.clock import SYSTEM, Clock
@@ -47,7 +48,7 @@ class Feed:
         self._viewers: set[Viewer] = set()
         self._facts: deque[tuple[int, bytes]] = deque(maxlen=REMEMBERED_FACTS)
         self._published = 0  # facts so far
-        self._state = b""
+        self._state: Callable[[], bytes] = bytes
         self._edition = 0
         self._tell: Callable[[], object] | None = None
         self.ended = False
@@ -63,6 +64,13 @@ class Feed:
 
     def publish(self, facts: Sequence[tuple[int, bytes]], state: bytes) -> None:
         """Publish facts, whose numbers never fall, and the state after them."""
+        self.publish_lazily(facts, lambda: state)
+
+    def publish_lazily(self, facts: Sequence[tuple[int, bytes]], make: Callable[[], bytes]) -> None:
+        """Like `publish`, but without viewers the state is made only if one enters."""
+        state = cache(make)
+        if self._viewers:
+            state()  # in this thread, not on the event loop
         with self._lock:
             self._facts.extend(facts)
             self._published += len(facts)
@@ -111,8 +119,8 @@ class Feed:
                 fact for _, fact in itertools.islice(self._facts, len(self._facts) - missed, None)
             ]
             viewer.seen = self._published
-            viewer.edition = self._edition
-            return b"".join((*new, self._state))
+            viewer.edition, state = self._edition, self._state
+        return b"".join((*new, state()))
 
     def late(self, until: float) -> bool:
         """Whether this moment has passed."""

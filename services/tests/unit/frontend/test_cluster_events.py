@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 from emporium.contracts.frontend_reports import FrontendReport
 from emporium.frontend.monitor.peers import Peers
-from emporium.http._web.feeds import Follows
+from emporium.http._web.feeds import Feed, Follows
 from emporium.ops.clock import SYSTEM
 from tests.support.frontend import Frontend
 from tests.unit.frontend.test_frontend_v1 import is_problem
@@ -49,6 +50,17 @@ def test_a_new_watcher_gets_the_whole_at_once_and_then_changes(shop: Frontend) -
     assert shop.live.feed.viewers == 1  # the end of the request isn't the end of the answer
     viewer.leave()
     assert shop.live.feed.viewers == 0
+
+
+def test_the_state_is_made_once_and_only_for_viewers() -> None:
+    """While there are viewers, the publisher's thread makes it."""
+    feed, make = Feed(2), Mock(return_value=b"state")
+    feed.publish_lazily([], make)
+    assert make.call_count == 0
+    assert [feed.enter(None).new_events() for _ in range(2)] == [b"state"] * 2
+    assert make.call_count == 1
+    feed.publish_lazily([], make)
+    assert make.call_count == 2
 
 
 def test_viewers_are_bounded(shop: Frontend) -> None:
