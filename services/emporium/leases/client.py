@@ -9,7 +9,7 @@ import threading
 from collections.abc import Callable, Iterable
 from typing import Protocol
 
-from emporium.contracts.leaders import LeaderWatch
+from emporium.contracts.leaders import NO_REPLICA, LeaderWatch
 from emporium.leases.holder import LeaseHolder, Outgoing
 from emporium.ops.clock import SYSTEM, Clock
 from emporium.ops.telemetry import logs
@@ -53,6 +53,7 @@ class CacheClient:
         self._holder = holder
         self._streams = streams
         self._leader = LeaderWatch(CATALOG, failure_timeout_ms)
+        self._asked = NO_REPLICA  # the leader at the last tick
         self._on_invalidation = on_invalidation
         self._clock = clock
         self._lock = threading.Lock()
@@ -122,9 +123,8 @@ class CacheClient:
     def _on_heartbeat(self, heartbeat: Heartbeat) -> None:
         now = self._clock.now_ms()
         with self._lock:
-            before = self._leader.leader(now)
             self._leader.observe(heartbeat, now)
-            changed = self._leader.leader(now) != before
+            changed = self._leader.leader(now) != self._asked
         if changed:
             self.ticker.wake()
 
@@ -147,7 +147,8 @@ class CacheClient:
     def _tick(self) -> float:
         with self._lock:
             now = self._clock.now_ms()
-            self._send(self._holder.tick(now, self._leader.leader(now)))
+            self._asked = self._leader.leader(now)
+            self._send(self._holder.tick(now, self._asked))
             wait_ms = self._holder.wake_at() - now
         return min(max(wait_ms, SHORTEST_WAIT_MS), LONGEST_WAIT_MS)
 

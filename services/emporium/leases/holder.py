@@ -44,6 +44,7 @@ import math
 from collections import OrderedDict
 from collections.abc import Iterable
 from dataclasses import dataclass
+from functools import lru_cache
 
 from emporium.replication.messages import (
     Granted,
@@ -86,6 +87,11 @@ def epoch_of(session: str) -> float:
     """The epoch that a session names. A name of another form is taken for a newer one."""
     number = session.split("-")[-NUMBERS_IN_A_NAME:][0]
     return int(number) if number.isdecimal() else math.inf
+
+
+@lru_cache(maxsize=8)  # every invalidation names its session
+def _leadership_of(session: str) -> tuple[str, float]:
+    return group_of(session), epoch_of(session)
 
 
 @dataclass(slots=True)
@@ -194,14 +200,14 @@ class LeaseHolder:
     def receive(self, replica: int, message: object, now: float) -> Outgoing:
         """Take a message of a catalog replica. Returns the messages to send."""
         match message:
+            case Invalidate():
+                return self._invalidate(replica, message)
             case Granted(lease_ms=lease_ms) if lease_ms <= 0:
                 return self._take_up(replica, message, now)
             case Granted():
                 self._granted(replica, message, now)
             case NotGranted():
                 self._not_granted(message, now)
-            case Invalidate():
-                return self._invalidate(replica, message)
             case _:
                 pass  # of a later version, or not for holders
         return []
@@ -300,9 +306,9 @@ class LeaseHolder:
     # --- minimum indexes ---
 
     def _invalidate(self, replica: int, message: Invalidate) -> Outgoing:
-        of_this_group = group_of(message.session) == self._group
-        if of_this_group and epoch_of(message.session) >= self._epoch:
-            for key in message.keys:
+        group, epoch = _leadership_of(message.session)
+        if group == self._group and epoch >= self._epoch:
+            for key in dict.fromkeys(message.keys):  # a batch names an item once per order
                 self._make_old(key, message.index)
         else:
             self.drop(message.keys)

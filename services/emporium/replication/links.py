@@ -58,6 +58,7 @@ class Links:
         for link in vitals.links:
             if (link.role, link.replica) == self.own:
                 self._on_echo(peer, link)
+                break
 
     def _on_echo(self, peer: _Peer, link: Link) -> None:
         if link.echo not in self._sent:
@@ -67,7 +68,7 @@ class Links:
                 peer.unanswered = 0
         elif link.echo > peer.echoed:
             peer.echoed, peer.unanswered = link.echo, 0
-            peer.samples.append(max(0.0, peer.received - link.echo - link.held_ms))
+            peer.samples.append(round(max(0.0, peer.received - link.echo - link.held_ms), 1))
 
     def report(self, now: float) -> tuple[Link, ...]:
         """The links for the vitals that are sent at `now`."""
@@ -87,7 +88,7 @@ class Links:
         peer = self._peers.get(name)
         if peer is None or self._silent(peer, now) or peer.unanswered > MAX_UNANSWERED:
             return UNREACHABLE
-        return round(min(peer.samples, default=0.0), 1)
+        return min(peer.samples) if peer.samples else 0.0
 
     def one_way(self, name: Name, now: float) -> bool:
         """Whether the peer's messages arrive here, but ours do not arrive there."""
