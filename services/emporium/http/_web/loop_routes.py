@@ -27,6 +27,7 @@ from emporium.http._web.current import LOOP_REQUEST, LoopRequest
 from emporium.http._web.limits import Limits
 from emporium.http._web.replies import Reply, encoded_reply
 from emporium.http._web.request_spans import ROUTE
+from emporium.http._web.url_cache import cached_if_short
 from emporium.ops.clock import SYSTEM
 from emporium.ops.coroutines import run_blocking
 from emporium.ops.errors import Overloaded
@@ -89,6 +90,10 @@ class _Match(NamedTuple):
     arguments: Mapping[str, Any]
 
 
+async def _left_to_flask() -> None:
+    return None
+
+
 class LoopRoutes:
     """Serves the `async_route`s of an app from `make_app`."""
 
@@ -98,27 +103,32 @@ class LoopRoutes:
         self._traced: Traced = app.extensions[TRACED]
         self._checks = tuple(app.before_request_funcs[None])
         self._urls = app.url_map.bind("")
-        self._match = functools.lru_cache(REMEMBERED_PATHS)(self._find)
+        self._match = cached_if_short(self._find, REMEMBERED_PATHS)
         self._tracer = tracing.tracer()
 
-    async def respond(self, environ: WSGIEnvironment) -> Reply | None:
+    def respond(self, environ: WSGIEnvironment) -> Coroutine[Any, Any, Reply | None]:
         """The response, or None if the request is for Flask."""
         method, match = environ["REQUEST_METHOD"], None
         known = method == "GET" and self._known.knows(environ)
         if not (known and may_skip_checks(self.limits, environ)):
-            match = environ.get(_MATCH) or self._match(method, environ["PATH_INFO"])
+            match = environ.get(_MATCH) or self._match(environ["PATH_INFO"], method)
             if match is None:
-                return None
+                return _left_to_flask()
         if self._tracer is None:
-            return await self._run(match, environ)
-        with request_spans.request_span(self._tracer, environ) as responded:
+            return self._run(match, environ)
+        return self._run_in_span(self._tracer, match, environ)
+
+    async def _run_in_span(
+        self, tracer: tracing.Tracer, match: _Match | None, environ: WSGIEnvironment
+    ) -> Reply | None:
+        with request_spans.request_span(tracer, environ) as responded:
             if reply := await self._run(match, environ):
                 responded(reply.status)
             return reply
 
     def line_for(self, environ: WSGIEnvironment) -> Line | None:
         """Route a POST request, and return the line in which it must wait, if any."""
-        match = environ[_MATCH] = self._match("POST", environ["PATH_INFO"])
+        match = environ[_MATCH] = self._match(environ["PATH_INFO"], "POST")
         queue = match.view.queue if match else None
         return queue.line if queue and queue.admits(environ) else None
 
@@ -139,7 +149,7 @@ class LoopRoutes:
             replies.append(Reply(shared.status, headers, shared.body))
         return replies
 
-    def _find(self, method: str, path: str) -> _Match | None:
+    def _find(self, path: str, method: str) -> _Match | None:
         try:
             decoded = path.encode("latin-1").decode(errors="replace")
             rule, arguments = self._urls.match(decoded, method, return_rule=True)

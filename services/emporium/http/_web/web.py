@@ -15,7 +15,6 @@ import re
 import urllib.parse
 from collections import Counter
 from collections.abc import Mapping
-from functools import lru_cache
 from typing import Any, Final, Protocol
 
 from flask import Response, current_app, request
@@ -24,6 +23,7 @@ from werkzeug.exceptions import (
     RequestEntityTooLarge,
     UnsupportedMediaType,
 )
+from werkzeug.wrappers import Request
 
 from emporium.contracts.edition import SHOP
 from emporium.contracts.text import RULE, is_text
@@ -33,6 +33,7 @@ from emporium.http._web import access, audit, cross_site, documents
 from emporium.http._web.current import current_request, header
 from emporium.http._web.limits import Limits as Limits  # noqa: PLC0414 (a public name of this module)
 from emporium.http._web.named_tokens import NamedTokens
+from emporium.http._web.url_cache import cached_if_short
 from emporium.ops import errors
 from emporium.ops.config.settings import CommonSettings
 from emporium.ops.telemetry._audit_log import AuditLog
@@ -171,8 +172,7 @@ def form_fields(query: bytes, *known: str) -> dict[str, str]:
     return found
 
 
-@lru_cache(REMEMBERED_QUERIES)
-def _pairs(query: bytes) -> tuple[tuple[str, str], ...]:
+def _parse_query(query: bytes) -> tuple[tuple[str, str], ...]:
     try:
         pairs = urllib.parse.parse_qsl(
             query.decode("ascii"),
@@ -186,6 +186,9 @@ def _pairs(query: bytes) -> tuple[tuple[str, str], ...]:
             "query", f"the query string must be at most {MOST_PARAMETERS} name=value pairs in UTF-8"
         ) from None
     return tuple(pairs)
+
+
+_pairs: Final = cached_if_short(_parse_query, REMEMBERED_QUERIES)
 
 
 def path_after(prefix: str, field: str, decoded: str) -> str:
@@ -218,9 +221,10 @@ def body(*kinds: str) -> bytes:
     """The body, whose type is one of `kinds`. Raises the errors for 413 and 415."""
     if not has_type(*kinds):
         raise UnsupportedMediaType(f"Content-Type must be {' or '.join(filter(None, kinds))}")
-    if (encoding := header("Content-Encoding")) is not None and encoding.lower() != "identity":
+    current = current_request()
+    if current.environ.get("HTTP_CONTENT_ENCODING", "identity").lower() != "identity":
         raise UnsupportedMediaType("the body must not be compressed")
-    return _body()
+    return _body(current)
 
 
 def json_fields(content: bytes, *known: str) -> dict[str, Any]:
@@ -248,10 +252,9 @@ def reject_unknown_fields(
             raise errors.BadRequest(prefix + name[:64], detail)
 
 
-def _body() -> bytes:
+def _body(current: Request) -> bytes:
     """The whole body. Raises the error for 413 also when no length was announced: Flask would cut
     such a body without an error."""
-    current = current_request()
     limit = current.max_content_length
     if current.content_length is not None or limit is None:
         return current.get_data(cache=False)
