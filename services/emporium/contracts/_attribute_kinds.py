@@ -10,7 +10,7 @@ from abc import ABC, abstractmethod
 from contextlib import suppress
 from dataclasses import astuple, dataclass, replace
 from datetime import UTC, datetime, timedelta
-from functools import cache
+from functools import cache, lru_cache
 from typing import Annotated, Any, Final, get_args, get_origin
 
 import msgspec
@@ -225,8 +225,12 @@ class _Uses(Kind):
 
 def time_text(stamp_ms: int) -> str:
     """A time in ms since 1970, in RFC 3339 format."""
-    moment = _EPOCH + stamp_ms * _MILLISECOND
-    return moment.isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    return f"{_second_text(stamp_ms // 1000)}.{stamp_ms % 1000:03}Z"
+
+
+@lru_cache(64)
+def _second_text(seconds: int) -> str:
+    return (_EPOCH + timedelta(seconds=seconds)).isoformat().removesuffix("+00:00")
 
 
 Flag = Annotated[bool, Meta(), _Flag()]

@@ -127,6 +127,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
             audit.begin_write(limits, cancels=True)
         del body  # thousands of requests may wait below
         web.allow_purchase(limits, purchase.request_id)
+        await next_pass()
         order, repeated, headers = await _place(dependencies, purchase, started)
         public_keys.note_outcome(limits, order, repeated=repeated)
         if replaces and not repeated and isinstance(purchase, PlaceOrder):
@@ -214,18 +215,17 @@ async def _place(
     dependencies: FrontendDependencies, purchase: Purchase | PlaceOrder, started: float
 ) -> tuple[Sale, bool, dict[str, str]]:
     order: Sale
-    await next_pass()
     async with single_permit():
         outcome, timings = await dependencies.writer.order_async(purchase)
         await next_pass()
         match outcome:
-            case OrderResult():
-                order, repeated = outcome.order, outcome.repeated
-            case OrderRecorded() if outcome.repeated:  # its state may have changed since
+            case OrderRecorded() if not outcome.repeated:
+                order, repeated = as_order(outcome.sale), False
+            case OrderRecorded():  # its state may have changed since
                 orders = OrderReader(dependencies.cluster, dependencies.reader)
                 order, repeated = await orders.current(outcome.sale), True
-            case OrderRecorded():
-                order, repeated = as_order(outcome.sale), False
+            case OrderResult():
+                order, repeated = outcome.order, outcome.repeated
             case _:
                 raise _error_of(outcome, purchase)
     headers = write_headers(timings, dependencies.clock.now_ms() - started)
@@ -266,6 +266,7 @@ async def _settle_route(
         access.reject_invalid_token(dependencies.limits)
     await next_pass()
     result, timings = await _settle(dependencies, viewer, change, proof)
+    await next_pass()
     headers = write_headers(timings, dependencies.clock.now_ms() - started)
     order = viewer.view(result.order)
     if result.repeated:

@@ -9,7 +9,7 @@ all frontends together had are exact.
 from __future__ import annotations
 
 import threading
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final, Self
@@ -39,7 +39,7 @@ class _Second:
     refused: int = 0
     unknown: int = 0
     reads: int = 0
-    latencies: Counter[int] = field(default_factory=Counter)
+    latencies: dict[int, int] = field(default_factory=lambda: defaultdict(int))
     decided: list[tuple[int, int]] = field(default_factory=list)
 
     def report(self, at: int) -> SalesSecond:

@@ -72,9 +72,7 @@ def make_app(
     app.before_request(partial(_admit, limits))
     app.extensions[audit.LIMITS] = limits
     if limits.private:
-        app.before_request(partial(private_store.require_token, limits))
         app.after_request(private_store.forbid_caching)
-    app.before_request(_raise_failed)
 
     def ready(environ: WSGIEnvironment) -> ReadyAnswer | None:
         return ready_answers(environ) if may_skip_checks(limits, environ) else None
@@ -99,20 +97,18 @@ def _name_route(_endpoint: str | None, _values: dict[str, Any] | None) -> None:
 
 
 def _admit(limits: Limits) -> None:
-    """Audits writes. Raises Forbidden for another host name, and for another site's page."""
+    """Audits writes. Raises Forbidden for another host name or another site's page, Unauthorized in
+    a private store, and the error of a request that has failed already."""
     environ = current_request().environ
     if cross_site.foreign_host(environ, limits.hosts):
         raise errors.Forbidden(cross_site.FOREIGN_HOST)
     if environ["REQUEST_METHOD"] not in cross_site.SAFE_METHODS:
         refuse_foreign_pages()
         audit.begin_write(limits)
-
-
-def _raise_failed() -> None:
-    """Raise the error of a request that has failed already."""
-    error = current_request().environ.get(_FAILED)
-    if error is not None:
-        raise error
+    if limits.private:
+        private_store.require_token(limits)
+    if _FAILED in environ:
+        raise environ[_FAILED]
 
 
 class RestOfPath(BaseConverter):

@@ -33,6 +33,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Final, TextIO
 
+from emporium.contracts._attribute_kinds import time_text
 from emporium.contracts.text import in_a_line
 
 ROOT: Final = "emporium"
@@ -111,12 +112,11 @@ class LineFormatter(logging.Formatter):
     def format(self, record: logging.LogRecord) -> str:
         """The line, without its end."""
         values = getattr(record, "fields", {})
-        if record.exc_info:
-            error = f" error={quoted(self.formatException(record.exc_info))}"
-        else:
-            error = ""
         stamp_ms, source = round(record.created * 1e6) // 1000, (record.name, record.levelname)
-        return self.line(stamp_ms, source, trace_id(), record.getMessage(), values) + error
+        line = self.line(stamp_ms, source, trace_id(), record.getMessage(), values)
+        if record.exc_info:
+            line += f" error={quoted(self.formatException(record.exc_info))}"
+        return line
 
     def line(
         self,
@@ -129,15 +129,10 @@ class LineFormatter(logging.Formatter):
         """Like `format`, without a record. `source` has the names of the logger and the level."""
         name, level = _source_text(*source)
         return (
-            f"time={_second_text(stamp_ms // 1000)}.{stamp_ms % 1000:03}Z level={level}"
+            f"time={time_text(stamp_ms)} level={level}"
             f" {self._process} trace_id={id_in(trace) or quoted(trace or '-')}"
             f" logger={name} message={quoted(message)}"
         ) + "".join([f" {key}={quoted(value)}" for key, value in values.items()])
-
-
-@lru_cache(4)
-def _second_text(seconds: int) -> str:
-    return time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(seconds))
 
 
 @lru_cache(64)
