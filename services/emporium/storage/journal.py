@@ -124,6 +124,7 @@ class Journal:
         self._high_water = HighWaterMark(folder / HIGH_WATER_MARK)
         self._state = rows.JournalState(incarnation="")
         self._since_checkpoint = 0  # pages written since the last checkpoint, as an estimate
+        self._attempted = False  # a write has begun and has not committed
 
     @property
     def counter(self) -> int:
@@ -326,7 +327,7 @@ class Journal:
     def _put_fetched(self, connection: sqlite3.Connection, persist: Persist) -> None:
         """Write rows that no state counts yet, without waiting for the disk: after a power cut the
         last ones are fetched again. The next transaction that waits brings them there first."""
-        connection.rollback()  # as in `_transact`
+        connection.rollback()  # a read or a failed attempt
         connection.execute("PRAGMA synchronous = NORMAL")
         connection.execute("BEGIN IMMEDIATE")
         self._since_checkpoint += row_table.put_rows(
@@ -336,10 +337,13 @@ class Journal:
         connection.execute("PRAGMA synchronous = FULL")
 
     def _transact(self, connection: sqlite3.Connection, persist: Persist) -> rows.JournalState:
-        # End the read of the rows, or a failed attempt: SQLite does not wait for the write lock
-        # inside a read transaction.
-        connection.rollback()
-        connection.execute("BEGIN IMMEDIATE")
+        """Continue the transaction that a read of the rows has begun. SQLite does not wait for the
+        write lock inside it, so a retry begins a new transaction."""
+        if self._attempted:
+            connection.rollback()
+        self._attempted = True
+        if not connection.in_transaction:
+            connection.execute("BEGIN IMMEDIATE")
         state = rows.JournalState(*self._state.values())  # a copy, since the attempt may fail
         state.counter += 1
         if persist.fence is not None:
@@ -371,6 +375,7 @@ class Journal:
         values = state.values()
         connection.execute(rows.UPDATE_STATE, (*values, rows.checksum(*values)))
         connection.execute("COMMIT")
+        self._attempted = False
         self._since_checkpoint += _PAGES_A_WRITE
         return state
 

@@ -143,6 +143,25 @@ def test_restart_does_not_accept_a_substitute(journal, history, tmp_path, how):
     assert open_folder(data).outcome == AMNESIAC
 
 
+def test_write_after_a_read_survives_a_commit_of_another_program(journal, history):
+    """The read's snapshot is stale, so its transaction cannot take the write lock."""
+    assert journal.table.last == 0
+    with contextlib.closing(connect(journal.path)) as other:
+        other.execute("PRAGMA user_version = 1")
+    journal.write(history.append())
+    journal.close()
+    assert open_folder(journal.path.parent).durable.entries == history.kept()
+
+
+def test_reads_between_writes_do_not_make_the_write_ahead_log_grow(journal, history, monkeypatch):
+    """SQLite reuses the log only if no transaction still reads from it."""
+    monkeypatch.setattr("emporium.storage.journal._CHECKPOINT_PAGES", 10)
+    for _ in range(40):
+        journal.table.find("key")
+        journal.write(history.append())
+    assert journal.path.with_name(f"{JOURNAL}-wal").stat().st_size < 30 * 4_096
+
+
 def test_checkpoint_by_another_program_is_harmless(journal, history):
     """It modifies the file but not the contents."""
     with contextlib.closing(connect(journal.path)) as other:
