@@ -67,6 +67,11 @@ class Predecessor:
         """Whether the successor may have the freed units beyond the item's capacity and limit."""
         return not self.lapsed or item.attributes.capacity is None
 
+    def reusable(self, item: Item) -> int:
+        """The freed units that the successor may have in addition to the stock."""
+        freed = self.freed(item)
+        return freed if self.keeps_claim(item) else max(freed - item.attributes.uncounted_units, 0)
+
     def kept(self, item: str, quantity: int) -> Line | None:
         """The item's line, unless this quantity increases it."""
         line = self.lines.get(item)
@@ -150,16 +155,23 @@ class SaleRule:
                 return self.explained(found, cart)
             if side == SELL and sells_within_stock and basket.ordered[item.item] > item.stock:
                 return Rejection(STOCK_LIMIT, position)
-            for used, _ in (
-                self._uses(item.item, basket.ordered[item.item], old) if basket.uses else ()
-            ):
-                other = inventory.get(used)  # a recovered ledger can end inside an item batch
-                if other is None or (other.attributes.uses and self._is_invalid(item)):
-                    return Rejection(shop.NOT_ON_SALE, position)
-                if found := _short(other, position, basket, owned, side):
-                    return self.explained(found, cart, used)
+            if basket.uses and (found := self._used_short(position, cart, basket, owned, side)):
+                return found
         if cart.hold_seconds and self._other_holds(old) >= shop_limits.MAX_OPEN_HOLDS:
             return Rejection(shop.HOLD_LIMIT, value=shop_limits.MAX_OPEN_HOLDS)
+        return None
+
+    def _used_short(
+        self, position: int, cart: PlaceOrder, basket: Basket, owned: dict[str, int], side: str
+    ) -> Rejection | None:
+        """Whether the items that a line uses allow it."""
+        item = self._inventory[cart.lines[position].item]
+        for used, _ in self._uses(item.item, basket.ordered[item.item], basket.old):
+            other = self._inventory.get(used)  # a recovered ledger can end inside an item batch
+            if other is None or (other.attributes.uses and self._is_invalid(item)):
+                return Rejection(shop.NOT_ON_SALE, position)
+            if found := _short(other, position, basket, owned, side):
+                return self.explained(found, cart, used)
         return None
 
     def _other_holds(self, old: Predecessor | None) -> int:
@@ -252,15 +264,14 @@ def _short(
     if side == SELL:
         room = MOST_STOCK - item.stock - item.held if item.attributes.capacity is None else 0
         return Rejection(STOCK_LIMIT, position) if quantity > room else None
-    freed, has_claim = (old.freed(item), old.keeps_claim(item)) if old else (0, True)
     if limit := item.limit_per_customer:
-        added = quantity - (freed if old and old.order.customer == basket.customer else 0)
-        is_checked = added > 0 or not has_claim
+        added = quantity - (old.freed(item) if old and old.order.customer == basket.customer else 0)
+        is_checked = added > 0 or (old and not old.keeps_claim(item))
         if is_checked and (not basket.customer or owned[item.item] + added > limit):
             reason = shop.CUSTOMER_LIMIT if basket.customer else shop.CUSTOMER_REQUIRED
             return Rejection(reason, position, limit)
-    reusable = freed if has_claim else max(freed - item.attributes.uncounted_units, 0)
-    if quantity > item.stock + reusable:
+    available = item.stock + old.reusable(item) if old else item.stock
+    if quantity > available:
         # Cancellations can raise the stock beyond what the rejection table can store.
-        return Rejection(OUT_OF_STOCK, position, min(item.stock + reusable, MOST_STOCK))
+        return Rejection(OUT_OF_STOCK, position, min(available, MOST_STOCK))
     return None

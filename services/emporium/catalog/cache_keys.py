@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from functools import lru_cache
+from itertools import filterfalse
 
 from emporium.catalog.inventory import Item
 from emporium.contracts.cache_requests import LISTS, item_key, topic_key
@@ -29,14 +30,6 @@ def _keys_of(item: str, topic: str) -> tuple[str, ...]:
 def merged(keys: Iterable[str]) -> tuple[str, ...]:
     """The keys of several orders as one invalidation. An item's key stays once per order, because
     the cache's activity log has a line for each sale."""
-    items: list[str] = []
-    lists: dict[str, None] = {}
-    prefix = item_key("")
-    for key in keys:
-        if key in lists:
-            continue
-        if key.startswith(prefix):
-            items.append(key)
-        else:
-            lists[key] = None
-    return (*items, *lists)
+    keys, prefix = list(keys), item_key("")
+    lists = dict.fromkeys([key for key in dict.fromkeys(keys) if not key.startswith(prefix)])
+    return (*filterfalse(lists.__contains__, keys), *lists)

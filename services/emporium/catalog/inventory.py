@@ -47,6 +47,7 @@ _ATTRIBUTES = "attributes"  # a further column, while any item has some
 _BYTES_AROUND = 120  # per item in addition to its texts, whose characters may be escaped
 _ITEM_FIELDS = 9  # see `Item.row`
 _DIGEST_BYTES = 16
+_new_hash = hashlib.blake2b(digest_size=_DIGEST_BYTES).copy  # faster than the constructor
 _MAX_STALE = 256
 _MODULUS = 1 << (8 * _DIGEST_BYTES)
 
@@ -57,8 +58,9 @@ class BrokenInventory(RuntimeError):
 
 def text_hash(text: str) -> int:
     """A 128 bit hash of `text`. The sum of such hashes is the digest of a set."""
-    data = text.encode("utf-8", "surrogatepass")  # a lone surrogate must not raise in `apply`
-    return int.from_bytes(hashlib.blake2b(data, digest_size=_DIGEST_BYTES).digest(), "big")
+    hashed = _new_hash()
+    hashed.update(text.encode("utf-8", "surrogatepass"))  # a lone surrogate must not stop `apply`
+    return int.from_bytes(hashed.digest(), "big")
 
 
 def add_hash(total: int, number: int) -> int:

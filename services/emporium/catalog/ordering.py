@@ -187,7 +187,7 @@ class Ordering:
             previous = before.order.state
         state = EXPIRED if previous == HELD and order.expires_at <= stamp else request.state
         event, updates = self._transition(index, stamp, placed, previous, state)
-        keys = self.keys([line.item for line in order.lines])
+        keys = cache_keys([self._inventory[line.item] for line in order.lines])
         settled = self._ledger.shifts.moved(order_of(placed, state), placed.number)
         return Outcome(_result(settled, event, repeated=False), keys, updates)
 

@@ -15,6 +15,7 @@ Invariants
 from __future__ import annotations
 
 import hashlib
+import itertools
 from collections.abc import Callable, Container, Iterator, Sequence
 from typing import Any
 
@@ -419,8 +420,8 @@ class CatalogState:
         outcomes = [self._handle(index, each) for each in batch.commands]
         return Outcome(
             tuple([outcome.fact for outcome in outcomes]),
-            merged([key for outcome in outcomes for key in outcome.keys]),
-            tuple([fact for outcome in outcomes for fact in outcome.activity]),
+            merged(itertools.chain.from_iterable([outcome.keys for outcome in outcomes])),
+            tuple(itertools.chain.from_iterable([outcome.activity for outcome in outcomes])),
         )
 
     def prefetch(self, requests: Sequence[Any]) -> None:
@@ -428,7 +429,8 @@ class CatalogState:
         if requests[1:]:
             new = [each for each in requests if isinstance(each, (TakeStock, shop.PlaceOrder))]
             self.rows.prefetch([each.request_id for each in new])
-            self.ordering.prefetch(new)
+            if carts := [each for each in new if type(each) is not TakeStock]:
+                self.ordering.prefetch(carts)
 
     def _apply_expiry(self, index: int, command: shop.ExpireHolds | ExpireBatch) -> Outcome:
         self._advance(command.stamp)
