@@ -100,7 +100,7 @@ class JournalState:
         """The vote in the core's form."""
         return VotedFor(self.voted_epoch, self.candidate)
 
-    def values(self) -> tuple[object, ...]:
+    def values(self) -> tuple[str, int, int, int, int, str, int, str, str, int]:
         """The columns in the table's order, without the checksum."""
         return (
             self.incarnation,
