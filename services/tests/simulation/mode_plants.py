@@ -141,8 +141,8 @@ MODE_PLANTS = (
         Leadership,
         "commit_majority",
         _truncated_and_failed,
-        193,
-        "raft",
+        2,
+        "lossy raft",
         shows="differs from the leader's",
     ),
     Plant(

@@ -211,6 +211,15 @@ PROFILES: dict[str, dict[str, object]] = {
     "rush": {"clients": 4, "think_ms": 3.0, "fault_ms": 1_500.0},
 }
 PROFILES["conference"] = {**PROFILES["shop"], "conference": True, "fault_ms": 2_500.0}
+PROFILES["lossy raft"] = {
+    **PROFILES["three"],
+    "catalog_mode": "raft",
+    "order_mode": "raft",
+    "loss": 0.2,
+    "clients": 4,
+    "think_ms": 5.0,
+    "faults": {"receive_nothing": 1},
+}
 PROFILES["rooms"] = {**PROFILES["conference"], "rooms": True}
 PROFILES["short pages"] = {**PROFILES["conference"], "small_limits": True}
 

@@ -28,7 +28,6 @@ NOT_SHOWN: dict[str, dict[str, str]] = {
 """By mode and name: why a bug can't be seen."""
 FIRST_SEEDS: dict[str, dict[str, int]] = {
     "leader": {
-        "a confirm after expiry": 154,
         "accept an old fill": 172,
         "length-only log sync": 30,
         "a lost part of the ledger counts as received": 2,

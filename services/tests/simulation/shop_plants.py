@@ -271,7 +271,8 @@ SHOP_PLANTS = (
         (Ordering, "settle"),
         _confirms_late,
         "confirmed after its expiry",
-        7,
+        11,
+        "conference",
     ),
     _plant(
         "a stale state",
