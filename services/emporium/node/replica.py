@@ -96,6 +96,7 @@ class Running:
     driver: Driver
     transport: StreamTransport
     keeps_up: Callable[[], bool] = lambda: False
+    version: Callable[[], object] = object
 
 
 Assemble = Callable[[], Running | HaltedReplica]
@@ -280,6 +281,11 @@ class ReplicaHandle:
         running = self._running
         return running.driver.step_age_ms if running is not None else 0.0
 
+    def state_version(self) -> object:
+        """A value that changes with the applied state. Reading it takes no step."""
+        running = self._running
+        return running.version() if running is not None else None
+
     def log_activity(self, fact: object) -> None:
         """Log a fact of `contracts.activity`."""
         self._activity.write(fact)
@@ -460,7 +466,7 @@ def build_replica(
     _in_background(handle.copy_what_it_lacks)
     lifecycle.on_leave(handle.leave)
     lifecycle.on_stop(handle.close)
-    start_tables(handle, settings, edition, lifecycle)
+    start_tables(handle, settings, edition, lifecycle, handle.state_version)
     return handle
 
 
@@ -548,7 +554,9 @@ def _assemble(
         driver.stop()
         folder.close()
         raise
-    return Running(folder, driver, transport, partial(_gauges.keeps_up, core.replica))
+    state = core.replica
+    keeps_up = partial(_gauges.keeps_up, state)
+    return Running(folder, driver, transport, keeps_up, lambda: (state.group, state.applied))
 
 
 def _data_folder(

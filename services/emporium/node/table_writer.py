@@ -157,7 +157,7 @@ class OrdersFile:
 
 class TableWriter:
     """The thread of one replica. `folder` is that of the activity logs, or with `direct` the
-    directory of the file itself."""
+    directory of the file itself. `version` returns a value that changes with the applied state."""
 
     def __init__(
         self,
@@ -169,9 +169,12 @@ class TableWriter:
         *,
         direct: bool = False,
         decimals: int = 2,
+        version: Callable[[], object] = object,
     ) -> None:
         self._table = edition.items_table if role == "catalog" else edition.orders_table
-        self._replica = replica
+        self._replica, self._version = replica, version
+        self._asked: object = None  # the last request, with the version before it
+        self._response: object = None
         directory = folder if direct else output_directory(folder, f"{role}-{number}")
         self._path = directory / self._table.file
         self._data_directory = folder.parent  # once deleted, it must stay deleted
@@ -199,7 +202,7 @@ class TableWriter:
             if not self._path.exists():
                 self._path.parent.mkdir(parents=self._data_directory.is_dir(), exist_ok=True)
                 _write(self._path, [self._table.header])
-            self._file.update(lambda payload: self._replica.ask(payload, ASK_MS)[0])
+            self._file.update(self._ask)
             self._troubled = False
         except EmporiumError:  # it doesn't serve yet, or has too much to do
             pass
@@ -210,9 +213,19 @@ class TableWriter:
             self._troubled = True
         return max(INTERVAL_MS, self._share * (SYSTEM.processor_ms() - started))
 
+    def _ask(self, payload: object) -> object:
+        """An unchanged replica is not woken to repeat its last response."""
+        if (asked := (payload, self._version())) != self._asked:
+            self._response, self._asked = self._replica.ask(payload, ASK_MS)[0], asked
+        return self._response
+
 
 def start_tables(
-    replica: Askable, settings: ReplicaSettings, edition: Edition, lifecycle: Lifecycle
+    replica: Askable,
+    settings: ReplicaSettings,
+    edition: Edition,
+    lifecycle: Lifecycle,
+    version: Callable[[], object] = object,
 ) -> None:
     """Keep the replica's CSV file up to date until the process stops, if it has a place for one."""
     direct = not settings.output_dir
@@ -223,6 +236,7 @@ def start_tables(
         *(replica, settings.role, settings.replica, edition, folder),
         direct=direct,
         decimals=settings.price_decimals,
+        version=version,
     )
     writer.start()
     lifecycle.on_stop(writer.stop)

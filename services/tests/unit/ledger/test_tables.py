@@ -155,6 +155,20 @@ def test_dropping_old_orders_reads_no_row_again(tmp_path, monkeypatch):
         assert min(orders.asked) == read
 
 
+def test_an_unchanged_replica_is_not_asked(tmp_path):
+    """A list that takes several updates is still completed, and a change is noticed."""
+    orders = Orders(PAGE * PAGES + 1)
+    writer = TableWriter(orders, "order", 0, edition(), tmp_path, version=lambda: orders.count)
+    for _ in range(2):
+        for _ in range(3):
+            writer.tick()
+        orders.asked.clear()
+        writer.tick()
+        assert not orders.asked
+        assert (tmp_path / "order0" / "orders.csv").read_text() == rows(orders.count)
+        orders.count += 1
+
+
 def test_a_write_that_fails_is_made_good(tmp_path: Path) -> None:
     """No order is missing or there twice."""
     orders = Orders(3)
