@@ -92,5 +92,5 @@ def joined(bodies: Sequence[bytes]) -> Iterator[bytes]:
 def _flush() -> None:
     bodies = _thread.bodies
     while bodies:
-        send, records = bodies.popitem()
-        send(records)
+        send = next(iter(bodies))  # in order, because a step sends its urgent messages first
+        send(bodies.pop(send))

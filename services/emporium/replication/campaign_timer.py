@@ -83,6 +83,14 @@ class CampaignTimer:
             return start  # the delay is computed when it matters, not in every step
         return start + self.policy.campaign_delay(self.view())
 
+    def wake_at(self) -> float:
+        """`due`, or just after a peer's timeout during the delay, which may improve the rank."""
+        replica = self.replica
+        if replica.now < self.delay_start():
+            return self.due()
+        heard = [peer.received for peer in replica.peers.values() if replica.alive(peer)]
+        return min(self.due(), min(heard, default=math.inf) + replica.timeout + 1.0)
+
     def delay_start(self) -> float:
         """When the delay of the mode begins."""
         replica = self.replica

@@ -78,8 +78,11 @@ _ROUTINE_EVENTS: Final = frozenset(
 )
 """These can only postpone supervision, unless they change the role or a peer's incarnation."""
 _EARLY_HEARTBEAT: Final = 1 / 8
-"""A heartbeat that is due within this part of its interval leaves with a round, so that the
-followers wake once for both."""
+"""A heartbeat leaves with every periodic round, and with any other round if it is due within this
+part of its interval. The followers then wake once for both."""
+_HEARTBEAT_GRACE: Final = 1 / 16
+"""A follower sends its heartbeat when the leader's arrives, which saves it a step. Its own timer
+waits this part of an interval longer, or it would usually come first."""
 
 
 class Core:
@@ -308,11 +311,12 @@ class Core:
         self.leadership.commit_majority()
         self._apply()
         self._confirm()
+        periodic = self.replica.open and self.replica.now >= self.leadership.rounds.next
         if self.replicator.flush():
             self._confirm()  # a lone voter confirms its rounds when it sends them
-            early_ms = _EARLY_HEARTBEAT * self.replica.settings.heartbeat_interval_ms
-            if self._next_heartbeat - self.replica.now <= early_ms:
-                self._heartbeat_now()
+            self._heartbeat_early(1 if periodic else _EARLY_HEARTBEAT)
+        if self.replica.transferring:  # this step's commit may have drained the queue
+            self._follow(self.transfer.go_on())
 
     def _replicate_as_follower(self) -> None:
         self.reads.tick()
@@ -496,6 +500,8 @@ class Core:
             peer.steady_since = replica.now
         if heartbeat.leading:
             self._observe_leader(peer.id, heartbeat.epoch, transferring=heartbeat.gives_way)
+            if peer.id == replica.known_leader and replica.caught_up:
+                self._heartbeat_early(1 / 2)
 
     def _observe_leader(self, leader: int, epoch: int, *, transferring: bool) -> None:
         """A leader of `epoch` is alive. That ends an older leadership, and a delay of the own
@@ -584,10 +590,18 @@ class Core:
         self.applier.write_state(at_once=replaced)
 
     def _heartbeat(self) -> None:
-        self._next_heartbeat = self.replica.now + self.replica.settings.heartbeat_interval_ms
+        replica = self.replica
+        intervals = 1 + _HEARTBEAT_GRACE if replica.known_leader >= 0 else 1
+        self._next_heartbeat = replica.now + intervals * replica.settings.heartbeat_interval_ms
         self.outbox.effects.heartbeat = self.heartbeat()
         self.fitness.tick()
         self.transfer.review()
+
+    def _heartbeat_early(self, intervals: float) -> None:
+        """Send the next heartbeat in this step if it is due within so many intervals."""
+        early_ms = intervals * self.replica.settings.heartbeat_interval_ms
+        if self._next_heartbeat - self.replica.now <= early_ms:
+            self._heartbeat_now()
 
     def _heartbeat_now(self) -> None:
         """Send the next heartbeat in this step."""

@@ -65,7 +65,7 @@ class Election:
     def wake_at(self) -> float:
         """When to campaign or to give up."""
         if self.replica.state is State.FOLLOWER:
-            return self.timer.due() if self.replica.voter else math.inf
+            return self.timer.wake_at() if self.replica.voter else math.inf
         return self._until
 
     def extend(self) -> None:

@@ -313,6 +313,18 @@ def test_a_heartbeat_that_is_nearly_due_leaves_with_a_round(elapsed, sent):
     assert bool(effects.heartbeat) == sent
 
 
+@pytest.mark.parametrize(("elapsed", "sent"), [(0.2, False), (0.9, True), (1.01, True)])
+def test_a_follower_sends_its_heartbeat_when_the_leaders_arrives(elapsed, sent):
+    """Its timer waits for a slightly late leader, and extra heartbeats get no response."""
+    wired = Wired()
+    core = wired.group._processes[1].core
+    replica, interval_ms = core.replica, core.replica.settings.heartbeat_interval_ms
+    assert core.step([heartbeat_of(wired, 0)], replica.now + interval_ms, 1).heartbeat
+    arrival = replica.now + elapsed * interval_ms
+    assert arrival < core.wake_at()
+    assert bool(core.step([heartbeat_of(wired, 0)], arrival, 1).heartbeat) == sent
+
+
 def test_a_heartbeat_of_another_group_says_nothing() -> None:
     """Such a replica was not erased when the group was restored from a backup."""
     wired = Wired()
