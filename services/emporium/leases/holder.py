@@ -55,7 +55,9 @@ from emporium.replication.messages import (
     ReturnLease,
 )
 
-RENEWALS_PER_LEASE = 3
+RENEWALS_PER_LEASE = 3.25
+"""With the default times, every second renewal then comes just before the leader's heartbeat, which
+shares the steps and frames of its round."""
 MINIMUM_INDEXES_PER_COPY = 4
 NOBODY = -1
 NUMBERS_IN_A_NAME = 3  # at the end of a session's name

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.leases.holder import MINIMUM_INDEXES_PER_COPY
+from emporium.leases.holder import MINIMUM_INDEXES_PER_COPY, RENEWALS_PER_LEASE
 from emporium.replication.messages import (
     Granted,
     Invalidate,
@@ -48,7 +48,7 @@ def test_it_renews_three_times_a_lease_and_stays_in_its_session() -> None:
     """A renewal keeps the copies."""
     holder = with_lease(new_holder())
     holder.put("item:1", "x", 11, SESSION, 1)
-    assert holder.tick(LEASE / 3 - 1, 0) == []
+    assert holder.tick(LEASE / RENEWALS_PER_LEASE - 1, 0) == []
     [(_, renewal)] = holder.tick(LEASE / 3, 0)
     assert renewal == Renew("cache-0-x", SESSION, LEASE / 3)
     holder.receive(0, Granted(SESSION, 1, 10, LEASE, LEASE / 3), LEASE / 3 + 1)

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.leases.holder import MINIMUM_INDEXES_PER_COPY, group_of
+from emporium.leases.holder import MINIMUM_INDEXES_PER_COPY, RENEWALS_PER_LEASE, group_of
 from emporium.replication.messages import Granted, Invalidate, NotGranted, Renew
 from tests.support.lease_holder_bench import LEASE, SESSION, new_holder, offer, with_lease
 
@@ -90,7 +90,7 @@ def test_without_a_session_no_refusal_hurries_the_next_question() -> None:
     holder = new_holder()
     holder.tick(0, 0)
     holder.receive(0, NotGranted(1, 5), 1)
-    assert holder.wake_at() == LEASE / 3
+    assert holder.wake_at() == LEASE / RENEWALS_PER_LEASE
 
 
 def test_an_offer_that_comes_after_the_close_is_not_taken_up() -> None:
@@ -143,7 +143,7 @@ def test_renewals_follow_the_lease_that_was_granted() -> None:
     offer(holder, 0)
     holder.receive(0, Granted(SESSION, 1, 10, 3 * LEASE, 0.0), 1)
     assert holder.tick(LEASE / 3, 0) == [(0, Renew("cache-0-x", SESSION, LEASE / 3))]
-    assert holder.wake_at() == LEASE / 3 + LEASE
+    assert holder.wake_at() == LEASE / 3 + 3 * LEASE / RENEWALS_PER_LEASE
 
 
 # --- minimum indexes and copies ---
