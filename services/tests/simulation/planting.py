@@ -220,6 +220,13 @@ PROFILES["lossy raft"] = {
     "think_ms": 5.0,
     "faults": {"receive_nothing": 1},
 }
+PROFILES["few buyers"] = {  # so that a stale cache entry is read before the next order removes it
+    **PROFILES["conference"],
+    "clients": 0,
+    "shoppers": 2,
+    "frontends": 1,
+    "think_ms": 10.0,
+}
 PROFILES["rooms"] = {**PROFILES["conference"], "rooms": True}
 PROFILES["short pages"] = {**PROFILES["conference"], "small_limits": True}
 

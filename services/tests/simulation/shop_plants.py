@@ -327,6 +327,10 @@ SHOP_PLANTS = (
         *("the room that orders leave stays cached", "6.14", (item_writes.ItemWrites, "write")),
         *(_left_room_stays_cached, "stale response to QueryItem", 1, "rooms"),
     ),
+    _plant(
+        *("a replacement leaves stale cache entries", "6.9", (Ordering, "place")),
+        *(_ordered_items_only, "stale response to Query", 4, "few buyers"),
+    ),
     *(
         _plant(*each, profile="conference")
         for each in (
@@ -345,10 +349,6 @@ SHOP_PLANTS = (
             (
                 *("an expired order has two successors", "6.9", (OrderBook, "_successor")),
                 *(always(0), "should have got Rejection(reason='order_state'", 7),
-            ),
-            (
-                *("a replacement leaves stale cache entries", "6.9", (Ordering, "place")),
-                *(_ordered_items_only, "stale response to Query", 1),
             ),
             (
                 *("a cancellation ignores its condition", "6.9", (Ordering, "settle")),
