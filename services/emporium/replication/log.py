@@ -55,6 +55,7 @@ class LogBroken(Exception):
 class Log:
     """Entries after a base, in order, without a gap."""
 
+    base_index: int
     last_index: int  # the base's index if there is no entry
 
     def __init__(self, entries: Iterable[Entry] = ()) -> None:

@@ -9,13 +9,14 @@ from pathlib import Path
 
 import pytest
 
-from emporium.replication.voters import Voters, majority
+from emporium.replication.voters import majority
 from tests.mutants import accepted, command
 from tests.mutants.command import CAUGHT, ENDLESS, in_child, limit_time
 from tests.mutants.measures import measures_of
 from tests.mutants.mutations import Mutant, mutants_of
 from tests.mutants.planting import plant
 from tests.mutants.witnesses import ROOMS, Witness, sources
+from tests.support.parts import Parts
 from tests.support.repository import SERVICES
 
 SOURCE = '''
@@ -71,17 +72,19 @@ def test_a_key_does_not_depend_on_the_place(tmp_path: Path) -> None:
     assert len(set(keys)) == len(keys)
 
 
-@pytest.mark.parametrize("function", ["majority", "Voters.majority"])
-def test_a_planted_fault_changes_loaded_code(function: str) -> None:
+@pytest.mark.parametrize(
+    ("file", "function"),
+    [("replication/voters.py", "majority"), ("replication/state.py", "ReplicaState.transferring")],
+)
+def test_a_planted_fault_changes_loaded_code(file: str, function: str) -> None:
     """In a child process, a function and a property behave differently for all their users."""
-    file = "replication/voters.py"
     tree, mutants = mutants_of(SERVICES / "emporium" / file, file)
     mutant = next(each for each in mutants if each.function == function)
-    before, voters = majority(3), Voters(((0, "a"), (1, "b"), (2, "c")))
+    before, follower = majority(3), Parts().replica
 
     def changed() -> int:
         plant(mutant, tree)
-        return 0 if (majority(3), voters.majority) != (before, before) else CAUGHT
+        return 0 if majority(3) != before or follower.transferring else CAUGHT
 
     assert in_child(changed) == 0
     assert majority(3) == before
