@@ -26,6 +26,8 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, Protocol, TypeAlias
 
+from msgspec import Struct
+
 from emporium.contracts._bugs import REQUEST_FAILED
 from emporium.contracts.failures import Malformed, NotLeader, Overloaded, Unavailable
 from emporium.node._bugs import describe, is_bug
@@ -119,8 +121,7 @@ class _Shares(Protocol):
     def wake_at(self) -> float: ...
 
 
-@dataclass(slots=True)
-class _Work:
+class _Work(Struct):
     """A handler under way. `request` is None for background work."""
 
     steps: Steps | Background

@@ -6,7 +6,6 @@ knows the newest rows of the ledger before its group has recorded them.
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from collections.abc import Iterator
 from itertools import chain, islice
 
@@ -73,13 +72,7 @@ class KnownOrders:
         """The record that placed this order, if it is known."""
         if number <= self._state.orders.orders:
             return OrderBook(self._state.orders).placement(number)
-        rows = range(self._state.watermark + 1, self.newest + 1)
-        at = bisect_left(rows, number, key=self._orders_at)
-        return self._sequencer.sale(rows[at]) if at < len(rows) else None
-
-    def _orders_at(self, row: int) -> int:
-        unrecorded = self._sequencer.sale(row)
-        return 0 if unrecorded is None else order_count(unrecorded)
+        return self._sequencer.placement(number, self._state.watermark) if self.sold else None
 
     def after(self, number: int, limit: int) -> tuple[Sale, ...]:
         """At most `limit` orders with numbers above `number`, as they were placed."""

@@ -12,13 +12,14 @@ never more than BUFFER_LIMIT.
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Iterable
 
 from emporium.contracts._clock import ClockShifted
 from emporium.contracts.catalog_requests import LedgerRecord, Sale
 from emporium.contracts.events import EVENTS_LEVEL
 from emporium.ledger._received_rows import ReceivedRow, required_level
-from emporium.ledger.records import continues
+from emporium.ledger.records import continues, order_count
 from emporium.ledger.sales import chain_of, check_side, row_of
 from emporium.replication import levels
 
@@ -83,6 +84,12 @@ class SaleSequencer:
     def find(self, request_id: str) -> LedgerRecord | None:
         """The sale under this request id, if it follows the recorded ones without a gap."""
         return self.sale(self._numbers[request_id]) if request_id in self._numbers else None
+
+    def placement(self, order: int, after: int) -> LedgerRecord | None:
+        """The row that placed an order which is not in the first `after` rows."""
+        rows = range(max(after, self.recorded) + 1, self.reach + 1)
+        at = bisect_left(rows, order, key=lambda row: order_count(self._buffer[row]))
+        return self._buffer[rows[at]] if at < len(rows) else None
 
     def ready(
         self, limit: int = IN_FLIGHT_LIMIT, *, events: bool = True, level: int = levels.NEWEST

@@ -83,6 +83,7 @@ class OrderService(Prefetching):
         self._large_keys: Counter[str] = Counter()
         self._watermark = 0  # at the last step
         self._attempts = 0  # by this process
+        self._epoch = 0  # of the newest leadership
         self._leadership: tuple[str, int] | None = None  # (group, epoch) while leading
         self._recorder = SaleRecorder(
             state,
@@ -229,6 +230,7 @@ class OrderService(Prefetching):
         self._follower.stop()
         self._leadership = leadership
         if leadership is not None:
+            self._epoch = context.epoch
             self._recorder.start()
             self._follower.start(context)
         self._end_what_cannot_succeed(context)
@@ -297,9 +299,9 @@ class OrderService(Prefetching):
         placed = self._orders.placement(order)
         return 1 if placed is None else len(order_change_of(placed).lines)
 
-    def _next_number(self, context: Context) -> int:
+    def _next_number(self, _context: Context) -> int:
         self._attempts += 1
-        return (context.epoch << 32) + self._attempts  # no earlier leadership had it
+        return (self._epoch << 32) + self._attempts  # no earlier leadership had it
 
     # --- the ledger ---
 
