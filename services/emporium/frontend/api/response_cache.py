@@ -17,6 +17,7 @@ from emporium.frontend.routing.copies import CachedAnswer, Encoder
 from emporium.frontend.routing.reading import ReadResult
 from emporium.http._web.application import ReadyAnswer
 from emporium.http._web.request_spans import ROUTE
+from emporium.http._web.url_cache import MAX_CACHED_BYTES
 from emporium.ops.clock import SYSTEM
 from emporium.ops.coroutines import run_blocking
 
@@ -62,6 +63,8 @@ class ResponseCache:
         """Remember that this request was good and asks for this, in this form."""
         uri = _sent(environ)
         if read.again is None or not uri[0] or environ["REQUEST_METHOD"] != "GET":
+            return
+        if max(map(len, uri)) > MAX_CACHED_BYTES:
             return
         if len(self._known) >= REMEMBERED:
             self._known.clear()  # strangers can't fill the memory, and the others come again

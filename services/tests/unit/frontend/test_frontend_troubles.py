@@ -352,6 +352,7 @@ def test_known_requests_are_bounded() -> None:
     for number in range(REMEMBERED + 10):
         environ = {"REQUEST_METHOD": "GET", "RAW_URI": f"/{number}"}
         response_cache.remember(environ, read, "v1", lambda _value: b"")
+    response_cache.remember(environ | {"RAW_URI": "/" * 4_000}, read, "v1", lambda _value: b"")
     assert len(response_cache._known) == 10
 
 
