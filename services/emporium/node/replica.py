@@ -237,13 +237,13 @@ class ReplicaHandle:
     def _update_gauges(self) -> float:
         now = self._clock.now_ms()
         if refresh := now >= self._refresh_due:
-            self._refresh_due = now + REFRESH_MS
+            self._refresh_due = now - now % REFRESH_MS + REFRESH_MS
             self._disk_space = _gauges.disk_space(self.settings.data_dir)
         if (replica := self._running or self._halted) is not None:
             streams = replica.transport.server.streams()
             keeping_up = isinstance(replica, Running) and replica.keeps_up()
             self._gauges.update(streams, keeping_up=keeping_up, refresh=refresh)
-        return PERIOD_MS
+        return self.gauge_ticker.until_next(PERIOD_MS)
 
     def _sync_marker(self) -> float:
         if (running := self._running) is not None:

@@ -46,6 +46,11 @@ class Ticker:
         """How long ago the last call began."""
         return self._clock.now_ms() - self._last
 
+    def until_next(self, period_ms: float) -> float:
+        """The time until the clock's next multiple of a period. Polls that wait for it run
+        together, which costs less than waking the CPU for each."""
+        return period_ms - self._clock.now_ms() % period_ms
+
     def _run(self) -> None:
         while not self._stopped:
             self._last = self._clock.now_ms()

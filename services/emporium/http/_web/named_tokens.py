@@ -44,7 +44,7 @@ class NamedTokens:
             for message, changed in (("revoked", old - new), ("added", new - old)):
                 lines = ({"holder": each.name, "rank": each.role} for each in sorted(changed))
                 self._audit.write(message, lines)
-        return RELOAD_MS
+        return self.ticker.until_next(RELOAD_MS)
 
     def _load(self) -> dict[str, Holder]:
         """Valid lines apply even beside an invalid line, which must not delay a revocation."""

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import threading
 
+import pytest
+
+from emporium.ops.clock import ManualClock
 from emporium.ops.ticker import Ticker
 from tests.support.waiting import eventually
 
@@ -35,3 +38,9 @@ def test_its_age_grows_while_an_action_hangs() -> None:
     leave.set()
     ticker.stop()
     assert ticker.join(5)
+
+
+@pytest.mark.parametrize("now", [1_000, 1_001, 1_249])
+def test_polls_meet_without_waiting_longer_than_their_period(now):
+    """It does not matter when they began."""
+    assert now + Ticker("poll", float, ManualClock(now)).until_next(250) == 1_250
