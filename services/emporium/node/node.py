@@ -8,7 +8,6 @@ replicas, and replies. All of that goes through the `Context`, so that a replica
 from __future__ import annotations
 
 import heapq
-import math
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -205,8 +204,6 @@ class Node(Timed, GroupMember):
                 handler(self, event)
         self._exchange()
         core.advance()
-        if core.deferring and self.service.wake_at() < math.inf:
-            core.apply_deferred()  # the service is waiting, perhaps for these entries
         self._go_on()
         self.service.tick(self)
         self._go_on()
@@ -218,8 +215,6 @@ class Node(Timed, GroupMember):
 
     def _request(self, context: Context, request: fx.Request) -> None:
         """A request is for the service, unless it is about the group itself."""
-        if self.core.deferring:
-            self.core.apply_deferred()
         if type(request.payload) in (ChangeVoters, ChooseLeader):
             self.core.handle(request)
         elif (required := levels.required_by(request.payload)) > self.core.replica.level:

@@ -38,8 +38,6 @@ STAGE_CHARACTERS: Final = 1024 * 1024
 MAX_STAGING_STEPS: Final = 64
 """After this many, the snapshot is taken even if the tables change faster than they are written."""
 _SECTION_CHARACTERS: Final = 8 * 1024  # the cost of encoding a section, however short it is
-_DEFERRED_ENTRIES, _DEFERRED_CHARACTERS = 8, 8 * 1024
-"""A follower may collect this many committed entries, of this total size, before applying them."""
 
 
 class Applier:
@@ -53,7 +51,7 @@ class Applier:
         self._characters = 0  # applied since the last snapshot
         self._staged: set[str] = set()  # sections on disk for the next snapshot
         self._staging_steps = 0
-        self._marked = 0  # applying entries up to here must not lower the durability marker
+        self._marked = 0  # the commit index at the start: replay must not lower the marker
         self._largest_step = 0  # in characters, since rows were last written
         self.failure: Exception | None = None  # raised by the entry at `replica.applied`
         self.begin_step()
@@ -72,23 +70,6 @@ class Applier:
         replica = self.replica
         behind = min(replica.commit, replica.durable) - replica.applied
         return 0 if behind and replica.gets_state else behind
-
-    def defer(self) -> bool:
-        """Whether the committed entries can wait for more, because they are a few small commands
-        and this step stores further ones. If so, record their commit now (PROTOCOL 1.16)."""
-        replica, effects = self.replica, self.outbox.effects
-        count = replica.commit - replica.applied
-        if not (0 < count < _DEFERRED_ENTRIES and effects.persist and effects.persist.entries):
-            return False
-        size = 0
-        for entry in replica.log.between(replica.applied, replica.commit):
-            size += len(entry.command)
-            if entry.kind != m.COMMAND or size > _DEFERRED_CHARACTERS:
-                return False
-        if replica.commit > self._marked:
-            self._marked = replica.commit
-            effects.committed = (replica.commit, replica.log.chain_at(replica.commit))
-        return True
 
     def apply_committed(self) -> Iterator[tuple[m.Entry, Outcome | None]]:
         """Apply the entries that can be, but not more than a step may take: after a restart there
@@ -261,7 +242,8 @@ class Applier:
             persist.entries = []
             log.reset(snapshot.index, snapshot.epoch, snapshot.chain)
         self._write_head(snapshot, ())
-        replica.voters.rebase(snapshot.voters, log.between(snapshot.index, log.last_index))
+        kept = [log.entry(i) for i in range(snapshot.index + 1, log.last_index + 1)]
+        replica.voters.rebase(snapshot.voters, kept)
         replica.commit = replica.applied = snapshot.index
         replica.durable = min(replica.durable, log.last_index)
         self.outbox.report("snapshot_installed", f"index {snapshot.index}")

@@ -107,7 +107,6 @@ class Core:
         self.outbox = outbox = Outbox()
         self._supervision_due = self._replication_due = now  # earlier steps skip this work
         self._supervision_timer = self._step_due = now  # these cause a step
-        self.deferring = False  # this follower has left committed entries for a later step
         policy, rounds = policy_of(settings.mode), Rounds()
         tracker, writer = Tracker(replica, rounds), LogWriter(replica, outbox)
         self.applier = Applier(replica, outbox, machine)
@@ -234,11 +233,6 @@ class Core:
             self._heartbeat()
         self._schedule()
 
-    def apply_deferred(self) -> None:
-        """Apply the entries that this follower is `deferring`."""
-        self.deferring = False
-        self._apply()
-
     def end(self) -> fx.Effects:
         """Close the step: its effects."""
         self.check_invariants()
@@ -253,11 +247,10 @@ class Core:
         return self.end()
 
     def waits_for_disk(self) -> bool:
-        """Whether `Persisted` needs a step of its own. It does not at a follower with nothing to
-        apply now, or at a leader whose disk completes no majority."""
+        """Whether `Persisted` has to be stepped at once: not at a follower that has applied what is
+        committed, nor at a leader whose disk completes no majority."""
         replica = self.replica
-        behind = not self.deferring and replica.applied < replica.commit
-        lags = behind or replica.voters.changing(replica.commit)
+        lags = replica.applied < replica.commit or replica.voters.changing(replica.commit)
         if replica.state is State.LEADER and not lags and not self.state_transfer.writing:
             return self.leadership.completes_majority()
         return lags or replica.state is not State.FOLLOWER or self.state_transfer.writing
@@ -328,15 +321,8 @@ class Core:
     def _replicate_as_follower(self) -> None:
         self.reads.tick()
         self.follower.commit_replacement()
-        self.deferring = self._may_lag() and self.applier.defer()
-        if not self.deferring:
-            self._apply()
-            self.reads.advance()
-
-    def _may_lag(self) -> bool:
-        replica = self.replica
-        batching = replica.state is State.FOLLOWER and replica.settings.spare_batch_ms > 0
-        return batching and self.reads.wake_at() == math.inf
+        self._apply()
+        self.reads.advance()
 
     def _supervise_now(self) -> None:
         self._supervision_due = self._replication_due = self.replica.now
@@ -347,8 +333,7 @@ class Core:
         replica = self.replica
         if replica.now >= self._supervision_due:
             self._schedule_supervision()
-        behind = not self.deferring and self.applier.behind > 0
-        if behind or self.state_transfer.waiting is not None:
+        if self.applier.behind > 0 or self.state_transfer.waiting is not None:
             self._step_due = replica.now
         elif not replica.leading:
             self._step_due = min(self._supervision_timer, self.reads.wake_at())

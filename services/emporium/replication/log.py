@@ -128,10 +128,6 @@ class Log:
         self.base_index, self.base_epoch, self.base_chain = index, epoch, chain
         self.last_index = index
 
-    def between(self, after: int, last: int) -> list[Entry]:
-        """The entries after index `after`, which is at least the base's, up to index `last`."""
-        return self._entries[after - self.base_index : last - self.base_index]
-
     def after(self, index: int, entries: int, size: int) -> tuple[Entry, ...]:
         """The entries after `index`, at most `entries` and about `size` bytes of a message, at
         least one where there is one."""
