@@ -65,7 +65,7 @@ class OrderBatcher:
     def commit(
         self, command: Take | OrderCommand, lines: int, items: Sequence[str]
     ) -> Generator[Need, Any, fx.Answer]:
-        """`add` for a request handler, which waits for the answer."""
+        """`add`, and wait for the answer. Kept for programs written against earlier releases."""
         waiters: list[CorrelationId] = []
 
         def resume(context: Context, answer: fx.Answer, fact: object) -> None:

@@ -217,8 +217,7 @@ class CatalogService:
         state, leading = self.state, context.leading
         if self._restocker is not None:
             self._restocker.tick(context)
-        if state.holds.earliest < math.inf or self._expirer.due < math.inf:
-            self._expirer.tick(context)
+        self._expirer.tick(context)
         if self._archive is not None:
             self._archive.tick(context)
         if self._orders_seen != state.orders_seen:

@@ -151,7 +151,8 @@ class Supervisor:
         """Report a new primary of a group. Requests are costly, so they wait for an election."""
         for role in GROUPS:
             known, endpoints = self.primaries.get(role), self.launcher.plan.of(role)
-            if known and max(map(self._voted_epoch, endpoints)) == known[0]:
+            running = [each for each in endpoints if self.states.get(each.name) == "up"]
+            if known and max(map(self._voted_epoch, running), default=0) == known[0]:
                 continue
             found = self._leaders(endpoints)
             if not found or max(found) == known:

@@ -17,10 +17,9 @@ from emporium.contracts.audit_requests import ColumnCopy
 from emporium.contracts.catalog_requests import ItemView, Order, Sale
 from emporium.contracts.csv_table import Table, csv_lines
 from emporium.contracts.events import CONFIRMED, OrderChange
-from emporium.contracts.limits import ITEM_ID
 from emporium.contracts.prices import format_price
 
-_CACHED_CELLS: Final = 1_024
+_price_cell: Final = lru_cache(1_024)(format_price)
 
 
 def for_spreadsheet(text: str) -> str:
@@ -90,22 +89,9 @@ def order_lines(table: Table, orders: Iterable[Sale], decimals: int = 2) -> str:
             sales.append(order)
         elif order.state == CONFIRMED:
             sales += sales_of(order)
-    cells = {
-        **ORDER_COLUMNS,
-        "name": lambda sale: _text_cell(sale.item),  # no other column can need quotes
-        "price": lambda sale: _price_cell(sale.price, decimals),
-    }
-    columns = [map(cells[name], sales) for name in table.columns]
-    line = ",".join(["%s"] * len(columns)) + "\n"
-    return "".join([line % row for row in zip(*columns, strict=True)])
-
-
-_price_cell: Final = lru_cache(_CACHED_CELLS)(format_price)
-
-
-@lru_cache(_CACHED_CELLS)
-def _text_cell(text: str) -> str:
-    return text if ITEM_ID.fullmatch(text) else csv_lines([[text]]).removesuffix("\n")
+    known = {**ORDER_COLUMNS, "price": lambda sale: _price_cell(sale.price, decimals)}
+    columns = [map(known[name], sales) for name in table.columns]
+    return csv_lines(zip(*columns, strict=True))
 
 
 def sales_of(order: Order | OrderChange, *more: Order | OrderChange) -> list[Sale]:

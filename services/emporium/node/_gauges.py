@@ -31,6 +31,8 @@ from emporium.ops.files import JOURNAL
 from emporium.replication.state import ReplicaState
 from emporium.replication.wire import NEWEST_MESSAGE_VERSION, Record
 
+_DRIFTING = ("commit", "disk_free_bytes", "archive_lag_seconds", "archive_lag_rows")
+
 
 def disk_space(directory: str) -> dict[str, int]:
     """The status fields of the directory's file system; none if it cannot be measured. Blocks that
@@ -51,7 +53,7 @@ def keeps_up(replica: ReplicaState) -> bool:
     """Whether a follower has applied all that its live leader has announced. For any thread."""
     leader = replica.peers.get(replica.known_leader)
     heartbeat = leader.heartbeat if leader else None
-    verified = replica.verified_epoch == replica.leader_epoch
+    verified = replica.serving and replica.verified_epoch == replica.leader_epoch
     return verified and heartbeat is not None and heartbeat.commit <= replica.applied
 
 
@@ -65,14 +67,15 @@ class Reporter:
 
     def update(self, streams: Sequence[Stream], *, keeping_up: bool, refresh: bool) -> None:
         """Report what has changed. Values that drift wait for a `refresh`, and so does the status
-        of a follower that is `keeping_up`, on which the store's health does not depend."""
+        of a follower that is `keeping_up`."""
         situation = (streams, keeping_up, _watched_files.problems())
         due, self._situation = refresh or situation != self._situation, situation
         if keeping_up and not due:
             return
         status = self._status()
         offset = round(status.get("clock_offset_seconds", 0))
-        masked = {**status, "commit": 0, "disk_free_bytes": 0, "clock_offset_seconds": offset}
+        drifting = dict.fromkeys(status.keys() & _DRIFTING, 0)
+        masked = {**status, **drifting, "clock_offset_seconds": offset}
         steady = _records(masked, streams, NEWEST_MESSAGE_VERSION)
         if due or steady != self._steady:
             self._steady = steady

@@ -12,7 +12,7 @@ UNLINKED_TIMEOUTS: Final = 3
 
 
 class Stalls:
-    """Compares successive statuses, which the gauges request four times per second."""
+    """Compares successive statuses, which the gauges request at least once a second."""
 
     def __init__(self) -> None:
         self._since: dict[object, float] = {}

@@ -249,7 +249,8 @@ class Driver:
                 return False
             self._put(LargeEvent(event, size))
             return True
-        if type(event) is Request or self._node.awaits(event):
+        # `_unhurried` is drained first, so it would overtake the queue.
+        if self._queue or type(event) is Request or self._node.awaits(event):
             self._put(event)
             return True
         if isinstance(event, Received):
@@ -280,7 +281,7 @@ class Driver:
             return {}
         look: queue.SimpleQueue[dict[str, Any]] = queue.SimpleQueue()
         self._looks.append(look)
-        self._work_here(steps=0)
+        self._wake()
         try:
             return look.get(timeout=timeout_s)
         except queue.Empty:
@@ -318,14 +319,10 @@ class Driver:
         self._sleeps_until = -math.inf
 
     def _step_here(self) -> None:
-        if self._pending():
-            self._work_here(READER_STEPS)
-
-    def _work_here(self, steps: int) -> None:
-        """Work in the calling thread, unless another one is working and will take it along."""
-        if self._stepping.acquire(blocking=False):
+        """Step in a reader's thread, unless another thread is stepping."""
+        if self._pending() and self._stepping.acquire(blocking=False):
             try:
-                self._work(steps)
+                self._work(READER_STEPS)
             finally:
                 self._stepping.release()
             if self._pending() or self._looks or self._due < self._sleeps_until:

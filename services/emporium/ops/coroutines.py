@@ -40,8 +40,8 @@ class _Timeouts:
             self._shared = self._loop.call_at(deadline, self._fire, context=contextvars.Context())
 
     def remove(self, future: asyncio.Future[bool]) -> None:
-        if self._deadlines.pop(future, None) is None:
-            self._timers.pop(future).cancel()
+        if self._deadlines.pop(future, None) is None and (timer := self._timers.pop(future, None)):
+            timer.cancel()
 
     def _fire(self) -> None:
         self._shared, self._shared_at = None, math.inf

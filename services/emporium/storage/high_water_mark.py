@@ -40,12 +40,8 @@ class Slot:
 
     def encode(self) -> bytes:
         """The bytes of the slot: text, checksum, padding."""
-        return _encode(self)
-
-
-def _encode(state: Slot | JournalState) -> bytes:
-    text = f"{_PREFIX} {state.incarnation} {state.counter} {state.voted_epoch} {state.candidate}"
-    return f"{text} {checksum(text)}\n".encode().ljust(SLOT_BYTES)
+        text = f"{_PREFIX} {self.incarnation} {self.counter} {self.voted_epoch} {self.candidate}"
+        return f"{text} {checksum(text)}\n".encode().ljust(SLOT_BYTES)
 
 
 def slot_of(state: JournalState) -> Slot:
@@ -127,7 +123,7 @@ class HighWaterMark:
 
     def write(self, state: JournalState) -> None:
         """Write the older slot: consecutive counters use different slots."""
-        _write(self._file, _encode(state), state.counter % 2 * SLOT_BYTES)
+        _write(self._file, slot_of(state).encode(), state.counter % 2 * SLOT_BYTES)
 
     def write_commit(self, index: int, chain: str) -> None:
         """Write the third slot."""

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from msgspec.structs import asdict
 
 from emporium.contracts._replica_gauges import (
+    REFRESH_MS,
     CapacityGauges,
     LedgerCopy,
     ReplicaCondition,
@@ -30,7 +31,7 @@ EVERYBODY = "*"
 WRITES_PER_REPORT = 2
 """Reports accompany heartbeats, which wait for the disk."""
 _GAUGES_VALID_MS = 10_000
-_CONDITION_VALID_MS = 3_000
+_CONDITION_VALID_MS = 4 * REFRESH_MS
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,9 +6,7 @@ longer in the CPU's caches, and costs several times as much as in a loop.
 
 from __future__ import annotations
 
-import contextlib
 import threading
-from collections import deque
 from collections.abc import Callable, Iterable
 from typing import Final
 
@@ -39,7 +37,6 @@ class DeferredUpdates(Collector):
     """Register it first, so that every scrape sees all updates. Thread-safe."""
 
     def __init__(self) -> None:
-        self._updates: deque[tuple[Callable[[float], None], float]] = deque()
         self._batches: list[_Batch] = []
 
     def batched(self, apply: Callable[[list[float]], None]) -> Callable[[float], None]:
@@ -49,17 +46,12 @@ class DeferredUpdates(Collector):
         return batch.add
 
     def add(self, *updates: tuple[Callable[[float], None], float]) -> None:
-        """Queue calls such as `(counter.inc, 1)`."""
-        self._updates.extend(updates)
-        if len(self._updates) >= MAX_DEFERRED:
-            self.collect()
+        """Make calls such as `(counter.inc, 1)`. Kept for programs written against 0.4.0."""
+        for update, value in updates:
+            update(value)
 
     def collect(self) -> Iterable[Metric]:
         """Apply the queued updates. This collector has no metrics of its own."""
-        with contextlib.suppress(IndexError):  # another thread took the last update
-            for _ in range(len(self._updates)):
-                update, value = self._updates.popleft()
-                update(value)
         for batch in self._batches:
             batch.flush()
         return ()

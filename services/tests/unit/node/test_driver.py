@@ -178,6 +178,32 @@ def test_a_status_needs_no_step(monkeypatch):
     assert len(steps) == 1
 
 
+def test_a_stuck_status_does_not_block_its_caller(monkeypatch):
+    """A status may read a hung disk, and a health check must still end."""
+    world, disk = World(), threading.Event()
+    with driven(world) as driver:
+        assert driver.status()
+        monkeypatch.setattr(world, "status", lambda: {"read": disk.wait(5)})
+        assert driver.status(timeout_s=0.01) == {}
+        disk.set()
+
+
+def test_an_event_that_can_wait_does_not_overtake_a_queued_one():
+    """A peer's last heartbeat must be the one that counts."""
+    world, disk = World(), threading.Event()
+    first, last = (Received(Envelope("g", 1, "a", StaleEpoch(n))) for n in (1, 2))
+    world.unhurried = (last,)
+    world.react = lambda events, _effects: events and disk.wait(5)
+    with driven(world) as driver:
+        driver.submit(request())
+        eventually(lambda: world.steps, "a slow step")
+        driver.submit(first)
+        driver.submit(last)
+        disk.set()
+        eventually(lambda: world.steps[1:], "the next step")
+    assert world.steps[1] == [first, last]
+
+
 def test_an_error_in_a_status_ends_the_process():
     """A status reads the journal, like a step."""
     world = World()

@@ -127,11 +127,14 @@ def test_changes_are_reported_at_once_and_the_rest_is_refreshed(change, at_once)
     assert reaches(old, new)
 
 
-@pytest.mark.parametrize("trouble", [{"known_leader": -1}, {"applied": 6}, {"leader_epoch": 2}])
+@pytest.mark.parametrize(
+    "trouble", [{"known_leader": -1}, {"applied": 6}, {"leader_epoch": 2}, {"serving": False}]
+)
 def test_a_follower_is_checked_at_every_tick_unless_it_keeps_up(trouble):
     """Stalls are timed from the first status that shows them, and end with the next one."""
     peers = {0: SimpleNamespace(heartbeat=SimpleNamespace(commit=7))}
     well = {"peers": peers, "known_leader": 0, "applied": 7, "leader_epoch": 1, "verified_epoch": 1}
+    well["serving"] = True
     status, checked = Mock(return_value=STATUS), []
     reporter = _gauges.Reporter(status)
     for state in (well, well, well | trouble, well | trouble, well, well):

@@ -26,8 +26,8 @@ def test_a_scrape_sees_every_update_once(count: int) -> None:
     assert histogram_counts(metrics) == [count] * 4
 
 
-def test_the_queue_is_bounded_without_scrapes() -> None:
-    """A full queue is applied in order."""
+def test_single_updates_need_no_scrape() -> None:
+    """They are applied in order."""
     deferred, applied = DeferredUpdates(), list[float]()
     for value in range(MAX_DEFERRED):
         deferred.add((applied.append, value))

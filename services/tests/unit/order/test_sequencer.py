@@ -9,6 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 from emporium.contracts.catalog_requests import Sale
+from emporium.ledger.sales import row_of
 from emporium.order.sequencer import BUFFER_LIMIT, IN_FLIGHT_LIMIT, SaleSequencer
 from tests.support.catalog_data import sales_of
 
@@ -38,6 +39,16 @@ def test_every_permutation_of_six_sales_leaves_in_order() -> None:
             out += sequencer.ready()
             check_window(sequencer)
         assert out == SALES[:6]
+
+
+@pytest.mark.parametrize("broken", [5, BUFFER_LIMIT + 100])
+def test_a_batch_counts_up_to_a_broken_chain_or_a_full_buffer(broken):
+    """The lowest numbers stay, in whichever order they arrive."""
+    sales, sequencer = list(SALES), SaleSequencer()
+    sales[broken] = replace(sales[broken], chain="0" * 32)
+    sequencer.extend((sale, row_of(0, sale)) for sale in reversed(sales))
+    check_window(sequencer)
+    assert sequencer.reach == min(broken, BUFFER_LIMIT)
 
 
 def test_a_gap_is_named_and_nothing_above_it_leaves() -> None:
