@@ -275,13 +275,17 @@ class Driver:
         if self._sleeps_until > -math.inf:
             self._alarm.put(None)
 
-    def status(self, timeout_s: float = STATUS_WAIT_S) -> dict[str, Any]:
-        """The node's status between two steps; empty when the thread doesn't answer in time."""
+    def status(self, timeout_s: float = STATUS_WAIT_S, *, may_block: bool = False) -> dict[str, Any]:
+        """The node's status between two steps, or an empty one after the timeout. A caller that
+        `may_block` on a hung disk saves the thread hand-off, as a stream's reader does."""
         if self._stopping.is_set():
             return {}
         look: queue.SimpleQueue[dict[str, Any]] = queue.SimpleQueue()
         self._looks.append(look)
-        self._wake()
+        if may_block:
+            self._work_here(steps=0)
+        else:
+            self._wake()
         try:
             return look.get(timeout=timeout_s)
         except queue.Empty:
@@ -319,10 +323,14 @@ class Driver:
         self._sleeps_until = -math.inf
 
     def _step_here(self) -> None:
-        """Step in a reader's thread, unless another thread is stepping."""
-        if self._pending() and self._stepping.acquire(blocking=False):
+        if self._pending():
+            self._work_here(READER_STEPS)
+
+    def _work_here(self, steps: int) -> None:
+        """Work in the calling thread, unless another thread is working and will do it."""
+        if self._stepping.acquire(blocking=False):
             try:
-                self._work(READER_STEPS)
+                self._work(steps)
             finally:
                 self._stepping.release()
             if self._pending() or self._looks or self._due < self._sleeps_until:

@@ -130,7 +130,8 @@ class ReplicaHandle:
         self._changing = threading.Lock()
         self._waiters: set[Waiter] = set()
         self._disk_space: dict[str, int] = {}
-        self._gauges, self._refresh_due = _gauges.Reporter(self.status), -math.inf
+        self._gauges = _gauges.Reporter(partial(self.status, may_block=True))
+        self._refresh_due = -math.inf
         self.gauge_ticker = Ticker("gauges", self._update_gauges, clock)
         self.marker_ticker = Ticker("marker", self._sync_marker, clock)
         self._permits = RequestPermits(
@@ -209,13 +210,13 @@ class ReplicaHandle:
 
     # --- status ---
 
-    def status(self) -> dict[str, Any]:
+    def status(self, *, may_block: bool = False) -> dict[str, Any]:
         """The node's status and that of its process. Small when the replica is shut down."""
         own = self.settings
         found: dict[str, Any] = {"role": own.role, "replica": own.replica, "up": False}
         running = self._running
         if running is not None:
-            seen = running.driver.status()
+            seen = running.driver.status(may_block=may_block)
             found.update(seen)
             found["up"] = bool(seen)
             found["waiting_events"] = running.driver.waiting

@@ -174,7 +174,7 @@ def test_a_status_needs_no_step(monkeypatch):
     world.react = lambda events, _effects: steps.append(events)
     with driven(world) as driver:
         eventually(lambda: steps, "the first step")
-        assert [driver.status() for _ in range(20)] == [world.seen] * 20
+        assert [driver.status(may_block=n < 10) for n in range(20)] == [world.seen] * 20
     assert len(steps) == 1
 
 
