@@ -4,7 +4,7 @@ Pure: time comes in as an argument, messages go out as return values. The cache 
 holder; in cache mode `frontend` each frontend has its own. Callers need a lock around it.
 
 Theory of operation. The holder has a session with the leader of the catalog, and a lease that it
-renews about three times per lease, counted from its own sending. While the lease runs, the leader
+renews about three times per lease, counted from its own sending. While it runs, the leader
 invalidates copies before it shows the effect of a write, so a copy that is still here is as good as
 a linearizable read. Without a lease nothing is answered from copies.
 

@@ -275,7 +275,9 @@ class Driver:
         if self._sleeps_until > -math.inf:
             self._alarm.put(None)
 
-    def status(self, timeout_s: float = STATUS_WAIT_S, *, may_block: bool = False) -> dict[str, Any]:
+    def status(
+        self, timeout_s: float = STATUS_WAIT_S, *, may_block: bool = False
+    ) -> dict[str, Any]:
         """The node's status between two steps, or an empty one after the timeout. A caller that
         `may_block` on a hung disk saves the thread hand-off, as a stream's reader does."""
         if self._stopping.is_set():

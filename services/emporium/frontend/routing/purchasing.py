@@ -92,7 +92,7 @@ class Writer:
             else:
                 detail = f"unexpected {type(answer).__name__} from the order replica"
                 raise errors.OutcomeUnknown(order.request_id, detail)
-            return answer, timings  # type: ignore[return-value]  # checked above
+            return answer, timings
 
     async def submit_async(
         self, role: str, payload: object, request_id: str, *, in_turn: bool

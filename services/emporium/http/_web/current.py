@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 class LoopRequest(Request):
     """A request outside Flask. The worker has already buffered its body and checked its size."""
 
-    content_length: int | None = None  # type: ignore[assignment]  # werkzeug's property is slow
+    content_length: int | None = None  # werkzeug's property is slow
 
     def __init__(self, environ: WSGIEnvironment, max_content_length: int) -> None:
         """Sets only the attributes that routes use; werkzeug's constructor takes much longer."""
