@@ -6,6 +6,7 @@ import re
 import shutil
 import ssl
 import time
+import weakref
 from itertools import product
 from pathlib import Path
 
@@ -30,7 +31,7 @@ pytestmark = needs_openssl
 def the_authority(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Authority:
     """The store's own. Its certificates stay out of later tests' metrics."""
     monkeypatch.setattr("emporium.ops._certificate_files._in_use", {})
-    monkeypatch.setattr("emporium.ops._watched_files._watched", {})
+    monkeypatch.setattr("emporium.ops._watched_files._watched", weakref.WeakValueDictionary())
     return Authority(tmp_path / "authority")
 
 
