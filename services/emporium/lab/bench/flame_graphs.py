@@ -91,6 +91,8 @@ def main() -> int:
     for name, least in ("clients", 0), ("seconds", 1):
         if (value := getattr(load, name)) < least:
             parser.error(f"--{name} must be at least {least}, not {value}")
+    if arguments.output.is_file():
+        parser.error(f"--output must be a directory, but {arguments.output} is a file")
     if arguments.compare[2:]:
         parser.error(f"--compare takes one or two commits, not {len(arguments.compare)}")
     try:
