@@ -28,7 +28,8 @@ NOT_SHOWN: dict[str, dict[str, str]] = {
 """By mode and name: why a bug can't be seen."""
 FIRST_SEEDS: dict[str, dict[str, int]] = {
     "leader": {
-        "accept an old fill": 172,
+        "accept an old fill": 17,
+        "a replacement leaves stale cache entries": 97,
         "length-only log sync": 30,
         "a lost part of the ledger counts as received": 2,
         "no no-op": 5,
@@ -36,7 +37,7 @@ FIRST_SEEDS: dict[str, dict[str, int]] = {
         "refusal not recorded": 33,
         "request ids forgotten at fail-over": 3,
         "new id per retry": 3,
-        "decide when proposing": 29,
+        "decide when proposing": 8,
         "a read joins a round already sent": 3,
         "an acknowledgement of another epoch counts": 2,
         "a holder answers on after it returned its lease": 4,
