@@ -25,7 +25,7 @@ from gunicorn.arbiter import Arbiter
 from gunicorn.errors import HaltServer
 from gunicorn.glogging import Logger
 
-from emporium.http._process.allocator import share_one_arena
+from emporium.http._process.allocator import limit_fragmentation
 from emporium.http._process.asgi_worker import AsgiWorker, FrontendAsgiWorker
 from emporium.http._server import https, request_limits
 from emporium.ops import descriptors
@@ -133,7 +133,7 @@ class RoleServer(BaseApplication):  # type: ignore[misc]
     def run(self) -> None:
         """Serve until stopped."""
         gc.freeze()  # a collection in the worker would copy the pages that it shares
-        share_one_arena()
+        limit_fragmentation()
         OneWorkerArbiter(self).run()
 
 

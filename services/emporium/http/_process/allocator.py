@@ -1,4 +1,4 @@
-"""Keeps a worker's free memory in one place."""
+"""Keeps glibc's heap from fragmenting, which would let a worker grow for hours."""
 
 from __future__ import annotations
 
@@ -6,12 +6,20 @@ import contextlib
 import ctypes
 import sys
 
-_M_ARENA_MAX = -8  # mallopt(3)
+_M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD, _M_ARENA_MAX = -1, -3, -8  # mallopt(3)
+_OPTIONS = {
+    # Each arena keeps its own free memory. Under the GIL, more would save little contention.
+    _M_ARENA_MAX: 1,
+    # A large dict whose keys change is rebuilt regularly. In the heap, each copy leaves a hole.
+    _M_MMAP_THRESHOLD: 512 * 1024,
+    # That setting would leave this one at 128 KiB, and every batch would shrink the heap.
+    _M_TRIM_THRESHOLD: 4 * 1024 * 1024,
+}
 
 
-def share_one_arena() -> None:
-    """Call it before threads start. By default, glibc gives threads separate arenas, each of which
-    fragments and keeps its own free memory. Under the GIL, they would save little contention."""
+def limit_fragmentation() -> None:
+    """Call it before threads start."""
     if sys.platform == "linux":
         with contextlib.suppress(OSError, AttributeError):  # another C library
-            ctypes.CDLL(None).mallopt(_M_ARENA_MAX, 1)
+            for option, value in _OPTIONS.items():
+                ctypes.CDLL(None).mallopt(option, value)

@@ -1,4 +1,4 @@
-"""The threads of a worker share their free memory."""
+"""A worker's heap does not fragment."""
 
 import platform
 import subprocess
@@ -6,21 +6,29 @@ import sys
 
 import pytest
 
+pytestmark = pytest.mark.skipif(platform.libc_ver()[0] != "glibc", reason="requires glibc")
+
 PROGRAM = """
 import ctypes, threading
-from emporium.http._process.allocator import share_one_arena
+from emporium.http._process.allocator import limit_fragmentation
 {}
 thread = threading.Thread(target=bytearray, args=[10_000])
 thread.start()
 thread.join()
-ctypes.CDLL(None).malloc_stats()
+bytearray(8_000_000)  # by default, freeing it moves smaller blocks into the heap
+libc = ctypes.CDLL(None)
+libc.malloc.restype = libc.sbrk.restype = ctypes.c_void_p
+print("heap" if libc.malloc(2_000_000) < libc.sbrk(0) else "mapped")
+libc.malloc_stats()
 """
 
 
-@pytest.mark.skipif(platform.libc_ver()[0] != "glibc", reason="requires glibc")
-@pytest.mark.parametrize(("call", "arenas"), [("", 2), ("share_one_arena()", 1)])
-def test_a_thread_gets_no_arena_of_its_own(monkeypatch, call, arenas):
-    """Without the call, it does."""
+@pytest.mark.parametrize(
+    ("call", "expected"), [("", (2, "heap")), ("limit_fragmentation()", (1, "mapped"))]
+)
+def test_threads_share_one_arena_without_large_blocks(monkeypatch, call, expected):
+    """Without the call, neither holds."""
     monkeypatch.setenv("MALLOC_ARENA_MAX", "8")
     command = [sys.executable, "-c", PROGRAM.format(call)]
-    assert subprocess.run(command, capture_output=True, check=True).stderr.count(b"Arena") == arenas
+    done = subprocess.run(command, capture_output=True, text=True, check=True)
+    assert (done.stderr.count("Arena"), done.stdout.strip()) == expected
