@@ -112,18 +112,13 @@ def _check_extra_fields(number: int, text: str) -> None:
 def decode_row(text: str) -> LedgerRecord:
     """Decode a row whose checksum or hash has been verified. Raises Unsupported."""
     try:
-        if _is_event(text):
+        if _event_start(text):
             return LedgerEvent(*_decode_event(text)[:-1])
         fields = decode_fields(text)
     except msgspec.DecodeError as error:
         raise Unsupported(f"unknown layout of the sale {text!r:.60}: {error}") from None
     check_side(fields[0], fields[4])
     return Sale(*fields[:-1])
-
-
-def _is_event(text: str) -> bool:
-    """Before its hash, an event has a list, and a sale has a number."""
-    return text.endswith("]", 0, text.rfind(_CHAIN_BEGINS))
 
 
 def decode_rows(texts: Sequence[str]) -> list[LedgerRecord]:

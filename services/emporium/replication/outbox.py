@@ -8,13 +8,10 @@ from emporium.replication import effects as fx
 class Outbox:
     """The effects of the present step, and the answers to the service."""
 
-    answering: bool  # whether there are answers to take
-
     def __init__(self) -> None:
         """No step has begun."""
         self.effects = fx.Effects()
         self._answers: list[fx.Answer] = []
-        self.answering = False
 
     def begin(self) -> None:
         """Begin a step with empty effects. Answers that were not taken stay."""
@@ -39,9 +36,13 @@ class Outbox:
     ) -> None:
         """Answer a proposal or read of the service."""
         self._answers.append(fx.Answer(correlation_id, status, index, fact))
-        self.answering = True
+
+    @property
+    def answering(self) -> bool:
+        """Whether there are answers to take."""
+        return bool(self._answers)
 
     def take_answers(self) -> list[fx.Answer]:
         """The answers since the last call."""
-        answers, self._answers, self.answering = self._answers, [], False
+        answers, self._answers = self._answers, []
         return answers

@@ -115,14 +115,13 @@ class StampedTime:
 
     def _voters_clocks(self) -> dict[int, int]:
         replica = self.replica
-        voters = replica.voters.counting(replica.commit)
         clocks = {
             peer.id: peer.heartbeat.clock
             for peer in replica.peers.values()
             if peer.heartbeat is not None
             and replica.alive(peer)
-            and voters.get(peer.id) == peer.incarnation
+            and replica.counts(peer.id, peer.incarnation)
         }
-        if voters.get(replica.id) == replica.incarnation:
+        if replica.voter:
             clocks[replica.id] = replica.clock
         return clocks

@@ -74,13 +74,12 @@ class Tracker:
         """The greatest number that a majority of the voters has reached; `own` is this replica's.
         0 when too few voters are known."""
         replica = self.replica
-        voters = replica.voters.counting(replica.commit)
         numbers = [
             number_of(progress)
             for peer, progress in self._progress.items()
-            if voters.get(peer) == progress.incarnation
+            if replica.counts(peer, progress.incarnation)
         ]
-        if voters.get(replica.id) == replica.incarnation:
+        if replica.voter:
             numbers.append(own)
         return reached_by_majority(numbers, replica.voters.majority)
 

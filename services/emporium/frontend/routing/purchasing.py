@@ -98,34 +98,45 @@ class Writer:
         self, role: str, payload: object, request_id: str, *, in_turn: bool
     ) -> tuple[object, dict[str, float]]:
         """Return the group's answer to a write, and the ms by tier. Raises as `purchase`."""
-        cluster = self._cluster
-        tries = Tries(cluster, role, in_turn=in_turn)
         async with self._gate as waited_ms:
-            started = cluster.now_ms()
-            usual_deadline = started + self._timeout_ms - waited_ms
-            for _ in range(MOST_TRIES):
-                seen, target = cluster.last_change, tries.target()
-                deadline = usual_deadline + cluster.extra_time_ms
-                if target != NO_REPLICA:
-                    try:
-                        answer, timings = await cluster.call_async(
-                            role, target, payload, deadline, within_leadership=True
-                        )
-                    except errors.EmporiumError as error:
-                        cause = await feature_level.verified(error, cluster, deadline, payload)
-                        tries.failed(target, cause)
-                    else:
-                        if tries.perhaps_done and may_hide_success(payload, answer):
-                            break
-                        timings[role] = cluster.now_ms() - started
-                        return answer, timings
-                left_ms = deadline - cluster.now_ms()
-                if left_ms <= 0 or cluster.closed:
-                    break
-                await cluster.await_change(seen, min(tries.pause_ms(), left_ms))
-                started = cluster.now_ms()
-        raise tries.given_up(request_id)
+            left_ms = self._timeout_ms - waited_ms
+            return await self._submit(role, payload, request_id, left_ms, in_turn=in_turn)
 
     purchase = blocking(purchase_async)
     place = blocking(place_async)
     submit = blocking(submit_async)
+
+    async def _submit(
+        self,
+        role: str,
+        payload: object,
+        request_id: str,
+        timeout_ms: float,
+        *,
+        in_turn: bool,
+    ) -> tuple[object, dict[str, float]]:
+        cluster = self._cluster
+        tries = Tries(cluster, role, in_turn=in_turn)
+        usual_deadline = cluster.now_ms() + timeout_ms
+        for _ in range(MOST_TRIES):
+            seen, started = cluster.last_change, cluster.now_ms()
+            target = tries.target()
+            deadline = usual_deadline + cluster.extra_time_ms
+            if target != NO_REPLICA:
+                try:
+                    answer, timings = await cluster.call_async(
+                        role, target, payload, deadline, within_leadership=True
+                    )
+                except errors.EmporiumError as error:
+                    cause = await feature_level.verified(error, cluster, deadline, payload)
+                    tries.failed(target, cause)
+                else:
+                    if tries.perhaps_done and may_hide_success(payload, answer):
+                        break
+                    timings[role] = cluster.now_ms() - started
+                    return answer, timings
+            left_ms = deadline - cluster.now_ms()
+            if left_ms <= 0 or cluster.closed:
+                break
+            await cluster.await_change(seen, min(tries.pause_ms(), left_ms))
+        raise tries.given_up(request_id)
