@@ -26,7 +26,7 @@ has two of the three unchanged voters, so the old and new majorities meet in one
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 from emporium.replication.entry_kinds import check_entry
@@ -129,17 +129,15 @@ class Voters:
                 _follow(voters, change)
         return tuple(sorted(voters.items()))
 
-    def counting(self, commit: int) -> Mapping[int, str]:
-        """The incarnations whose votes and acknowledgements count, by id, if the log is committed
-        up to `commit`. Only the last change can be pending, because each waits for the previous."""
-        if self._changes and self.replacing(commit) and len(self._newest) % 2:
-            replaced = self._changes[-1].replica
-            return {voter: name for voter, name in self._newest.items() if voter != replaced}
-        return self._newest
-
     def counts(self, replica: int, incarnation: str, commit: int) -> bool:
-        """Whether this incarnation is in `counting`."""
-        return self.counting(commit).get(replica) == incarnation
+        """Whether votes and acknowledgements of this incarnation count, if the log is committed up
+        to `commit`. Only the last change can be pending: each is appended when those before it are
+        committed."""
+        if self._changes:
+            last = self._changes[-1]
+            if last.replica == replica and last.kind == REPLACE and last.index > commit:
+                return len(self._newest) % 2 == 0 and last.incarnation == incarnation
+        return self._newest.get(replica) == incarnation
 
     def incarnation(self, replica: int) -> str:
         """The newest incarnation of a voter's id, committed or not; empty for another id."""

@@ -8,7 +8,6 @@ directed schedule (`scripts`).
 from __future__ import annotations
 
 from typing import Any
-from unittest.mock import ANY
 
 from msgspec.structs import replace
 
@@ -70,7 +69,7 @@ def _no_sync(original: Any) -> Any:
 
 
 def _any_incarnation(_original: Any) -> Any:
-    return lambda self, _commit: dict.fromkeys(self.ids, ANY)
+    return lambda self, replica, _incarnation, _commit: replica in self.ids
 
 
 def _no_recount(_original: Any) -> Any:
@@ -196,7 +195,7 @@ PROTOCOL_PLANTS = (
     ),
     Plant("acknowledge after 1", "1.1", Leadership, "_majority_index", _after_one, 10),
     Plant("sync skipped", "1.3", MemoryJournal, "write", _no_sync, 1, "crashes"),
-    Plant("an amnesiac votes at once", "1.6", Voters, "counting", _any_incarnation, 116, "disks"),
+    Plant("an amnesiac votes at once", "1.6", Voters, "counts", _any_incarnation, 116, "disks"),
     Plant(
         "no recount after log sync",
         "1.6",
