@@ -28,7 +28,7 @@ from emporium.net.frames import Answered, Ask, FrameError, Peer
 from emporium.ops.clock import SYSTEM
 from emporium.ops.telemetry import logs
 
-RECEIVE_BYTES = 64 * 1024  # larger ones make the allocator map fresh pages for each call
+RECEIVE_BYTES = 64 * 1024
 QUEUE_FRAMES = 4_096
 QUEUE_BYTES = 2 * frames.MAXIMUM_BODY_BYTES
 SILENT_DEATH_S = 5  # of silence of the other machine: then its connection counts as lost
@@ -86,6 +86,8 @@ class FrameSocket:
         self._tls_lock = threading.Lock() if isinstance(connection, ssl.SSLSocket) else None
         self._readable = select.poll()  # used by the reading thread only
         self._polled_ms = math.inf  # when that thread last began to wait
+        # `recv` would allocate this much for each message and shrink it, which fragments the heap.
+        self._buffer = memoryview(bytearray(RECEIVE_BYTES))
 
     def start(self) -> None:
         """Switch from the handshake's mode to that of `receive` and `send_now`."""
@@ -101,9 +103,9 @@ class FrameSocket:
                 if self._tls_lock is None:
                     if not self._readable.poll(1_000):
                         continue
-                    return self._socket.recv(RECEIVE_BYTES)
+                    return bytes(self._buffer[: self._socket.recv_into(self._buffer)])
                 with self._tls_lock:
-                    return self._socket.recv(RECEIVE_BYTES)
+                    return bytes(self._buffer[: self._socket.recv_into(self._buffer)])
             except BlockingIOError:
                 continue
             except ssl.SSLWantReadError:

@@ -1,10 +1,14 @@
 """A worker's heap does not fragment."""
 
 import platform
+import socket
 import subprocess
 import sys
+import tracemalloc
 
 import pytest
+
+from emporium.net.streams import RECEIVE_BYTES, FrameSocket
 
 pytestmark = pytest.mark.skipif(platform.libc_ver()[0] != "glibc", reason="requires glibc")
 
@@ -32,3 +36,22 @@ def test_threads_share_one_arena_without_large_blocks(monkeypatch, call, expecte
     command = [sys.executable, "-c", PROGRAM.format(call)]
     done = subprocess.run(command, capture_output=True, text=True, check=True)
     assert (done.stderr.count("Arena"), done.stdout.strip()) == expected
+
+
+def test_a_short_message_is_received_without_a_large_block():
+    """Shrinking such a block would leave the message in the middle of the heap's free space."""
+    sender, connection = socket.socketpair()
+    with sender, connection:
+        receiver = FrameSocket(connection)
+        receiver.start()
+        received = []
+        tracemalloc.start()
+        try:
+            for message in (b"first", b"2nd"):
+                sender.send(message)
+                received.append(receiver.receive())
+            _, peak = tracemalloc.get_traced_memory()
+        finally:
+            tracemalloc.stop()
+    assert received == [b"first", b"2nd"]
+    assert peak < RECEIVE_BYTES
