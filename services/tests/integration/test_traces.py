@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 import requests
 
+from emporium.http._web.logged_keys import loggable
 from emporium.lab.workload.store import Store
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
-from emporium.ops.telemetry._key_digests import key_digest
 from tests.support.collector import Collector, SpanSeen
 from tests.support.up_process import Up, config_text
 from tests.support.waiting import eventually
@@ -84,7 +84,7 @@ def test_the_trace_of_a_purchase(collector: Collector, store: tuple[str, StoreFo
     assert {span.host for span in spans} == {socket.gethostname()}
     request, _, purchase, take, append, invalidate, order_append = spans
     assert request.attributes["http.response.status_code"] == 201
-    assert purchase.attributes["request_id"] == key_digest("a-traced-purchase-2")
+    assert purchase.attributes["request_id"] == loggable({}, "a-traced-purchase-2", 0)
     assert "a-traced-purchase" not in repr(spans)
     assert take.attributes["order"] == 2
     for entry in (append, order_append):

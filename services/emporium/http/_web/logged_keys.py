@@ -10,6 +10,7 @@ from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 
 from emporium.http._web.limits import Limits
+from emporium.ops.telemetry._key_digests import key_digest
 
 if TYPE_CHECKING:
     from _typeshed.wsgi import WSGIEnvironment
@@ -26,3 +27,8 @@ def mark_public(environ: WSGIEnvironment, limits: Limits) -> None:
 def is_public(environ: WSGIEnvironment, status: int) -> bool:
     """Whether the key may be logged. A key that the request did not settle may belong to a cart."""
     return status in _SETTLING and bool(environ.get(_PUBLIC))
+
+
+def loggable(environ: WSGIEnvironment, key: str, status: int) -> str:
+    """The key, or its digest."""
+    return key if is_public(environ, status) else key_digest(key)
