@@ -29,7 +29,7 @@ b93e8d8, but only its replicas lack EMPORIUM_REVISION. */}}
 {{- $installed := include "emporium.installed" (dict "root" $ "role" $role) | fromJson -}}
 {{- if and $installed.pods $installed.env (not (hasKey $installed.env "EMPORIUM_REVISION")) -}}
 {{- if not $installed.persistent -}}
-{{- fail (printf "%s The %s group has no persistent volumes, so stopping it would lose its data. See \"Upgrading from 0.1.x\" in docs/reference/compatibility.md" $problem $role) -}}
+{{- fail (printf "%s The %s group has no persistent volumes, so stopping it would lose its data. See docs/operating/upgrading-from-0.1.md" $problem $role) -}}
 {{- end -}}
 {{- $running = true -}}
 {{- end -}}
@@ -37,7 +37,7 @@ b93e8d8, but only its replicas lack EMPORIUM_REVISION. */}}
 {{- if $running -}}
 {{- $kubectl := printf "kubectl --namespace %s" .Release.Namespace -}}
 {{- $selector := printf "--selector 'app.kubernetes.io/instance=%s,app.kubernetes.io/name=%s,app.kubernetes.io/component!=client'" .Release.Name (include "emporium.name" .) -}}
-{{- fail (printf "%s Stop the store:\n  %s scale statefulset --replicas=0 %s\n  %s wait pod --for=delete --timeout=2m %s\nThen repeat this upgrade without --atomic; the new pods migrate their volumes. See \"Upgrading from 0.1.x\" in docs/reference/compatibility.md" $problem $kubectl $selector $kubectl $selector) -}}
+{{- fail (printf "%s Stop the store:\n  %s scale statefulset --replicas=0 %s\n  %s wait pod --for=delete --timeout=2m %s\nThen repeat this upgrade without --atomic; the new pods migrate their volumes. See docs/operating/upgrading-from-0.1.md" $problem $kubectl $selector $kubectl $selector) -}}
 {{- end -}}
 {{- end }}
 

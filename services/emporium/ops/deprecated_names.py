@@ -1,4 +1,4 @@
-"""The table of deprecated field, event and metric names (docs/reference/compatibility.md).
+"""The table of deprecated field, event and metric names (docs/reference/deprecated.md).
 
 Aliases are added when a response is written. All other code uses only the current names.
 """
