@@ -2,6 +2,10 @@
 
 This is only an optimization, for Linux: whenever it fails, the launcher executes the role instead.
 A program keeps its fork server until it ends, so that further stores start without any import.
+
+A restart executes the installed code, so that an upgrade takes effect. Forks share one hash seed,
+so only restarts and the simulation would expose a dependence on set order. The settings of a fork
+are not in /proc/PID/environ.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 uvloop's TLS transport wraps the same object, but takes several times the memory: its buffers grow
 with the largest request, and another 256 KiB become resident as clients reconnect.
+In an echo server, it kept 688 KiB per connection after a body of 1 MB, and over 168 KiB when fed in
+small slices, compared with a steady 56 KiB for `SSLObject` alone.
 """
 
 from __future__ import annotations

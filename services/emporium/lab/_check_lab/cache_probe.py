@@ -1,7 +1,8 @@
 """The checks that pause the catalog, to see which lookups the cache answers.
 
-A cache with leases stops answering soon after the catalog does. So all waiting happens while the
-catalog runs, and a lookup follows the pause at once.
+A cache with leases stops answering soon after the catalog does. A long pause therefore cannot tell
+a lease from a time to live. Instead, an entry ages while the catalog runs, and the lookup follows
+the pause at once.
 """
 
 from __future__ import annotations
