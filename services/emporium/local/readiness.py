@@ -12,7 +12,6 @@ An existing store also reopens without a minority that has a disk fault or does 
 
 from __future__ import annotations
 
-import http.client
 import json
 import math
 import time
@@ -29,6 +28,7 @@ from emporium.local.errors import LocalError
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
 from emporium.local.lost_data import record_formed
+from emporium.ops._json_exchange import get_body
 from emporium.ops.errors import Corrupt, DiskFull, JournalError
 from emporium.ops.telemetry.scrape import read_status
 from emporium.replication._halting import CONFLICTING_HISTORY, UNTRUSTED_JOURNAL
@@ -51,25 +51,11 @@ doesn't know; both answer as they do to a linearizable read."""
 def get_json(host: str, port: int, path: str, token: str = "") -> tuple[int, Any]:
     """Status and JSON of one GET: (0, None) without an answer, (status, None) when it isn't
     JSON."""
-    status, body = _get(host, port, path, token)
+    status, body = get_body(host, port, path, READ_TIMEOUT_S, token)
     try:
         return status, json.loads(body)
     except ValueError:
         return status, None
-
-
-def _get(host: str, port: int, path: str, token: str = "") -> tuple[int, bytes]:
-    """Status and body of one GET: 0 without an answer."""
-    connection = http.client.HTTPConnection(host, port, timeout=READ_TIMEOUT_S)
-    try:
-        headers = {"Authorization": f"Bearer {token}"} if token else {}
-        connection.request("GET", path, headers=headers)
-        answer = connection.getresponse()
-        return answer.status, answer.read()
-    except (OSError, http.client.HTTPException):
-        return 0, b""
-    finally:
-        connection.close()
 
 
 def status_of(endpoint: Endpoint) -> dict[str, Any] | None:
@@ -252,7 +238,7 @@ def wait_until_serves(
     reported = time.monotonic()
     deadline = reported + seconds
     while True:
-        status, reason = _get(endpoint.host, endpoint.health_port, "/readyz")
+        status, reason = get_body(endpoint.host, endpoint.health_port, "/readyz", READ_TIMEOUT_S)
         if status == HTTPStatus.OK:
             return
         if launcher.state(name) == "dead":

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import http.client
 import json
 import re
 from typing import Any
+
+from emporium.ops._json_exchange import get_body
 
 STATUS_TIMEOUT_S = 1.0
 """A paused process accepts connections and never answers."""
@@ -40,11 +41,4 @@ def read_metrics(health: str, timeout_s: float = STATUS_TIMEOUT_S) -> dict[str, 
 def _get_text(health: str, path: str, timeout_s: float) -> str:
     """The body of a page at a health port; empty without an answer."""
     host, _, port = health.rpartition(":")
-    connection = http.client.HTTPConnection(host.strip("[]"), int(port), timeout=timeout_s)
-    try:  # polled while waiting: http.client costs a tenth of what requests does
-        connection.request("GET", path)
-        return connection.getresponse().read().decode("utf-8", "replace")
-    except (OSError, http.client.HTTPException):
-        return ""
-    finally:
-        connection.close()
+    return get_body(host.strip("[]"), int(port), path, timeout_s)[1].decode("utf-8", "replace")

@@ -45,7 +45,7 @@ class Store(Launcher):
         """What it reports."""
         return self.statuses[endpoint.name]
 
-    def get(self, _host: str, port: int, path: str, _token: str = "") -> tuple[int, Any]:
+    def get(self, _host: str, port: int, path: str, *_: object) -> tuple[int, Any]:
         """What a health port answers, or a frontend."""
         if path != "/readyz":
             return HTTPStatus.OK, CLUSTER
@@ -65,7 +65,7 @@ def store(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Store:
     found = Store(tmp_path)
     monkeypatch.setattr(readiness, "status_of", found.status_of)
     monkeypatch.setattr(readiness, "get_json", found.get)
-    monkeypatch.setattr(readiness, "_get", found.get)
+    monkeypatch.setattr(readiness, "get_body", found.get)
     for name in ("POLL_S", "FETCHES_S", "REPORT_S"):
         monkeypatch.setattr(readiness, name, 0.0)
     return found
