@@ -10,12 +10,12 @@ from collections.abc import Iterator
 from emporium.admin._archive import program
 from emporium.admin._archive.bases import Retention
 from emporium.admin._archive.presence import has_lost_store
-from emporium.admin._archive.restore import occasionally, read_archive
+from emporium.admin._archive.restore import read_archive
 from emporium.admin._archive.source import CatalogLeader
 from emporium.admin._archive.verify import verify_archive
 from emporium.admin._backup.object_store import open_target
 from emporium.admin._backup.scratch import remove_abandoned, scratch_in
-from emporium.admin._backup.store_backup import Progress, StoreBackup, portable_settings
+from emporium.admin._backup.store_backup import StoreBackup, portable_settings
 from emporium.admin._backup.unfinished import mark_if_empty, unmark
 from emporium.admin._inspect.findings import Finding
 from emporium.cli.console import Console
@@ -102,7 +102,6 @@ def backup_from(
     """The backup that `restore` asks for, staged in the data directory. Raises LocalError."""
 
     def warn(line: str) -> None:
-        console.progress("")
         console.line(f"Warning: {line}", "yellow")
 
     remove_abandoned(folder.root)
@@ -111,7 +110,7 @@ def backup_from(
             objects,
             scratch,
             warn,
-            _progress(console),
+            console.progress,
             until=arguments.until,
             history=arguments.history,
         )
@@ -127,12 +126,8 @@ def findings(arguments: argparse.Namespace, console: Console) -> list[Finding]:
             console.line("Objects that a base backup supersedes are checked only with --all.")
         return verify_archive(
             objects,
-            _progress(console),
+            console.progress,
             until=arguments.until,
             history=arguments.history,
             every_object=arguments.all,
         )
-
-
-def _progress(console: Console) -> Progress:
-    return console.progress if console.stream.isatty() else occasionally(console.line)

@@ -13,7 +13,7 @@ from emporium.admin._importing.open_users import open_users
 from emporium.cli._amounts import decimals_of
 from emporium.cli._confirmation import require_yes
 from emporium.cli._item_cancellation import ItemCancellation, Refund, Removal
-from emporium.cli._order_search import progress_line
+from emporium.cli._item_users import listed, users_of
 from emporium.cli._selection.advice import complete
 from emporium.cli._selection.options import add_routes
 from emporium.cli.console import Console
@@ -26,7 +26,6 @@ from emporium.local.errors import LocalError
 from emporium.ops.terminal import plural
 
 _LEVEL: Final = 5  # of replacements, `if_state` and histories
-_NAMED_USERS: Final = 25
 
 
 def register(commands: Commands) -> None:
@@ -60,18 +59,17 @@ def register(commands: Commands) -> None:
 def run(arguments: argparse.Namespace, console: Console) -> int:
     """Show the orders, ask, change them, and print the refunds."""
     items, status = list(dict.fromkeys(arguments.items)), Console(sys.stderr)
-    with operator_of(arguments, DEADLINE_S) as store, progress_line() as progress:
+    with operator_of(arguments, DEADLINE_S) as store:
         on_sale = [each for each in items if store.lookup(each).on_sale]
         level, decimals = level_of(store), decimals_of(store)
         _check_level(level)
         users = _active_users(store, items, holds_only=arguments.holds_only)
         _check_users(users, status, allowed=arguments.direct_only)
-        job = ItemCancellation(store, items, progress, holds_only=arguments.holds_only)
+        job = ItemCancellation(store, items, console.progress, holds_only=arguments.holds_only)
         plan = job.plan()
         closing = [] if arguments.holds_only else on_sale
         writes = bool(plan or closing) and not arguments.dry_run
         asks = writes and not arguments.yes
-        progress("")
         if asks or not arguments.json:
             shown = status if asks else console  # the output may be redirected
             _print_plan(shown, plan, decimals)
@@ -86,7 +84,6 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
                 job.apply(level)
             refunds = job.refunds()
         except (KeyboardInterrupt, StoreError):
-            progress("")
             status.line("Not finished. Repeat the command to continue and to list all refunds.")
             raise
     if arguments.json:
@@ -113,12 +110,8 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
 
 def _active_users(store: Client, items: Sequence[str], *, holds_only: bool) -> list[str]:
     """The other items that use these, and have live orders or an open or scheduled sale."""
-    stored, named = {each.item: each for each in store.items()}, set(items)
-    users = [
-        name
-        for name, item in stored.items()
-        if name not in named and named.intersection(getattr(item, "uses", None) or ())
-    ]
+    stored = {each.item: each for each in store.items()}
+    users = list(users_of(items, stored.values()))
     active = {name for name in users if stored[name].held}
     if users and not holds_only:
         active.update(each["item"]["item"] for each in sales_of(store, users) if each["sold"] != 0)
@@ -131,8 +124,7 @@ def _check_users(users: Sequence[str], status: Console, *, allowed: bool) -> Non
     """A used item has no price in an order, so it cannot be removed or refunded by itself."""
     if not users:
         return
-    names = " ".join(users[:_NAMED_USERS]) + " and others" * (len(users) > _NAMED_USERS)
-    text = f"other items use these, and would keep their orders or stay on sale: {names}"
+    text = f"other items use these, and would keep their orders or stay on sale: {listed(users)}"
     if not allowed:
         raise LocalError(
             text, "nothing was changed; name them to cancel them too, or add --direct-only"

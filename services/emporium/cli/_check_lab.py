@@ -6,7 +6,6 @@ import argparse
 import json
 import random
 import sys
-import time
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -47,28 +46,30 @@ def register(commands: Commands) -> None:
         default=["lab.toml"],
         help="TOML file that describes a store, or a directory with a lab.toml (default: lab.toml)",
     )
-    parser.add_argument("--init", action="store_true", help="write a commented file and exit")
-    parser.add_argument(
+    init = parser.add_argument_group("writing a lab file")
+    init.add_argument("--init", action="store_true", help="write a commented file and exit")
+    init.add_argument(
         "--edition", choices=lab_file.STANDARD, help="edition for --init (default: toys)"
     )
-    parser.add_argument(
+    init.add_argument(
         "--like",
         choices=designs(),
         help="course design whose items, ports and requests --init writes (default: none)",
     )
-    parser.add_argument(
+    grading = parser.add_argument_group("grading")
+    grading.add_argument(
         "--rules",
         metavar="FILE",
         help="grader's TOML file with the edition, the lab and the allowances, which replace those"
         " of each submission (default: none)",
     )
-    parser.add_argument(
+    grading.add_argument(
         "--repeat",
         type=whole_number(1, 1000),
         metavar="N",
         help="check N fresh copies of each submission, with consecutive seeds (default: 1)",
     )
-    parser.add_argument(
+    grading.add_argument(
         "--time-limit",
         type=whole_number(1, 86_400),
         metavar="SECONDS",
@@ -139,15 +140,8 @@ def _init(arguments: argparse.Namespace, console: Console) -> int:
 
 
 def _progress(console: Console) -> Callable[[str], None]:
-    began, last = time.monotonic(), ""
-
-    def show(text: str) -> None:
-        nonlocal last
-        if text != last:
-            console.line(f"{time.monotonic() - began:5.0f} s  {report.one_line(text)}", "dim")
-        last = text
-
-    return show
+    """Every step is kept, because steps give verdicts and advice, and precede long waits."""
+    return lambda text: console.progress(report.one_line(text), keep=True)
 
 
 def _check(arguments: argparse.Namespace, console: Console) -> int:
@@ -162,7 +156,7 @@ def _check(arguments: argparse.Namespace, console: Console) -> int:
         plain, (summary, details) = book.to_plain(), book.blocks()
         written = ", ".join(str(output / name) for name in gradebook.FILES[:2])
     else:
-        path, progress = lab_file.locate(arguments.file[0]), _progress(Console(sys.stderr))
+        path, progress = lab_file.locate(arguments.file[0]), _progress(console)
         store = Submission(path, arguments.checks or (), progress, arguments.time_limit, output)
         plain, interrupted = store.check_in_place(seed), store.interrupted
         report.write(plain, output)

@@ -48,9 +48,6 @@ def export_items(arguments: argparse.Namespace, console: Console) -> int:
             yield text
 
     with operator_of(arguments) as store:
-        try:
-            write_file(arguments.file, texts())
-        finally:
-            console.progress("")
+        write_file(arguments.file, texts())
     console.line(f"Wrote {total:,} item{'s' * (total != 1)} to {arguments.file}")
     return 0

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import io
-import os
 import queue
 import sys
 import threading
@@ -12,6 +11,7 @@ from collections.abc import Iterator
 from typing import Final, TextIO, cast
 
 from emporium.cli.console import Console
+from emporium.ops._progress import write_unbuffered
 
 MAX_WAITING: Final = 1_000  # writes per stream
 _DRAIN_S: Final = 1.0
@@ -59,18 +59,6 @@ class _LossyStream(io.TextIOBase):
             if self._has_lost:
                 self._has_lost, text = False, _LOST + text
             try:
-                _write_unbuffered(self._stream, text)
+                write_unbuffered(self._stream, text)
             except (OSError, ValueError):
                 self._has_lost = True
-
-
-def _write_unbuffered(stream: TextIO, text: str) -> None:
-    """Text left in the stream's buffer would fail again at exit, and change the exit code."""
-    try:
-        descriptor = stream.fileno()
-    except io.UnsupportedOperation:
-        stream.write(text)
-        return
-    data = text.encode(stream.encoding, stream.errors or "strict")
-    while data:
-        data = data[os.write(descriptor, data) :]

@@ -2,36 +2,14 @@
 
 from __future__ import annotations
 
-import sys
-import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
-from typing import Any, Final
+from typing import Any
 from urllib.parse import urlencode
 
-from emporium.cli.console import Console
+from emporium.cli._item_users import listed, users_of
 from emporium.client.http_client import Client, StoreError
 
 Progress = Callable[[str], None]
-_LOG_INTERVAL_S: Final = 5.0
-_NAMED_USERS: Final = 25
-
-
-@contextmanager
-def progress_line() -> Iterator[Progress]:
-    """Progress on standard error: one line on a terminal, and occasional lines in a log."""
-    status, due = Console(sys.stderr), time.monotonic() + _LOG_INTERVAL_S
-
-    def log(text: str) -> None:
-        nonlocal due
-        if text and time.monotonic() >= due:
-            due = time.monotonic() + _LOG_INTERVAL_S
-            status.line(text)
-
-    try:
-        yield status.progress if status.stream.isatty() else log
-    finally:
-        status.progress("")
 
 
 def scan(
@@ -59,14 +37,10 @@ def scan(
 def indirect_orders(store: Client, items: Sequence[str]) -> dict[str, str]:
     """A warning for each of these items that other items use. Raises StoreError, also for an
     unknown item."""
-    users: dict[str, list[str]] = {store.lookup(item).item: [] for item in items}
-    for other in store.items() if items else ():
-        for used in getattr(other, "uses", None) or ():
-            if used in users and other.item not in users:
-                users[used].append(other.item)
+    known = [store.lookup(item).item for item in items]
+    users = users_of(known, store.items() if known else ())
     return {
-        item: f"orders that only use {item} are not included; it is used by"
-        f" {' '.join(names[:_NAMED_USERS])}{' and others' * (len(names) > _NAMED_USERS)}"
-        for item, names in users.items()
-        if names
+        item: f"orders that only use {item} are not included; it is used by {listed(names)}"
+        for item in known
+        if (names := [name for name, used in users.items() if item in used])
     }

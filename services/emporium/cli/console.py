@@ -11,6 +11,8 @@ import sys
 from collections.abc import Sequence
 from typing import TextIO
 
+from emporium.ops._progress import ProgressLine
+
 STYLES = {"bold": "1", "dim": "2", "red": "31", "green": "32", "yellow": "33", "blue": "36"}
 
 WORD_STYLES = {
@@ -38,6 +40,7 @@ class Console:
         """Write to `stream` (standard output unless given)."""
         self.stream = sys.stdout if stream is None else stream
         self.colour = wants_colour(self.stream) if colour is None else colour
+        self._progress = ProgressLine()
 
     def paint(self, text: str, style: str) -> str:
         """`text` in a style of `STYLES`, or unchanged without colour."""
@@ -47,6 +50,7 @@ class Console:
 
     def line(self, text: str = "", style: str = "") -> None:
         """Write one line. Raises BrokenPipeError when the reader has gone (`| head`)."""
+        self._progress.make_way(self.stream)
         self.stream.write((self.paint(text, style) if style else text) + "\n")
         self.stream.flush()
 
@@ -60,12 +64,11 @@ class Console:
         for text in table_lines(self, head, rows):
             self.line(indent + text)
 
-    def progress(self, text: str) -> None:
-        """Replace the current line of a terminal; does nothing elsewhere. An empty text removes
-        it."""
-        if self.stream.isatty():
-            self.stream.write(f"\r\x1b[K{text}")
-            self.stream.flush()
+    def progress(self, text: str, *, keep: bool = False) -> None:
+        """Report the current step on standard error. A terminal shows it until the next step, an
+        empty text or any `line`. A log gets occasional steps, and none from a short run. With
+        `keep`, the step always gets a permanent line."""
+        self._progress.show(text, keep=keep)
 
     def clear(self) -> None:
         """Empty the terminal, for a display that refreshes; print an empty line elsewhere."""

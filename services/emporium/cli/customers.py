@@ -46,14 +46,17 @@ def register(commands: Commands) -> None:
         help="probability that a trade follows a lookup (default: %(default)s)",
     )
     add_customers(parser)
-    add("--verbose", "-v", action="store_true", help="print each request and its response")
-    add(
+    output = parser.add_argument_group("output")
+    output.add_argument(
+        "--verbose", "-v", action="store_true", help="print each request and its response"
+    )
+    output.add_argument(
         "--json",
         metavar="FILE",
         default="",
         help="also write the results to FILE as JSON (default: none)",
     )
-    add(
+    output.add_argument(
         "--csv",
         metavar="FILE",
         default="",
@@ -120,8 +123,6 @@ def run_client(arguments: argparse.Namespace, console: Console) -> int:
             )
     except StoreError as error:
         raise LocalError(str(error)) from None
-    finally:
-        console.progress("")
     writer.show(console, *summary(report))
     if arguments.json:
         writer.write_json(Path(arguments.json), report.figures())

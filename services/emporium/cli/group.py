@@ -159,7 +159,6 @@ def run_force_new(arguments: argparse.Namespace, console: Console) -> int:
     if isinstance(folder, StandaloneFolder):
         folder.check_replaceable()
     explanation, place = _prepare_force_new(folder, role, console)
-    console.progress("")
     for line in explanation:
         console.line(line, "red" if line.startswith("WARNING") else "")
     console.line()

@@ -7,7 +7,7 @@ import json
 import shlex
 import sys
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from emporium.admin._importing.delivery import Delivery
@@ -96,18 +96,15 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
     level = cluster.get("feature_level", 1)
     capacities = level is None or level >= OCCUPANCY_LEVEL  # a wrong guess is rejected
     with operator_of(arguments, RETRY_S) as store:
-        try:
-            status.progress("Reading the file")
-            topic = arguments.topic or cluster.get("edition", "shop")
-            file = read_item_file(
-                arguments, topic, is_import=True, decimals=decimals, capacities=capacities
-            )
-            status.progress(f"Comparing {len(file.items):,} items with the store")
-            job = _job(arguments, store, file, status)
-            plan = _plan(job)
-            _check_level(plan, level)
-        finally:
-            status.progress("")
+        status.progress("Reading the file")
+        topic = arguments.topic or cluster.get("edition", "shop")
+        file = read_item_file(
+            arguments, topic, is_import=True, decimals=decimals, capacities=capacities
+        )
+        status.progress(f"Comparing {len(file.items):,} items with the store")
+        job = _job(arguments, store, file, status)
+        plan = _plan(job)
+        _check_level(plan, level)
         lacks_capacities = not capacities and stock_is_capacity(file)
         if lacks_capacities and plan.returning and "stock" not in dict(arguments.column):
             raise LocalError(
@@ -196,10 +193,12 @@ def _check_level(plan: ImportPlan, level: int | None) -> None:
 
 
 def _apply(job: ItemImport | Delivery, plan: ImportPlan, status: Console) -> list[ItemWrite]:
+    def report(done: int, total: int) -> None:
+        status.progress(f"Wrote {done:,} of {total:,} items ({100 * done // total}%)")
+
     try:
-        job.apply(plan, _progress(status))
+        job.apply(plan, report)
     except (StoreError, KeyboardInterrupt) as error:
-        status.progress("")
         if job.written or not isinstance(error, RejectedError):
             status.line(
                 f"Stopped after {len(job.written):,} of {len(plan.writes):,} items."
@@ -207,27 +206,10 @@ def _apply(job: ItemImport | Delivery, plan: ImportPlan, status: Console) -> lis
             )
         raise
     except LocalError:
-        status.progress("")
         if job.written:
             status.line(f"Wrote {len(job.written):,} of {len(plan.writes):,} items.")
         raise
-    status.progress("")
     return job.written
-
-
-def _progress(status: Console) -> Callable[[int, int], None]:
-    """Updates one line of a terminal, and prints a line for every tenth elsewhere."""
-    shown = 0
-
-    def report(done: int, total: int) -> None:
-        nonlocal shown
-        text = f"Wrote {done:,} of {total:,} items ({100 * done // total}%)"
-        status.progress(text)
-        if not status.stream.isatty() and done < total and 10 * done // total > shown:
-            shown = 10 * done // total
-            status.line(text)
-
-    return report
 
 
 def _print_summary(

@@ -29,7 +29,7 @@ def register(commands: Commands) -> None:
     """Add the parser."""
     parser = commands.add_parser(
         "load",
-        help="generate steady load on a running store",
+        help="generate steady, anonymous load on a test or course store",
         description="Send lookups and purchases to a running store at a steady rate. The exit code"
         " is 1 if the outcome of a purchase is unknown or every read failed.",
     )
@@ -102,7 +102,6 @@ def run_load(arguments: argparse.Namespace, console: Console) -> int:
     except KeyboardInterrupt:
         pass
     load.stop()
-    console.progress("")
     figures = load.figures()
     console.line(json.dumps(figures) if arguments.json else _line(figures))
     return 1 if figures["unknown"] or (figures["failed_reads"] and not figures["reads"]) else 0

@@ -34,13 +34,12 @@ def build_parser(command: str = "") -> argparse.ArgumentParser:
     parser = UsageParser(
         prog="emporium",
         usage="%(prog)s [-h] [--version] COMMAND ...",
-        epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.add_argument("--version", action="version", version=f"emporium {VERSION}")
     commands = CommandSet(parser)
     commands.load(command)
-    parser.description = DESCRIPTION + commands.overview()
+    parser.description = f"{DESCRIPTION}\n{EPILOG}{commands.overview()}"
     return parser
 
 
@@ -59,7 +58,9 @@ def _run(words: list[str], cleanup: contextlib.ExitStack) -> int:
             parser.print_help()
             return 2
         scope.enter(arguments, cleanup)
-        return int(arguments.run(arguments, Console()))
+        console = Console()
+        cleanup.callback(console.progress, "")
+        return int(arguments.run(arguments, console))
     except LocalError as error:
         _print_error(error)
         return error.exit_code
@@ -79,7 +80,6 @@ def _run(words: list[str], cleanup: contextlib.ExitStack) -> int:
 
 
 def _print_error(error: LocalError) -> None:
-    Console().progress("")
     console = Console(sys.stderr)
     console.line(advice.without_tunnels(f"emporium: {error}"), "red")
     if error.hint:

@@ -90,7 +90,6 @@ def run_pull(arguments: argparse.Namespace, console: Console) -> int:
     folder = folder_of(arguments)
     complete = True
     for line, intact in pods.pull_checked(_pods(arguments, console), folder):
-        console.progress("")
         console.line(f"  {line}")
         complete &= intact
     console.line(f"Next, run {folder.command('verify')} or {folder.command('backup FILE')}.")
@@ -104,7 +103,6 @@ def run_fetch(arguments: argparse.Namespace, console: Console) -> int:
         if name is not None:
             raise CommandLineError("--list and --name cannot be combined")
         for line in _pods(arguments, console).backups():
-            console.progress("")
             console.line(line)
         return 0
     path: Path = arguments.file
@@ -130,7 +128,6 @@ def _run_delete(arguments: argparse.Namespace, console: Console) -> int:
         require_yes(console, "deletion", f"{what} may have the only copy of some orders")
     replica, _, name = arguments.name.rpartition("/")
     store.delete(name, replica)
-    console.progress("")
     console.line(f"Deleted {what}.")
     return 0
 
@@ -150,7 +147,6 @@ def run_place(arguments: argparse.Namespace, console: Console) -> int:
         return NOT_CONFIRMED
     try:
         for line in pods.place(store, folder):
-            console.progress("")
             console.line(f"  {line}")
     except LocalError as error:
         raise LocalError(

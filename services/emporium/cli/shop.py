@@ -14,7 +14,7 @@ from emporium.admin._importing.open_users import after_write
 from emporium.cli import _item_changes, shop_output
 from emporium.cli._amounts import amount, decimals_of, minor_units
 from emporium.cli._attribute_options import add_options, values_of
-from emporium.cli._order_search import indirect_orders, progress_line, scan
+from emporium.cli._order_search import Progress, indirect_orders, scan
 from emporium.cli._selection.options import add_routes, is_remote
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_json
@@ -129,7 +129,7 @@ def register(commands: Commands) -> None:
 def _add_item_fields(parser: argparse.ArgumentParser, *, is_new: bool) -> None:
     def option(name: str, meaning: str, initial: str, **options: Any) -> None:
         default = initial if is_new else "unchanged"
-        text = f"{meaning} (default: {default})" if default else meaning
+        text = f"{meaning} (default: {default})" if default else f"{meaning} (required)"
         parser.add_argument(name, required=not default, help=text, **options)
 
     add_routes(parser, "manage")
@@ -182,13 +182,14 @@ def operate(
     return answer.body
 
 
-def _orders(store: Client, count: int, filters: dict[str, str]) -> list[dict[str, Any]]:
+def _orders(
+    store: Client, count: int, filters: dict[str, str], progress: Progress
+) -> list[dict[str, Any]]:
     """The newest orders, newest first. Raises StoreError."""
-    with progress_line() as progress:
-        if filters.get("customer"):  # `/v1/ledger` has this filter only from feature level 5 on
-            return list(deque(scan(store, filters, progress), maxlen=count))[::-1]
-        query = filters | {"limit": str(PAGE if any(filters.values()) else min(PAGE, count))}
-        return list(islice(scan(store, query, progress, newest_first=True), count))
+    if filters.get("customer"):  # `/v1/ledger` has this filter only from feature level 5 on
+        return list(deque(scan(store, filters, progress), maxlen=count))[::-1]
+    query = filters | {"limit": str(PAGE if any(filters.values()) else min(PAGE, count))}
+    return list(islice(scan(store, query, progress, newest_first=True), count))
 
 
 def show_items(arguments: argparse.Namespace, console: Console) -> int:
@@ -218,7 +219,7 @@ def show_orders(arguments: argparse.Namespace, console: Console) -> int:
     with operator_of(arguments) as store:
         _item_changes.warn(indirect_orders(store, items).values())
         filters = {"customer": customer or "", "item": ",".join(items), "state": state or ""}
-        orders = _orders(store, arguments.last, filters)
+        orders = _orders(store, arguments.last, filters, console.progress)
         decimals = decimals_of(store)
     if arguments.json:
         console.line(json.dumps(orders, indent=1))

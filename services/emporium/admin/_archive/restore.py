@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import argparse
 import tempfile
-import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from itertools import chain, islice
@@ -42,8 +41,6 @@ from emporium.replication.rows import PAGE_ROWS
 from emporium.replication.wire import Unsupported
 from emporium.storage.restore import write_rows
 from emporium.storage.row_table import RowsOfFile
-
-_PROGRESS_S = 2.0
 
 
 @dataclass(frozen=True)
@@ -97,19 +94,6 @@ def _time(text: str) -> int:
         return TimeKind().from_json(text)
     except ValueError as error:
         raise argparse.ArgumentTypeError(f"{text!r} {error}") from None
-
-
-def occasionally(say: Say) -> Progress:
-    """Progress for a log, which cannot replace its last line."""
-    shown = time.monotonic()
-
-    def show(text: str) -> None:
-        nonlocal shown
-        if text and time.monotonic() - shown >= _PROGRESS_S:
-            shown = time.monotonic()
-            say(text)
-
-    return show
 
 
 def read_archive(

@@ -23,13 +23,14 @@ from typing import Final
 from emporium.admin._archive.choice import Survey
 from emporium.admin._archive.layout import Header
 from emporium.admin._archive.presence import has_lost_store
-from emporium.admin._archive.restore import Restored, add_options, occasionally, read_archive
+from emporium.admin._archive.restore import Restored, add_options, read_archive
 from emporium.admin._backup.object_store import Objects, StorageError, open_target
 from emporium.admin._backup.scratch import remove_abandoned, scratch_in
 from emporium.admin._inspect.quarantine import SET_ASIDE, outline
 from emporium.admin._inspect.replay import read_log
 from emporium.admin._inspect.rules import broken_rules
 from emporium.local.errors import LocalError
+from emporium.ops._progress import ProgressLine
 from emporium.ops.config.arguments import of_kind
 from emporium.ops.config.setting_kinds import ADDRESSES
 from emporium.ops.errors import FatalError
@@ -147,7 +148,7 @@ def _read(given: argparse.Namespace, objects: Objects, scratch: Path) -> Restore
         objects,
         scratch,
         print,
-        occasionally(print),
+        ProgressLine().show,
         until=given.until,
         history=given.history,
         check=partial(_check_headers, given),

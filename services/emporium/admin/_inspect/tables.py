@@ -178,6 +178,7 @@ def export(
     for name in names:
         earlier = target / name.replace("-", "") / DETAILS.file  # must not be left outdated
         details = edition.name == SHOP or os.path.lexists(earlier)
+        progress(f"reading {name}")
         try:
             state = _state_of(folder, name)
             for place, texts in _tables_of(

@@ -171,9 +171,8 @@ class Tunnel(socketserver.ThreadingTCPServer):
         if self._closed:
             self._forwarder.close()
         elif news != self._reported:
-            self._reported, console = news, Console(sys.stderr)
-            console.progress("")
-            console.line(news, "yellow")
+            self._reported = news
+            Console(sys.stderr).line(news, "yellow")
 
 
 @contextlib.contextmanager
