@@ -11,10 +11,9 @@ from __future__ import annotations
 
 import argparse
 import dataclasses
-from collections.abc import Callable, Iterator, Sequence
-from functools import partial
+from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
@@ -54,16 +53,131 @@ from emporium.local.interrupts import stop_signals_interrupt
 from emporium.ops.config.arguments import whole_number, whole_numbers
 
 RATES = dict(zip(("cached", "uncached", "buy"), throughput.COMPARISONS, strict=True))
-PARTS = ("failover", *RATES, "request", "cost", "overload", "viewers", "scale", "items")
-LASTING = {"faults": lasting_faults.measure, "busy": lasting_faults.measure_busy}  # on request
-RIVALS = "rivals"  # only on request: it needs PostgreSQL, Redis and wrk
-_RUSH = "rush"  # only on request: unlike the others, it can fail on a wrong outcome
-_PEAKS = {  # on request
-    "connections": _connections.measure,
-    "expiry": _mass_expiry.measure,
-    "https": _https.measure,
-}
+LASTING = {"faults": lasting_faults.measure, "busy": lasting_faults.measure_busy}
+RIVALS = "rivals"
 COST_BUYS, QUICK_COST_BUYS = 3_000, 500
+_ALWAYS_IN_JSON = ("failover", "rates", "cost", "overload", "request", "viewers", "scale", "items")
+
+
+class _Run:
+    """One run of the command. A method measures a benchmark, and prints and records its results."""
+
+    def __init__(self, arguments: argparse.Namespace, console: Console) -> None:
+        self.found: dict[str, list[Any]] = {key: [] for key in _ALWAYS_IN_JSON}
+        self._arguments, self._console, self._quick = arguments, console, arguments.quick
+        self._effort = throughput.QUICK if self._quick else throughput.FULL
+
+    def _say(self, text: str) -> None:
+        self._console.line(text, "dim" if text.startswith(" ") else "")
+
+    def _record(self, key: str, results: Iterable[Any]) -> list[Any]:
+        new = list(results)
+        self.found.setdefault(key, []).extend(new)
+        return new
+
+    def _values(self, name: str, figures: Iterable[ScaleFigure], title: str = "") -> None:
+        show_values(self._console, title or name, self._record(name, figures))
+
+    def failover(self, name: str) -> None:
+        times = self._arguments.times or (failover.QUICK_TIMES if self._quick else failover.TIMES)
+        results = failover.run(failover.FAULTS, times, self._say)
+        show_failover(self._console, self._record(name, results))
+
+    def rates(self, name: str) -> None:
+        show_rates(self._console, self._record("rates", RATES[name](self._effort, self._say)))
+
+    def rivals(self, _name: str) -> None:
+        show_rates(self._console, self._record("rates", rivals.compare(self._effort, self._say)))
+        effort = tuned_comparison.QUICK if self._quick else tuned_comparison.FULL
+        show_tuned(self._console, self._record("tuned", tuned_comparison.run(effort, self._say)))
+
+    def request(self, name: str) -> None:
+        self._values(name, one_request.measure(), "telemetry overhead")
+
+    def cost(self, name: str) -> None:
+        buys = QUICK_COST_BUYS if self._quick else COST_BUYS
+        show_costs(self._console, self._record(name, process_costs.measure(buys, self._say)))
+
+    def overload(self, name: str) -> None:
+        rounds = overload.QUICK_ROUNDS if self._quick else overload.ROUNDS
+        show_overload(self._console, self._record(name, overload.measure(rounds, self._say)))
+        if self._arguments.plots:
+            overload.draw(self.found[name], Path(self._arguments.plots))
+
+    def viewers(self, name: str) -> None:
+        self._values(name, viewers.measure(self._say), "event streams of one frontend")
+
+    def scale(self, name: str) -> None:
+        for sales in self._arguments.sales or (scale.QUICK_SALES if self._quick else scale.SALES):
+            figures = scale.run(sales, self._effort, self._say, write_sold_store)
+            self._values(name, figures, f"store with {sales:,} sales")
+        if self._arguments.plots:
+            scale.draw(self.found[name], Path(self._arguments.plots))
+
+    def items(self, name: str) -> None:
+        effort = large_catalog.QUICK if self._quick else large_catalog.FULL
+        title = f"store with {large_catalog.ITEMS:,} items"
+        self._values(name, large_catalog.run(effort, self._say), title)
+
+    def lasting(self, name: str) -> None:
+        durations = lasting_faults.QUICK if self._quick else lasting_faults.FULL
+        self._values(name, LASTING[name](durations, self._say))
+
+    def connections(self, name: str) -> None:
+        self._values(name, _connections.measure(self._say, quick=self._quick))
+
+    def expiry(self, name: str) -> None:
+        self._values(name, _mass_expiry.measure(self._say, quick=self._quick))
+
+    def https(self, name: str) -> None:
+        self._values(name, _https.measure(self._say, quick=self._quick))
+
+    def archive(self, name: str) -> None:
+        target = getattr(self._arguments, "archive", "")
+        self._values(name, _archiving.measure(self._say, quick=self._quick, target=target))
+
+    def rush(self, name: str) -> None:
+        """It is printed after the JSON file is written, because a failed check raises."""
+        self._record(name, [_rush.run(_rush_size(self._arguments), self._say)])
+
+
+class _Benchmark(NamedTuple):
+    run: Callable[[_Run, str], None]
+    summary: str
+    is_default: bool = False
+
+
+_BENCHMARKS = {  # in the order in which they run
+    "failover": _Benchmark(_Run.failover, "write downtime", is_default=True),
+    "cached": _Benchmark(_Run.rates, "lookup throughput", is_default=True),
+    "uncached": _Benchmark(_Run.rates, "the same without a cache", is_default=True),
+    "buy": _Benchmark(_Run.rates, "purchase throughput", is_default=True),
+    RIVALS: _Benchmark(
+        _Run.rivals,
+        "comparison with PostgreSQL behind Flask and Redis, and behind asyncpg and uvicorn",
+    ),
+    "request": _Benchmark(_Run.request, "telemetry overhead", is_default=True),
+    "cost": _Benchmark(_Run.cost, "CPU time per purchase", is_default=True),
+    "overload": _Benchmark(_Run.overload, "1 to 512 clients", is_default=True),
+    "viewers": _Benchmark(_Run.viewers, "event streams", is_default=True),
+    "scale": _Benchmark(_Run.scale, "large stores", is_default=True),
+    "items": _Benchmark(_Run.items, "100,000 items and holds", is_default=True),
+    "faults": _Benchmark(_Run.lasting, "lasting faults"),
+    "busy": _Benchmark(_Run.lasting, "elections on a busy machine"),
+    "connections": _Benchmark(_Run.connections, "up to 10,000; needs wrk"),
+    "expiry": _Benchmark(_Run.expiry, "100,000 holds at once"),
+    "https": _Benchmark(_Run.https, "compared with plain HTTP; needs wrk and openssl"),
+    "archive": _Benchmark(_Run.archive, "its cost, and a restore of 1,000,000 orders; needs wrk"),
+    "rush": _Benchmark(
+        _Run.rush,
+        "100,000 buyers for 2,000 tickets, with a leader kill; exits with 1 on a wrong outcome",
+    ),
+}
+PARTS = tuple(name for name, each in _BENCHMARKS.items() if each.is_default)
+
+
+def _described(names: Iterable[str]) -> str:
+    return ", ".join(f"{name} ({_BENCHMARKS[name].summary})" for name in names)
 
 
 def register(commands: Commands) -> None:
@@ -78,15 +192,8 @@ def register(commands: Commands) -> None:
         "parts",
         metavar="PART",
         nargs="*",
-        help="benchmarks to run: failover (write downtime), cached and uncached (lookup"
-        " throughput), buy (purchase throughput), request (telemetry overhead), cost (CPU time per"
-        " purchase), overload (1 to 512 clients), viewers (event streams), scale (large stores),"
-        " items (100,000 items and holds), faults (lasting faults), busy (elections on a busy"
-        " machine), rivals (comparison with PostgreSQL behind Flask and Redis, and behind"
-        " asyncpg and uvicorn), rush (100,000 buyers for 2,000 tickets, with a leader kill; exits"
-        " with 1 on a wrong outcome), connections (up to 10,000; needs wrk), expiry (100,000 holds"
-        " at once), archive (its cost, and a restore of 1,000,000 orders; needs wrk), https"
-        " (compared with plain HTTP; needs wrk and openssl) (default: all except the last eight)",
+        help=f"benchmarks to run. By default: {_described(PARTS)}. Only on request:"
+        f" {_described(name for name in _BENCHMARKS if name not in PARTS)}",
     )
     parser.add_argument(
         "--archive",
@@ -98,25 +205,26 @@ def register(commands: Commands) -> None:
     parser.add_argument(
         "--quick", action="store_true", help="run fewer and shorter rounds, and a tenth of the rush"
     )
-    parser.add_argument(
+    rush = parser.add_argument_group("rush options")
+    rush.add_argument(
         "--look-first",
         action="store_true",
         help="in the rush, buyers read /v1/availability and order only if enough is left",
     )
-    parser.add_argument(
+    rush.add_argument(
         "--buyers",
         type=whole_number(2 * _rush.FULL.tickets, 2_000_000),
         metavar="N",
         help="number of buyers in the rush (default: 100,000, or 1,000,000 with --look-first)",
     )
-    parser.add_argument(
+    rush.add_argument(
         "--ticket-types",
         type=whole_number(1, 100),
         default=1,
         metavar="N",
         help="in the rush, sell N ticket types that share one hall (default: 1, a single item)",
     )
-    parser.add_argument(
+    rush.add_argument(
         "--dashboards",
         type=whole_number(0, 500),
         default=0,
@@ -153,65 +261,21 @@ def register(commands: Commands) -> None:
 
 def run_bench(arguments: argparse.Namespace, console: Console) -> int:
     """Measure, and print the tables. Raises LocalError."""
-    known = (*PARTS, *LASTING, *_PEAKS, RIVALS, _RUSH, "archive")
-    unknown = [part for part in arguments.parts if part not in known]
-    if unknown:
+    if unknown := [part for part in arguments.parts if part not in _BENCHMARKS]:
         raise CommandLineError(
-            f"unknown benchmark: {', '.join(unknown)}", f"choose from {', '.join(known)}"
+            f"unknown benchmark: {', '.join(unknown)}", f"choose from {', '.join(_BENCHMARKS)}"
         )
     if arguments.plots:
         require_matplotlib()
-    parts = arguments.parts or PARTS
-    effort = throughput.QUICK if arguments.quick else throughput.FULL
-    times = arguments.times or (failover.QUICK_TIMES if arguments.quick else failover.TIMES)
-    found: dict[str, list[Any]] = {"failover": [], "rates": [], "cost": [], "overload": []}
-    found |= {"request": [], "viewers": [], "scale": [], "items": []}
-
-    def progress(text: str) -> None:
-        console.line(text, "dim" if text.startswith(" ") else "")
-
+    run = _Run(arguments, console)
     console.line(f"Machine: {systems_under_test.machine_line()}")
     with stop_signals_interrupt():
-        if "failover" in parts:
-            found["failover"] += failover.run(failover.FAULTS, times, progress)
-            show_failover(console, found["failover"])
-        for part, comparison in (RATES | {RIVALS: rivals.compare}).items():
-            if part in parts:
-                figures = list(comparison(effort, progress))
-                show_rates(console, figures)
-                found["rates"] += figures
-        if RIVALS in parts:
-            tuned_effort = tuned_comparison.QUICK if arguments.quick else tuned_comparison.FULL
-            found["tuned"] = list(tuned_comparison.run(tuned_effort, progress))
-            show_tuned(console, found["tuned"])
-        if "request" in parts:
-            found["request"] += one_request.measure()
-            show_values(console, "telemetry overhead", found["request"])
-        if "cost" in parts:
-            buys = QUICK_COST_BUYS if arguments.quick else COST_BUYS
-            found["cost"] += process_costs.measure(buys, progress)
-            show_costs(console, found["cost"])
-        if "overload" in parts:
-            rounds = overload.QUICK_ROUNDS if arguments.quick else overload.ROUNDS
-            found["overload"] += overload.measure(rounds, progress)
-            show_overload(console, found["overload"])
-            if arguments.plots:
-                overload.draw(found["overload"], Path(arguments.plots))
-        if "viewers" in parts:
-            found["viewers"] += viewers.measure(progress)
-            show_values(console, "event streams of one frontend", found["viewers"])
-        if "scale" in parts:
-            found["scale"] += _run_scale(arguments, effort, console, progress)
-        if "items" in parts:
-            effort = large_catalog.QUICK if arguments.quick else large_catalog.FULL
-            found["items"] += large_catalog.run(effort, progress)
-            show_values(console, f"store with {large_catalog.ITEMS:,} items", found["items"])
-        found |= _run_on_request(arguments, console, progress)
-        if _RUSH in parts:
-            found[_RUSH] = [_rush.run(_rush_size(arguments), progress)]
+        for name, benchmark in _BENCHMARKS.items():
+            if name in (arguments.parts or PARTS):
+                benchmark.run(run, name)
     if arguments.json:
-        _write(Path(arguments.json), found, quick=arguments.quick)
-    for result in found.get(_RUSH, ()):
+        _write(Path(arguments.json), run.found, quick=arguments.quick)
+    for result in run.found.get("rush", ()):
         _report_rush(console, result, arguments.plots)
     return 0
 
@@ -244,40 +308,6 @@ def _report_rush(console: Console, result: _rush.Result, plots: str) -> None:
         _rush_plot.draw(result, Path(plots))
     if failed := [f"{each.name} ({each.detail})" for each in result.checks if not each.passed]:
         raise LocalError(f"the rush failed these checks: {'; '.join(failed)}")
-
-
-def _run_on_request(
-    arguments: argparse.Namespace, console: Console, progress: scale.Progress
-) -> dict[str, list[ScaleFigure]]:
-    durations = lasting_faults.QUICK if arguments.quick else lasting_faults.FULL
-    found = {}
-    for part, measure in LASTING.items():
-        if part in arguments.parts:
-            found[part] = list(measure(durations, progress))
-            show_values(console, part, found[part])
-    archive = partial(_archiving.measure, target=getattr(arguments, "archive", ""))
-    peaks: dict[str, Callable[..., Iterator[ScaleFigure]]] = {**_PEAKS, "archive": archive}
-    for part, measure_peak in peaks.items():
-        if part in arguments.parts:
-            found[part] = list(measure_peak(progress, quick=arguments.quick))
-            show_values(console, part, found[part])
-    return found
-
-
-def _run_scale(
-    arguments: argparse.Namespace,
-    effort: throughput.Effort,
-    console: Console,
-    progress: scale.Progress,
-) -> list[ScaleFigure]:
-    found = []
-    for sales in arguments.sales or (scale.QUICK_SALES if arguments.quick else scale.SALES):
-        figures = scale.run(sales, effort, progress, write_sold_store)
-        show_values(console, f"store with {sales:,} sales", figures)
-        found += figures
-    if arguments.plots:
-        scale.draw(found, Path(arguments.plots))
-    return found
 
 
 def show_rates(console: Console, figures: Sequence[Figure]) -> None:
