@@ -10,7 +10,7 @@ from typing import Any, Final
 GROUPS: Final[dict[str, dict[str, tuple[str, ...]]]] = {
     "Run a store": {
         "store": ("up", "status", "down"),
-        "replicas": ("restart", "logs"),
+        "replicas": ("start", "restart", "logs"),
         "_tokens": ("token",),
     },
     "Manage items and orders": {
@@ -32,17 +32,19 @@ GROUPS: Final[dict[str, dict[str, tuple[str, ...]]]] = {
         "_reset_clock": ("reset-clock",),
     },
     "Inject faults": {
-        "replicas": ("kill", "start", "pause", "resume"),
+        "replicas": ("kill", "pause", "resume"),
         "faults": ("cut", "delay", "slow-disk", "heal"),
     },
     "Test fault tolerance": {
         "proof": ("demo", "scenarios", "kill-loop"),
-        "_check_lab": ("check-lab",),
     },
     "Generate load and measure performance": {
         "load": ("load",),
-        "customers": ("client",),
         "bench": ("bench",),
+    },
+    "Run course exercises": {
+        "_check_lab": ("check-lab",),
+        "customers": ("client",),
         "evaluate": ("evaluate",),
         "parameter_sweep": ("sweep",),
     },

@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 
 from emporium.cli import shop_output
+from emporium.cli._option_groups import ITEM_FILE
 from emporium.cli.console import Console
 from emporium.cli.options import Commands
 from emporium.contracts._price_decimals import DEFAULT_DECIMALS, MAX_DECIMALS
@@ -49,7 +50,8 @@ def register(commands: Commands) -> None:
 
 def add_item_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that `read_item_file` uses."""
-    parser.add_argument(
+    group = parser.add_argument_group(ITEM_FILE)
+    group.add_argument(
         "--column",
         type=_column,
         action="append",
@@ -58,54 +60,54 @@ def add_item_options(parser: argparse.ArgumentParser) -> None:
         help=f"read a field ({', '.join(FIELDS)}) from this column of the item file; repeatable"
         " (default: detected from the header row)",
     )
-    parser.add_argument(
+    group.add_argument(
         "--ignore-column",
         action="append",
         default=[],
         metavar="NAME",
         help="read the item file as if it lacked this column; repeatable (default: none)",
     )
-    parser.add_argument(
+    group.add_argument(
         "--sheet",
         metavar="NAME",
         help="read this sheet of a workbook (default: the first visible sheet with a header row)",
     )
-    parser.add_argument(
+    group.add_argument(
         "--strict",
         action="store_true",
         help="load nothing if a column or sheet of the item file is not used (default: warn)",
     )
-    parser.add_argument(
+    group.add_argument(
         "--round-prices",
         action="store_true",
         help="round prices that have too many decimal places, half up (default: reject them)",
     )
-    parser.add_argument(
+    group.add_argument(
         "--apply-discounts",
         action="store_true",
         help="also apply sale prices and discounts that have dates, or that accompany a list price"
         " or --column price=NAME",
     )
-    parser.add_argument(
+    group.add_argument(
         "--skip-invalid",
         action="store_true",
         help="load the valid rows of the item file and list the others (default: load nothing)",
     )
-    parser.add_argument(
+    group.add_argument(
         "--stock",
         type=whole_number(0, MOST_STOCK),
         metavar="N",
         help="initial stock of every item that is not marked as sold out (default: as in the item"
         " file)",
     )
-    parser.add_argument(
+    group.add_argument(
         "--decimal-mark",
         choices=(".", ","),
         metavar="MARK",
         help="decimal mark of the item file, '.' or ',', for numbers such as 1,299 (default: as in"
         " the file's other numbers)",
     )
-    parser.add_argument(
+    group.add_argument(
         "--encoding",
         metavar="NAME",
         help="encoding of the item file, such as cp1251 (default: Unicode or Windows-1252)",

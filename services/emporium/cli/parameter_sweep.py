@@ -61,61 +61,63 @@ def register(commands: Commands) -> None:
     add = parser.add_argument
     # No --namespace: a tunnel would distort the latencies.
     add_shop(parser, "start temporary stores", ("url", "ca_file"))
-    add(
+    workload = parser.add_argument_group("workload")
+    workload.add_argument(
         "--p",
         type=probabilities,
         default=(0.0, 0.2, 0.4, 0.6, 0.8),
         metavar="P,P",
         help="probabilities that a trade follows a lookup (default: 0,0.2,0.4,0.6,0.8)",
     )
-    add(
+    workload.add_argument(
         "--clients",
         type=whole_number(1, MOST_CLIENTS),
         default=5,
         metavar="N",
         help="number of concurrent clients (default: %(default)s)",
     )
-    add(
+    workload.add_argument(
         "--iterations",
         type=whole_number(1, MOST_ITERATIONS),
         default=200,
         metavar="N",
         help="lookups per client for each probability and cache mode (default: %(default)s)",
     )
-    add(
+    stores = parser.add_argument_group("temporary stores")
+    stores.add_argument(
         "--cache",
         type=_caches,
         metavar="MODE,MODE",
         help="cache modes to compare, each in its own store (default: frontend,off)",
     )
-    add(
+    stores.add_argument(
         "--cache-items",
         type=whole_number(1, 1_000_000),
         default=0,
         metavar="N",
         help="maximum number of cache entries (default: set by the edition)",
     )
-    add_mode(parser, "primary-backup")
-    add(
+    add_mode(stores, "primary-backup")
+    stores.add_argument(
         "--store-delay-ms",
         type=whole_number(0, 60_000),
         default=0,
         metavar="N",
         help="simulated storage latency in ms (default: %(default)s)",
     )
-    add(
+    stores.add_argument(
         "--kill",
         choices=KILLS,
         help="order replicas to kill after the sweep (default: random; none with --frontends)",
     )
-    add(
+    stores.add_argument(
         "--kills",
         type=whole_number(1, 1000),
         default=3,
         metavar="N",
         help="number of replica kills (default: %(default)s)",
     )
-    add(
+    workload.add_argument(
         "--seed",
         type=whole_number(0, LARGEST_SEED),
         default=1,

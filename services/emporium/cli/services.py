@@ -13,6 +13,7 @@ import sys
 from typing import Any, Final
 
 from emporium.admin._inspect.standalone import DEFAULT_ROOT, prepare_directory
+from emporium.cli._option_groups import COURSE, SHORT_USAGE, TOPICS, topic_of
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, check_settings
 from emporium.cli.setting_options import add_setting, option_of
@@ -33,14 +34,16 @@ def register(commands: Commands) -> None:
         parser = commands.add_parser(
             role,
             help=f"run one {role} process in the foreground",
+            usage=SHORT_USAGE,
             epilog="Options override environment variables: --cache-mode overrides"
             " EMPORIUM_CACHE_MODE, and so on. Both override --like.",
         )
+        groups = {title: parser.add_argument_group(title) for title in TOPICS}
         for field, setting in settings_of(RECORDS[role]).items():
             if field != "role":
                 aliases = ["--data"] if field == "data_dir" else []
-                add_setting(parser, setting, *aliases)
-        parser.add_argument(
+                add_setting(groups[topic_of(setting)], setting, *aliases)
+        groups[COURSE].add_argument(
             "--like",
             choices=designs(),
             help="take the addresses, items, mode, cache and dialect from this preset (default:"

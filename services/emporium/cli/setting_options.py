@@ -21,7 +21,7 @@ def checked(setting: Setting[Any], text: str) -> str:
     return text
 
 
-def add_setting(parser: argparse.ArgumentParser, setting: Setting[Any], *aliases: str) -> None:
+def add_setting(parser: argparse._ActionsContainer, setting: Setting[Any], *aliases: str) -> None:
     """Add an option that stores its text under the setting's variable name."""
     bare: dict[str, Any] = {"nargs": "?", "const": "true"} if setting.kind is FLAG else {}
     parser.add_argument(

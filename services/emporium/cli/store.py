@@ -13,6 +13,7 @@ from dataclasses import asdict
 from emporium.admin._inspect.replay import has_sales
 from emporium.cli import remote_status, status, status_health
 from emporium.cli._lossy_output import lossy_output
+from emporium.cli._option_groups import COURSE, SHORT_USAGE
 from emporium.cli._selection import advice
 from emporium.cli._selection.connection import frontends_of, remote_urls
 from emporium.cli._selection.options import ONE_URL, add_routes
@@ -64,34 +65,24 @@ def register(commands: Commands) -> None:
 
 
 def _register_up(parser: argparse.ArgumentParser) -> None:
+    parser.usage = SHORT_USAGE
     add_data(parser)
-    parser.add_argument(
+    stored = parser.add_argument_group("edition, replicas and initial catalog")
+    stored.add_argument(
         "--edition",
         metavar="NAME",
         help=f"{SETTINGS['edition'].meaning} (default: the existing store's, or bookstore)",
     )
-    parser.add_argument(
-        "--like",
-        choices=designs(),
-        help="take the items, processes, ports, cache and dialect from this preset (default: the"
-        " existing store's, or none)",
-    )
-    parser.add_argument(
-        "--dialect",
-        metavar="NAME",
-        help="response format of the edition's own routes (default: the existing store's, or"
-        " course)",
-    )
     for role in GROUPS:
-        parser.add_argument(
+        stored.add_argument(
             f"--{role}",
             type=whole_number(1, 5),
             metavar="N",
             help=f"number of {role} replicas: 1, 3 or 5; 2 is raised to 3 (default: the existing"
             " store's, or 3)",
         )
-    add_mode(parser, "the existing store's, or primary-backup")
-    parser.add_argument(
+    add_mode(stored, "the existing store's, or primary-backup")
+    stored.add_argument(
         "--items",
         metavar="FILE",
         help="initial catalog: a CSV file, an .xlsx or .ods workbook, or init lines (default: the"
@@ -99,12 +90,7 @@ def _register_up(parser: argparse.ArgumentParser) -> None:
     )
     add_item_options(parser)
     add_setting_options(parser)
-    parser.add_argument(
-        "--faults",
-        action="store_true",
-        help=SETTINGS["faults"].meaning,
-    )
-    _add_simulations(parser)
+    _add_exercises(parser)
     parser.add_argument(
         "--restart",
         action=argparse.BooleanOptionalAction,
@@ -115,15 +101,32 @@ def _register_up(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(run=up)
 
 
-def _add_simulations(parser: argparse.ArgumentParser) -> None:
-    """Add what the course designs simulate: slow disks and failing ones."""
-    parser.add_argument(
+def _add_exercises(parser: argparse.ArgumentParser) -> None:
+    course = parser.add_argument_group(COURSE)
+    course.add_argument(
+        "--like",
+        choices=designs(),
+        help="take the items, processes, ports, cache and dialect from this preset (default: the"
+        " existing store's, or none)",
+    )
+    course.add_argument(
+        "--dialect",
+        metavar="NAME",
+        help="response format of the edition's own routes (default: the existing store's, or"
+        " course)",
+    )
+    course.add_argument(
+        "--faults",
+        action="store_true",
+        help=SETTINGS["faults"].meaning,
+    )
+    course.add_argument(
         "--store-delay-ms",
         type=whole_number(0, 60_000),
         metavar="N",
         help="simulated storage latency in ms (default: 0)",
     )
-    parser.add_argument(
+    course.add_argument(
         "--fail-store",
         metavar="order-ID@order=N",
         help="simulate one disk failure when that order replica writes order N (default: none)",

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from emporium.cli._last_run import Run
+from emporium.cli._option_groups import TOPICS, topic_of
 from emporium.cli._up_options import CONFIG, FRONTENDS, OPTIONS, REMEMBERED, add_option, chosen_text
 from emporium.local._private_format import fenced
 from emporium.local.errors import CommandLineError
@@ -26,14 +27,14 @@ _ACCEPTED: Final = (*REMEMBERED, SETTINGS["price_decimals"])  # which store.json
 
 def add_setting_options(parser: argparse.ArgumentParser) -> None:
     """Add an option for each setting."""
-    group = parser.add_argument_group(
-        "remembered options",
-        "If one of these is omitted, its environment variable applies (EMPORIUM_CURRENCY for"
+    parser.epilog = (
+        "If a remembered option is omitted, its environment variable applies (EMPORIUM_CURRENCY for"
         " --currency, and so on), then its value from the last run, then the default. An empty"
-        " option value resets it. --frontend and --config have no variable.",
+        " option value resets it. --frontend and --config have no variable."
     )
+    groups = {title: parser.add_argument_group(f"{title} (remembered)") for title in TOPICS}
     for setting in sorted((*_ACCEPTED, FRONTENDS, CONFIG), key=lambda each: OPTIONS[each.variable]):
-        add_option(group, setting)
+        add_option(groups[topic_of(setting)], setting)
 
 
 def chosen_settings(

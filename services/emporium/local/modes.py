@@ -34,7 +34,7 @@ def modes(text: str) -> dict[str, str]:
     return named
 
 
-def add_mode(parser: argparse.ArgumentParser, default: str) -> None:
+def add_mode(parser: argparse._ActionsContainer, default: str) -> None:
     """The argument `--mode`."""
     parser.add_argument(
         "--mode",
