@@ -59,7 +59,7 @@ def chosen_names(
             found += [each for each in members if launcher.state(each) in states] or members
         elif word in names:
             found.append(word)
-        else:
+        elif word != "cache" or set(words) == {"cache"}:  # a list of roles fits every cache mode
             raise LocalError(
                 f"unknown process {word!r}{did_you_mean(word, names)}",
                 f"use a role, catalog-leader, order-leader or one of: {', '.join(names)}",
