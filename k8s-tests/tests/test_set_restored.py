@@ -1,6 +1,6 @@
 """A restore drill: a backup of the chart's CronJob brings the store back as it was.
 
-docs/operating/backup.md describes it.
+docs/operating/restore.md describes it.
 """
 
 from __future__ import annotations

@@ -219,7 +219,7 @@ class Archiver:
             self._note(
                 _BRANCHES,
                 names and f"{ROLLED_BACK}, because it lacks changes of history {names}",
-                'keep buyers away, and follow "A rolled-back store" in docs/operating/backup.md',
+                'keep buyers away, and follow "A rolled-back store" in docs/operating/histories.md',
             )
 
     def _lacks_rows_of(self, other: History, own: History) -> bool:
