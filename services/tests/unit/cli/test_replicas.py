@@ -40,3 +40,12 @@ def test_restart_checks_the_credentials_before_it_stops_anything(store, tmp_path
     assert main(["restart", "order", f"--data={tmp_path}"]) != 0
     assert file in capsys.readouterr().err.lower()
     store.kill.assert_not_called()
+
+
+def test_a_list_of_all_roles_fits_a_store_without_a_cache_process(store, tmp_path):
+    """The upgrade guide has one command for every store. Typos and `cache` alone still fail."""
+    for names in ("cache", "order cache-0", "order cahce"):
+        assert main(["restart", *names.split(), f"--data={tmp_path}"]) != 0
+    store.kill.assert_not_called()
+    assert main(["restart", "catalog", "order", "cache", "frontend", f"--data={tmp_path}"]) == 0
+    assert store.start.call_count == len(store.plan.endpoints)
