@@ -16,7 +16,7 @@ def section(link: str) -> Section | None:
         heading, _, text = part.partition("\n")
         if re.sub(r"\W+", "-", heading.lower()) == anchor:
             text = re.sub(r"\[([^]]+)\]\(\S+?\)|```\w*\n|`|\*\*|</details>", r"\1", text)
-            question, _, answer = text.partition("<details><summary>Answer</summary>")
+            question, _, answer = text.partition("<details markdown><summary>Answer</summary>")
             prose, header, diff = answer.strip().partition("\n\n--- ")
             blocks = [
                 Paragraph(f"From {page} in Emporium's repository. It describes an example store."),

@@ -68,6 +68,7 @@ def test_a_report_says_what_was_checked(capsys):
     assert re.search('<svg.*API.*class="mark".*</svg>', page)
     anchor = result["lesson"].partition("#")[2]
     assert f'href="#{anchor}"' in page and f'id="{anchor}"' in page and "KeyError" in page
+    assert "&lt;details" not in page and re.search("<summary>Answer.*KeyError", page, re.DOTALL)
     assert report["to_read"][0] in capsys.readouterr().out and report["to_read"][0][:12] in page
 
 
