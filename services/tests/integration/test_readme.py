@@ -37,5 +37,6 @@ def test_the_readme_does_what_it_says(terminal: Terminal) -> None:
 def test_the_first_steps_and_the_selling_examples_work(terminal: Terminal) -> None:
     """The selling pages use the shop that the first steps leave running."""
     follow(terminal, "docs/start.md")
-    for page in ("orders", "items", "importing", "retries", "events"):
+    orders = "orders", "replacing", "reports", "cancelling"
+    for page in (*orders, "items", "rooms", "importing", "retries", "events"):
         follow(terminal, f"docs/selling/{page}.md")
