@@ -19,12 +19,13 @@ _POLL_MS: Final = 20
 
 
 class TemporaryStore:
-    """An empty shop without replication: the value of the pytest fixture `emporium_store`."""
+    """An empty private shop without replication. Outside pytest, use it as a context manager.
+
+    Give the backend under test the address `url`, and `manage_token`, `sell_token` or `read_token`.
+    `client` is a `Client` that has the manage token and never loses a response."""
 
     url: str
-    """The address for the backend under test."""
     client: Client
-    """Has the manage token, and never loses a response."""
     manage_token: str
     sell_token: str
     read_token: str

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 @pytest.fixture
 def emporium_store() -> Iterator[TemporaryStore]:
-    """A real, empty shop for this test: an `emporium.testing.TemporaryStore`."""
+    """A pytest fixture that gives each test a new `emporium.testing.TemporaryStore`."""
     from emporium.testing import TemporaryStore  # noqa: PLC0415
 
     with TemporaryStore() as store:

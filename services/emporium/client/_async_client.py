@@ -14,8 +14,14 @@ if TYPE_CHECKING:
 
 
 class AsyncClient(BaseClient["AsyncTransport"]):
-    """`Client` for asyncio, which tasks and event loops can share. A cancelled write may have
-    taken effect: pass your own `request_id`, so that you can repeat it."""
+    """A client for asyncio, with the arguments and methods of `Client`. Await its methods, and use
+    `async with`. Tasks and event loops can share it. It needs the package's extra `async`.
+
+    A cancelled write may have taken effect, so pass your own `request_id` and repeat the call with
+    it. If the client generated the key, the logger `emporium.client` reports it in a warning.
+
+    Each loop uses up to 100 connections, besides long polls. Further requests queue, which counts
+    against `deadline_s` or `retry_s`, but not `answer_timeout_s`."""
 
     buy = awaitable(Operations.buy)
     place_order = awaitable(Operations.place_order)
@@ -53,7 +59,8 @@ class AsyncClient(BaseClient["AsyncTransport"]):
         await self.close()
 
     async def close(self) -> None:
-        """Close the connections of the running event loop. The client stays usable."""
+        """Close the connections of the running event loop. Calls retry their requests in flight,
+        and the client stays usable."""
         await self._transport.close()
 
     def _new_transport(self, ca_file: str) -> AsyncTransport:

@@ -30,17 +30,26 @@ class BaseClient(Generic[T]):
         direct: bool = False,
         ca_file: str | os.PathLike[str] | None = None,
     ) -> None:
-        """`frontends` are base URLs or HOST:PORT, `token` is the operator, manage, sell or read
-        token. `first` is the index of the frontend to start with; by default it is random, but
-        avoids frontends that recently gave this process no response. Raises ValueError.
+        """The constructor raises ValueError for an invalid address, token or CA file.
 
-        `deadline_s` bounds each whole call; 0 means a single attempt. Without it, each request of
-        a call is retried for `retry_s`. `answer_timeout_s` bounds each attempt. Without it, an
-        attempt has 6 s; if the store reports a longer request timeout, this limit and `retry_s`
-        grow to match. `direct` ignores proxy variables and .netrc even for a remote address.
-
-        `ca_file` has the only CAs to trust, as PEM, and is read for each new connection. With it,
-        HOST:PORT means HTTPS, and an http:// URL is an error."""
+        - `frontends` is an address or a list of addresses: `HOST:PORT`, `[::1]:8000`, or a URL with
+          an optional path.
+        - `first` is the index of the frontend to start with. By default it is random, but avoids
+          frontends that gave this process no response in the last 30 s.
+        - `token` is the operator, manage, sell or read token. Each can do what the later ones can.
+        - `deadline_s` limits each whole call, including DNS, retries and pagination. 0 means a
+          single attempt. A call can pass its own value.
+        - `retry_s` limits all attempts of one request if there is no deadline.
+        - `answer_timeout_s` limits each attempt. Keep it below the deadline to allow failover. By
+          default it is 6 s, and both it and `retry_s` grow if the store reports a longer request
+          timeout.
+        - `direct` ignores proxy variables and `.netrc`. They are always ignored for loopback,
+          `localhost`, `*.localhost`, the machine's host name, `*.svc`, `*.cluster.local` and, in a
+          pod, `*.svc.*`. Other addresses use the proxy, subject to `no_proxy`, and use `.netrc` if
+          there is no token.
+        - `ca_file` is a PEM file with the only CAs to trust, and is read for each new connection.
+          With it, `HOST:PORT` means HTTPS, and an `http://` URL is an error. Without it, the client
+          trusts the public CAs, or `REQUESTS_CA_BUNDLE` or `CURL_CA_BUNDLE`."""
         if trusted := _tls.chosen(ca_file):
             _tls.verifying_context(trusted)
         given = [frontends] if isinstance(frontends, str) else frontends

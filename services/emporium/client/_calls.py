@@ -122,8 +122,8 @@ class Call:
         return await self._queue(method, path, request_id, body)
 
     async def next_frontend(self, answer: HttpAnswer | None) -> None:
-        """Go on to the next frontend, with a pause after a whole round or where the answer asks for
-        one. A pause that would outlast the deadline is skipped."""
+        """Switch to the next frontend after a failed `attempt`. It pauses after trying all
+        frontends, or if the response has `Retry-After`, but never beyond the deadline."""
         if self._is_queued:  # no frontend has failed
             return
         self._advance()

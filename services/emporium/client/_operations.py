@@ -78,9 +78,8 @@ class Operations(Call):
         request_id: str = "",
         deadline_s: float | None = None,
     ) -> PurchaseOutcome:
-        """Buy, or sell (`side="sell"`), with retries under one request id. Without one a new id is
-        made; the outcome has it. A given one may have bought before, so `malformed` doesn't settle
-        it."""
+        """Buy one item, or sell it with `side="sell"`. Keys and retries work as in
+        `place_order`."""
         body = {"item": item, "quantity": quantity, "side": side}
         judge = partial(outcomes.of_purchase, body)
         return await self.buy_at("POST", "/v1/orders", body, judge, request_id, deadline_s)
@@ -94,10 +93,19 @@ class Operations(Call):
         deadline_s: float | None = None,
         **attributes: Unpack[CartKeywords],
     ) -> OrderOutcome:
-        """Buy all lines or none, or hold them for `hold_seconds`. Keys and retries work as in
-        `buy`. A retry returns the order in its current state, which may be `expired`.
-        `replaces=NUMBER` cancels that order in the same step; pass its key as
-        `replaces_request_id`."""
+        """Buy all lines or none, or hold them for `hold_seconds`. `lines` is a dict of quantities,
+        such as `{"ticket": 2}`, or a list of `Line`.
+
+        `request_id` is the idempotency key of all attempts. By default the client generates it, and
+        the outcome contains it. A retry returns the order in its current state, which may be
+        `expired` or `cancelled`.
+
+        `replaces=NUMBER` cancels that order in the same step, and needs the sell token. A
+        replacement has these options:
+
+        - `replaces_request_id` is the replaced order's key. A wrong key gives `unknown_order`.
+        - `require_on_sale=True` also checks `on_sale` for the lines that the new order keeps.
+        - `keep_deadline=True` requires the replaced hold to be open, and does not extend it."""
         named = None if customer == "" else customer  # the store rejects an id such as 0
         body = _given(lines=request_lines(lines), customer=named, hold_seconds=hold_seconds)
         body |= sent(keywords(attributes, CART_ATTRIBUTES), CART_ATTRIBUTES)
@@ -109,9 +117,10 @@ class Operations(Call):
     async def confirm(
         self, number: int, request_id: str = "", deadline_s: float | None = None
     ) -> OrderOutcome:
-        """Confirm a held order; safe to repeat. Pass the order's own key as `request_id`: after a
-        restore, the number alone may name another order. Without the key, it needs the sell,
-        manage or operator token."""
+        """Confirm a held order. The call is safe to repeat. Pass the order's own key as
+        `request_id`, because after a restore the number alone may name another order. A wrong key
+        gives `unknown_order`. The call needs the sell token, but in a public shop the key is
+        enough."""
         return await self._transition(number, "confirm", CONFIRMED, request_id, deadline_s)
 
     async def cancel(
@@ -122,8 +131,9 @@ class Operations(Call):
         *,
         if_state: Literal["held", "confirmed"] | None = None,
     ) -> OrderOutcome:
-        """Cancel a held or confirmed order and return its stock; with `if_state`, only an order in
-        that state. Otherwise like `confirm`."""
+        """Cancel a held or confirmed order and return its stock. With `if_state="held"` or
+        `"confirmed"`, an order in the other state gives `order_state`. Keys and tokens work as in
+        `confirm`."""
         return await self._transition(
             number, "cancel", CANCELLED, request_id, deadline_s, if_state=if_state
         )
@@ -187,8 +197,9 @@ class Operations(Call):
         return Unknown(request_id, reason) if outcome is None else outcome
 
     async def purchase(self, request_id: str, deadline_s: float | None = None) -> PurchaseOutcome:
-        """What the store knows of a request id. `Unknown`: no decision is known yet, and a purchase
-        under way may still happen. Raises StoreError."""
+        """Look up the outcome of an earlier `buy` or `place_order` by its key. `Unknown` means that
+        the store knows no decision yet, so a request in flight may still succeed. Raises
+        StoreError."""
         self.limit(deadline_s)
         unroutable = "/" in request_id or not request_id
         found = (
@@ -208,7 +219,8 @@ class Operations(Call):
     async def lookup(
         self, item: str, read: ReadLevel = "linearizable", deadline_s: float | None = None
     ) -> ReadItem:
-        """One item. Raises ItemNotFoundError and other StoreErrors."""
+        """Read one item. `read` is the read level: `linearizable`, `primary` or `local`. Raises
+        ItemNotFoundError and other StoreErrors."""
         self.limit(deadline_s)
         fields, cached = await self.read(f"/v1/items/{quote(item)}?read={read}", ItemNotFoundError)
         return item_from(fields, cached=cached)
@@ -251,7 +263,7 @@ class Operations(Call):
     async def items(
         self, topic: str = "", read: ReadLevel = "linearizable", deadline_s: float | None = None
     ) -> list[ReadItem]:
-        """All items, or those of a topic, page by page. Raises StoreError."""
+        """Read all items, or those of a topic. Raises StoreError."""
         self.limit(deadline_s)
         return await self._items(_given(read=read, topic=topic or None))
 
@@ -287,8 +299,8 @@ class Operations(Call):
     async def order(
         self, number: int, deadline_s: float | None = None, request_id: str = ""
     ) -> Order | None:
-        """The order of that number; None when the store says there is none. A private order needs
-        its `request_id` or a token. Raises StoreError."""
+        """Read an order, or return None if it does not exist. A private order needs its
+        `request_id` or a token. Raises StoreError."""
         self.limit(deadline_s)
         answer = await self._answer_to(f"/v1/orders/{number}{_naming(request_id)}")
         if answer.status == HTTPStatus.OK:
@@ -306,8 +318,9 @@ class Operations(Call):
         item: str | Iterable[str] | None = None,
         state: Literal["held", "confirmed", "cancelled", "expired"] | None = None,
     ) -> list[Order]:
-        """The orders with numbers above `after`, optionally of one customer, in one state, or with
-        a line of an item (or of any of up to 25). It needs a token. Raises StoreError."""
+        """Read all orders that have a number above `after` and match the filters. `item` is an id
+        or a list of up to 25 ids, of which an order must contain one. The call needs a token.
+        Raises StoreError."""
         items = item if item is None or isinstance(item, str) else ",".join(item)
         filters = _given(customer=customer, item=items, state=state)
         found: list[Order] = []
@@ -326,8 +339,9 @@ class Operations(Call):
     async def read_events(
         self, after: str = "", wait_s: float = 0, deadline_s: float | None = None
     ) -> EventPage:
-        """The next page of the feed. It waits up to `wait_s` for an event, in addition to the
-        deadline, and needs a token. Raises CursorInvalidError and other StoreErrors."""
+        """Read the page of the event feed that follows the cursor `after`. The store waits up to
+        `wait_s` (at most 30 s) for an event, and this time is added to the timeouts. The call needs
+        a token. Raises CursorInvalidError and other StoreErrors."""
         query, answer = _given(after=after or None), None
         self.limit(deadline_s)
         if wait_s:
@@ -400,8 +414,9 @@ class Operations(Call):
         deadline_s: float | None = None,
         **attributes: Unpack[ItemKeywords],
     ) -> ReadItem:
-        """Add an item (price in cents) with either a `stock` or a `capacity`. Retries and errors
-        are as in `change`."""
+        """Add an item with either a `stock` or, for seats, a `capacity`. `price` is in cents.
+        `uses` is a dict such as `{"hall": 1}`. A sale time is an RFC 3339 string or a `datetime`,
+        with an offset. Tokens, retries and errors work as in `change`."""
         fields = _given(item=item, price=price, stock=stock, title=title, topic=topic)
         named = {**attributes, "on_sale": on_sale, "limit_per_customer": limit_per_customer}
         body = request_item(fields | keywords(named, ITEM_ATTRIBUTES))
@@ -415,7 +430,7 @@ class Operations(Call):
         request_id: str = "",
         deadline_s: float | None = None,
     ) -> list[ReadItem]:
-        """Add all items or none. Each has the item fields of `create_item`."""
+        """Add all items or none. Each is a dict of the item fields of `create_item`."""
         return await self._write_batch("POST", items, request_id, deadline_s)
 
     async def change_items(
@@ -424,7 +439,8 @@ class Operations(Call):
         request_id: str = "",
         deadline_s: float | None = None,
     ) -> list[ReadItem]:
-        """Change all items or none. Each has `item` and the fields of `change` to set."""
+        """Change all items or none. Each is a dict with `item` and the fields of `change` to
+        set."""
         return await self._write_batch("PATCH", items, request_id, deadline_s)
 
     async def change(
@@ -442,11 +458,17 @@ class Operations(Call):
         limit_per_customer: int | None = None,
         **attributes: Unpack[EditKeywords],
     ) -> dict[str, Any]:
-        """Change an item (price in cents), with retries under one request id. `restock` adds to the
-        available stock and `stock` replaces it. A `limit_per_customer` of 0 removes the limit.
-        `capacity` sets the total units instead, and `restock` then changes that; "" removes it.
-        Returns the item after the change. Raises RejectedError if the store rejects it, and
-        NoAnswerError, which has the request id, if the outcome is unknown."""
+        """Change the fields that are not None, and return the changed item as a dict. The call
+        needs the manage token, and all attempts use the idempotency key `request_id`.
+
+        - `price` is in cents.
+        - `restock` adds to the available stock, and `stock` replaces it. If the item has a
+          `capacity`, `restock` changes the capacity.
+        - `limit_per_customer=0`, `uses={}`, `capacity=""` and a sale time of `""` remove the value.
+        - `if_revision` applies the change only if the item still has that `revision`.
+
+        Raises RejectedError if the store rejects the change, and NoAnswerError, which has the key,
+        if the outcome is unknown."""
         fields = _given(price=price, restock=restock, stock=stock, title=title, topic=topic)
         named = {**attributes, "on_sale": on_sale, "limit_per_customer": limit_per_customer}
         body = request_item(fields | keywords(named, EDIT_ATTRIBUTES))

@@ -19,8 +19,9 @@ from emporium.contracts._attributes import (
 @dataclass(frozen=True, slots=True)
 @with_fields(LATER_SHOWN_ITEM_ATTRIBUTES, hash=False)
 class ReadItem:
-    """An item as read. `price` is in cents; `cached`: it came from a copy, not from a catalog
-    replica. `stock` can be bought now and excludes the `held` units."""
+    """An item, with the fields of the HTTP API. `price` is in cents. `stock` excludes the `held`
+    units, and `occupied` counts the held and confirmed units of a `capacity`. `cached` is true if
+    the response came from a cache."""
 
     item: str
     title: str

@@ -12,18 +12,21 @@ from __future__ import annotations
 
 
 class StoreError(Exception):
-    """The store gave no usable answer."""
+    """The base class of the client's errors. It is raised directly if a read is rejected, or if the
+    response is not the store's."""
 
 
 class NoAnswerError(StoreError):
-    """No frontend answered within the deadline; the text has the last reason."""
+    """No frontend responded in time. If a write may have succeeded, `request_id` is the key to
+    retry with."""
 
     request_id = ""
-    """The idempotency key of a write whose outcome is unknown."""
 
 
 class CertificateError(StoreError):
-    """No frontend could be verified, so this call changed nothing. The text has the remedy."""
+    """No frontend passed verification against `ca_file`, so this call changed nothing. Any method
+    can raise it. Without `ca_file`, or if an earlier attempt reached a frontend, the result is
+    `Unknown` or NoAnswerError instead."""
 
 
 class ItemNotFoundError(StoreError):
@@ -31,7 +34,8 @@ class ItemNotFoundError(StoreError):
 
 
 class RejectedError(StoreError):
-    """A write changed nothing. `item` is the offending item, if the store names one."""
+    """A write changed nothing. `reason` is a code such as `item_exists`, and `item` is the
+    offending item, if the store names one."""
 
     def __init__(self, message: str, reason: str = "", item: str = "", status: int = 0) -> None:
         super().__init__(message)
@@ -39,4 +43,5 @@ class RejectedError(StoreError):
 
 
 class CursorInvalidError(StoreError):
-    """The cursor belongs to another history. Discard derived state and read from the start."""
+    """The cursor belongs to another history, for example after a restore. Discard the derived
+    state, and read the feed from the start."""

@@ -17,8 +17,9 @@ _Page = TypeVar("_Page")
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """A change, with the resulting `order` or `item`. `previous_state` is the order's state before
-    the change, or None for a new order."""
+    """A change, with the resulting `order` or `item`. `type` is `order.held`, `order.confirmed`,
+    `order.cancelled`, `order.expired`, `item.created` or `item.changed`. `previous_state` is the
+    order's state before the change, or None for a new order."""
 
     id: str
     type: EventType
@@ -73,11 +74,11 @@ class _Position(Generic[_Page]):
 
 
 class EventIterator(_Position[EventPage], Iterator[Event]):
-    """Yields events in order. It can continue after an error or after the end of the feed.
+    """Yields events in order to one consumer. It can continue after an error or after the end of
+    the feed.
 
-    `cursor` advances with the last event of each page. A consumer that saves it after handling an
-    event misses nothing when it resumes, but may receive part of a page again.
-    """
+    Save its `cursor` after handling an event, and pass that as `after` to resume. The cursor
+    advances with the last event of each page, so deduplicate by `Event.id`."""
 
     def __next__(self) -> Event:
         while not self._pending:

@@ -87,8 +87,14 @@ __all__ = [
 
 
 class Client(FrontendPool):
-    """A client of the store, which threads and forked processes can share. Calls take at most
-    `deadline_s`, which each can set for itself."""
+    """A client of the store, which threads and forked processes can share. It is also a context
+    manager. Each request in flight has a connection and a thread, and up to 40 idle threads keep
+    their connections.
+
+    The client fails over after a timeout, a 5xx, or a response that is not the store's. If
+    `Retry-After` exceeds the remaining time, it tries the other frontends and gives up without
+    waiting. It follows 307, 308 and any redirect of a GET, but never from HTTPS to HTTP, and does
+    not forward the token to another host."""
 
     buy = blocking(Operations.buy)
     place_order = blocking(Operations.place_order)

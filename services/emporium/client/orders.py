@@ -17,8 +17,8 @@ CANCELLED: Final = "cancelled"
 
 
 class Line(NamedTuple):
-    """One item of an order. `price` is the unit price in cents; in a request, it is the price that
-    the customer expects, and None accepts any price."""
+    """One item of an order. `quantity` defaults to 1, and `price` is the unit price in cents. In a
+    request, a line with a `price` is rejected at any other price."""
 
     item: str
     quantity: int = 1
@@ -32,11 +32,16 @@ Cart = Mapping[str, int] | Iterable[Line | tuple[str, int] | Mapping[str, Any]]
 @dataclass(frozen=True, slots=True)
 @with_fields(LATER_ORDER_ATTRIBUTES, compare=False)
 class Order(Placed):
-    """An order as read. With several lines, `item` is empty and `quantity` is the sum.
-    `request_id` and `customer` are empty if the caller may not see them. Times are RFC 3339.
-    `repeated` is true if `place_order` found the order under its key, or `cancel` found it
-    cancelled. Only the orders of events have `used`: the units that their lines took through
-    `uses`."""
+    """An order, whose `state` is `held`, `confirmed`, `cancelled` or `expired`. The state of an
+    order from `buy` is `unknown` if it is read while the catalog is unavailable.
+
+    - With several lines, `item` is empty and `quantity` is their sum.
+    - `request_id` and `customer` are empty if the caller may not see them.
+    - `repeated` is true if an earlier attempt placed the order, or `cancel` found it cancelled.
+    - `used` has the units that the lines took through `uses`, but only in the orders of events.
+    - `total` is in cents, and times are RFC 3339.
+
+    `==` compares only the first five fields, so it ignores the state, customer and lines."""
 
     number: int
     request_id: str = field(repr=False)  # a credential, which must stay out of logs

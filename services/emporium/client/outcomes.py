@@ -21,8 +21,8 @@ REASONS = {404: "unknown_item", 409: "out_of_stock", 422: "conflict"}
 
 @dataclass(frozen=True, slots=True)
 class Recorded(Placed):
-    """A purchase that happened. `repeated`: the store had it already under this request id. `price`
-    is that of one piece, in cents."""
+    """A successful `buy`. It is like an `Order` without lines. `repeated` is true if an earlier
+    attempt placed the order, and `price` is the unit price in cents."""
 
     request_id: str = field(repr=False)
     number: int  # 0 where the answer has none (the bookstore's /buy), as the price
@@ -36,8 +36,22 @@ class Recorded(Placed):
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """A write that changed nothing; docs/selling/python-client.md lists the reasons. The fields
-    after `detail` are set where they apply. `line` is the position in the request, from 0."""
+    """A rejected write, which changed nothing. There is one exception: if `confirm` finds the order
+    cancelled, an earlier attempt may have confirmed it before the cancellation.
+
+    `detail` is the message. If a cart's line is the cause, `line` is its position from 0, and
+    `item` is its item or an item that it uses. Some reasons set further fields:
+
+    - `out_of_stock` sets `available`, for a cart.
+    - `price_changed` sets `price`.
+    - `customer_limit` and `hold_limit` set `limit`.
+    - `order_state` sets `state`, and `replaced_by` if the order was replaced.
+    - `not_on_sale` sets the sale times, if the sale window is the cause.
+
+    The other reasons are `customer_required`, `line_limit`, `unknown_item`, `unknown_order`,
+    `conflict`, `stock_limit` (only from `purchase`), `malformed`, `unauthorized` and
+    `feature_not_enabled`. If you passed a key to `buy` or `place_order`, the last three give
+    `Unknown` instead, because an earlier call with that key may have bought."""
 
     request_id: str = field(repr=False)
     reason: Reason
@@ -59,8 +73,8 @@ class Refused:
 
 @dataclass(frozen=True, slots=True)
 class Unknown:
-    """A purchase without a definite answer within the deadline. It may have happened: to settle it,
-    buy the same again under this request id."""
+    """A write that may have succeeded. To find out, repeat the call with this `request_id`.
+    `reason` describes the last attempt. This is the only outcome whose `repr` shows the key."""
 
     request_id: str
     reason: str
