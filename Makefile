@@ -1,4 +1,4 @@
-# Emporium's commands. `make` alone prints them. They need GNU make 3.81 or later, and are tested
+# Emporium's commands. `make help-all` lists them. They need GNU make 3.81 or later, and are tested
 # on Linux. Most need nothing else but Python 3.11 or newer; the others say what is missing.
 
 ifeq ($(OS),Windows_NT)
@@ -27,7 +27,8 @@ SEEDS ?= 200
 WORKERS ?= 4
 CLIENTS ?= 1,3,5,9
 REQUESTS ?= 1000
-ROOM ?= replication
+# ROOM is the deprecated name of PACKAGE.
+PACKAGE ?= $(or $(ROOM),replication)
 SAMPLE ?= 100
 MINUTES ?= 60
 EDITIONS ?= stocks toys
@@ -42,11 +43,19 @@ GOOD_ENOUGH := import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 11))
 
 ##@ Start here
 
+COMMON_TARGETS := demo up shop site scenarios bench check test e2e kind-up install help-all
+
 .PHONY: help
-help: ## Print this list
+help: ## List the common targets
+	@awk 'BEGIN { FS = ":.*## "; print "Usage: make TARGET [NAME=value ...]\n" } { text[$$1] = $$2 } \
+	  END { count = split("$(COMMON_TARGETS)", names, " "); \
+	    for (i = 1; i <= count; i++) printf "  %-10s %s\n", names[i], text[names[i]] }' $(MAKEFILE_LIST)
+
+.PHONY: help-all
+help-all: ## List all targets, including those for AWS, images and releases
 	@awk 'BEGIN { FS = ":.*## "; print "Usage: make TARGET [NAME=value ...]" } \
 	  /^##@ / { printf "\n%s\n", substr($$0, 5) } \
-	  /^[a-z][a-z0-9-]*:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	  /^[a-z][a-z0-9-]*:.*## / { printf "  %-20s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: demo
 demo: $(LOCAL_READY) ## Kill the leader of a store under load, and verify the orders
@@ -59,6 +68,19 @@ up: $(LOCAL_READY) ## Run a local store in the foreground (ARGS="--faults ...")
 .PHONY: shop
 shop: $(READY) ## Run the example ticket shop with fake payments (ARGS="--port 5050")
 	@$(RUN) docs/ticket_sale/demo.py $(ARGS)
+
+SITE := services/emporium_tools/manual_site
+
+.PHONY: site
+site: build/site/installed $(if $(shell command -v npm),build/mermaid/installed) ## Build the manual as a searchable site in output/site
+	@PYTHONPATH="$(CURDIR)/services" build/site/bin/python -m emporium_tools.manual_site \
+	  build/mermaid/node_modules/@mermaid-js/tiny/dist/mermaid.tiny.js
+
+build/site/installed: requirements/site.txt $(LOCAL_READY)
+	@$(RUN) -m venv --clear build/site
+	@build/site/bin/python -m pip --disable-pip-version-check install --quiet --require-hashes \
+	  --no-compile -r requirements/site.txt
+	@touch $@
 
 ##@ Inject faults
 
@@ -145,7 +167,7 @@ format: $(READY) ## Format the code, and fix what can be fixed safely
 	@$(BIN)/ruff check --fix --exit-zero --quiet .
 
 .PHONY: docs
-docs: $(READY) ## Regenerate the command, settings and metrics references in docs/reference/
+docs: $(READY) ## Regenerate the command, settings, metrics and Python references in docs/reference/
 	@$(RUN) -m emporium_tools.references
 
 .PHONY: surface
@@ -226,14 +248,20 @@ test-typescript: $(READY) build/typescript/installed ## Compile a client generat
 	@echo "make test-typescript: passed"
 
 build/typescript/installed: services/tests/typescript/package.json services/tests/typescript/package-lock.json
-	@command -v npm >/dev/null || { echo "make test-typescript: needs Node.js and npm" >&2; exit 1; }
-	@rm -rf build/typescript && mkdir -p build/typescript && cp $^ build/typescript
-	@cd build/typescript && npm ci --ignore-scripts --no-audit --no-fund --loglevel error
+build/mermaid/installed: $(SITE)/package.json $(SITE)/package-lock.json
+build/typescript/installed build/mermaid/installed:
+	@command -v npm >/dev/null || { echo "make: this target needs Node.js and npm" >&2; exit 1; }
+	@rm -rf $(@D) && mkdir -p $(@D) && cp $^ $(@D)
+	@cd $(@D) && npm ci --ignore-scripts --no-audit --no-fund --loglevel error
 	@touch $@
 
+.PHONY: test-site
+test-site: $(READY) build/site/installed ## Test the builder of `make site`
+	@$(RUN) -m pytest -q -m slow services/tests/repository/test_site.py $(ARGS)
+
 .PHONY: mutants
-mutants: $(READY) ## Run mutation tests on a package (ROOM=cache SAMPLE=100, or all)
-	@cd services && ../$(RUN) -m tests.mutants $(ROOM) --sample $(SAMPLE) $(ARGS)
+mutants: $(READY) ## Run mutation tests on a package (PACKAGE=cache SAMPLE=100, or all)
+	@cd services && ../$(RUN) -m tests.mutants $(PACKAGE) --sample $(SAMPLE) $(ARGS)
 
 .PHONY: test-page
 test-page: $(READY) build/page/installed ## Test the web UI in Chromium; screenshots go to output/page/
@@ -270,7 +298,7 @@ coverage: $(READY) ## Report the coverage of the in-process tests
 
 .PHONY: lock
 lock: lock-lowest ## Update the lock files in requirements/ (needs uv)
-	@for name in runtime client dev local aws-stand-in checkov fuzz page profile rivals; do \
+	@for name in runtime client dev local aws-stand-in checkov fuzz page profile rivals site; do \
 	  echo "locking requirements/$$name.txt"; \
 	  uv pip compile --quiet --universal --generate-hashes --python-version 3.11 --upgrade \
 	    --no-emit-index-url --no-emit-find-links --custom-compile-command "make lock" \

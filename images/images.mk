@@ -47,7 +47,7 @@ workflow-check: $(READY) ## Lint the GitHub workflow with actionlint
 	  "$$actionlint" -shellcheck= -pyflakes= .github/workflows/*.yaml
 
 .PHONY: release
-release: $(READY) ## Set the version, commit and tag (VERSION=0.2.0 URL=https://...)
+release: $(READY) ## Set the version, commit and tag (VERSION=X.Y.Z URL=https://...)
 	@$(RUN) images/release.py version "$(VERSION)" --url "$(URL)"
 
 .PHONY: release-files

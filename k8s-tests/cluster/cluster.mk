@@ -31,7 +31,7 @@ cluster-fault: ## Inject a fault (DO="cut node-2" or DO="freeze catalog-0 -n sho
 	@$(CLUSTER) $(or $(DO),--help)
 
 .PHONY: cluster-drill
-cluster-drill: cluster-fault ## Deprecated alias of cluster-fault
+cluster-drill: cluster-fault # a deprecated alias
 
 .PHONY: cluster-build
 cluster-build: ## Install or build the Kubernetes binaries ahead of first use

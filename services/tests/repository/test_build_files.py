@@ -2,6 +2,7 @@
 
 import json
 import re
+import subprocess
 import tomllib
 
 import pytest
@@ -10,9 +11,7 @@ from tests.support import repository
 from tests.support.repository import ROOT, refuse, shown
 
 
-@pytest.mark.parametrize(
-    "name", ["runtime", "client", "dev", "local", "aws-stand-in", "checkov", "fuzz", "page"]
-)
+@pytest.mark.parametrize("name", sorted(path.stem for path in ROOT.glob("requirements/*.in")))
 def test_requirements_are_locked_by_hash(name: str) -> None:
     """Every line pins a version with its hashes, and no line names a host to get it from."""
     text = (ROOT / "requirements" / f"{name}.txt").read_text(encoding="utf-8")
@@ -29,9 +28,10 @@ def test_requirements_are_locked_by_hash(name: str) -> None:
     )
 
 
-def test_npm_packages_are_locked_by_hash() -> None:
+@pytest.mark.parametrize("directory", ["tests/typescript", "emporium_tools/manual_site"])
+def test_npm_packages_are_locked_by_hash(directory: str) -> None:
     """No package names a host to get it from."""
-    lock = json.loads((ROOT / "services/tests/typescript/package-lock.json").read_bytes())
+    lock = json.loads((ROOT / "services" / directory / "package-lock.json").read_bytes())
     packages = lock["packages"].items()
     refuse(
         (
@@ -69,11 +69,23 @@ def test_the_local_lock_is_the_packages_part_of_the_development_lock() -> None:
 
 
 def test_every_make_target_explains_itself() -> None:
-    """`make help` shows each target that a person can call."""
+    """`make help-all` shows each target that a person can call."""
     text = (ROOT / "Makefile").read_text(encoding="utf-8")
     phony = set(re.findall(r"(?m)^\.PHONY: (\S+)$", text))
     explained = set(re.findall(r"(?m)^([a-z][a-z-]*):.*## \S", text))
     refuse(phony - explained, "Add `## what it does` to these targets:")
+
+
+def test_the_short_help_is_part_of_the_full_help() -> None:
+    """Each common target exists, and has its description."""
+    short, full = (
+        {
+            tuple(line.split())
+            for line in subprocess.check_output(["make", "-s", target], cwd=ROOT).splitlines()
+        }
+        for target in ("help", "help-all")
+    )
+    assert short < full
 
 
 def test_shell_scripts_stop_at_the_first_error() -> None:

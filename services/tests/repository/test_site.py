@@ -1,0 +1,87 @@
+"""The builder of `make site`, on a small repository. `make test-site` installs the generator."""
+
+import os
+import re
+import subprocess
+from zipfile import ZipFile
+
+import pytest
+
+from tests.support.repository import ROOT, SERVICES
+
+PYTHON = ROOT / "build/site/bin/python"
+FILES = {
+    ".gitignore": "*.tfstate",
+    "docs/README.md": "# Manual\n\n## Guides\n\n- [Guide](guide.md)\n- [Chart](../chart/README.md)",
+    "docs/guide.md": "# Guide\n",
+    "chart/README.md": "# Values\n",
+    "example/.hidden.conf": "``` [not a link](nowhere.md)",
+    "example/secret.tfstate": "",
+}
+DIAGRAM = "```mermaid\ngraph LR\n```\n"
+
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.skipif(not PYTHON.exists(), reason="run `make test-site`"),
+]
+
+
+def build(root, changes):
+    """Returns the exit status and the output."""
+    for name, text in (FILES | changes).items():
+        (root / name).parent.mkdir(exist_ok=True)
+        (root / name).write_text(text)
+    result = subprocess.run(
+        [PYTHON, "-m", "emporium_tools.manual_site", "mermaid.js"],
+        cwd=root,
+        env=os.environ | {"PYTHONPATH": str(SERVICES)},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    return result.returncode, result.stdout + result.stderr
+
+
+@pytest.mark.parametrize(
+    ("page", "text", "named"),
+    [
+        ("docs/guide.md", "[link](missing.md)", "missing.md"),
+        ("docs/guide.md", "[link](#missing)", "guide.md"),
+        ("chart/README.md", "[link](../docs/guide.md#missing)", "chart/README.md"),
+        ("docs/guide.md", "[link](../example/secret.tfstate)", "secret.tfstate"),
+        ("docs/unlisted.md", "# Unlisted", "unlisted.md"),
+    ],
+)
+def test_a_mistake_fails_the_build(tmp_path, page, text, named):
+    """The output names the file, and no site is written."""
+    status, output = build(tmp_path, {page: text})
+    assert status == 1 and named in output
+    assert not (tmp_path / "output").exists()
+
+
+def test_a_page_written_for_github_works_on_the_site(tmp_path):
+    """It keeps its anchors and its links to source files, and loads only the site's files."""
+    guide = (
+        "# Guide\n\n## A `--b` & c_d\n\n## Same\n\n## Same\n\n"
+        "[a](#a---b--c_d) [b](#same-1) [c](../example) [d](../chart#values) `[e](code.md)`\n\n"
+        "| Command |\n|---|\n| `a \\| b` |\n\n"
+        "<details markdown><summary>Hint</summary>\n\n`inside`\n\n</details>\n\n"
+    )
+    status, output = build(tmp_path, {"docs/guide.md": guide + DIAGRAM, "mermaid.js": ""})
+    assert status == 0, output
+    site = tmp_path / "output/site"
+    page = (site / "guide.html").read_text()
+    assert "<code>a | b</code>" in page and "<code>inside</code>" in page
+    loaded = re.findall(r"""<(?:script|link)[^>]* (?:src|href)=["']([^"']+)""", page)
+    assert "mermaid.js" in loaded and all((site / name).is_file() for name in loaded)
+    assert "nowhere.md" in (site / "source/example/dot-hidden.conf.html").read_text()
+    with ZipFile(site / "source/example.zip") as archive:
+        assert archive.namelist() == ["example/.hidden.conf"]
+
+
+def test_without_mermaid_a_diagram_is_text(tmp_path):
+    """Otherwise the theme would load Mermaid from another host."""
+    status, output = build(tmp_path, {"docs/guide.md": DIAGRAM})
+    assert status == 0, output
+    page = (tmp_path / "output/site/guide.html").read_text()
+    assert "graph LR" in page and "mermaid" not in page
