@@ -50,7 +50,7 @@ _SHUTDOWN_S: Final = 17
 """A peer that answers for this long was not terminating."""
 _REJOINS: Final = "Not restoring: the store is running, and this replica recovers from its peers."
 _RECONCILE: Final = (
-    'later changes are lost; follow "What your backend must reconcile" in docs/operating/backup.md'
+    'later changes are lost; follow "What your backend must reconcile" in docs/operating/restore.md'
 )
 _UNREACHABLE: Final = (
     "The archive may have orders, so keep the restore values. Check that the bucket exists, and"
