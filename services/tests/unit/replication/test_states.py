@@ -83,8 +83,9 @@ def test_the_core_allows_what_the_table_says(start: State, end: State) -> None:
 
 
 def test_the_diagram_names_every_transition() -> None:
-    """docs/internals/protocols.md shows it."""
+    """docs/internals/protocols.md shows it. Mermaid rejects a hyphen in a state's id."""
     lines = diagram().splitlines()
-    assert len(lines) == len(TRANSITIONS) + 2
+    assert len(lines) == len(TRANSITIONS) + 3
+    assert '    state "pre-candidate" as pre_candidate' in lines
     for (start, end), why in TRANSITIONS.items():
-        assert f"    {start.value} --> {end.value}: {why}" in lines
+        assert f"    {start.name.lower()} --> {end.name.lower()}: {why}" in lines
