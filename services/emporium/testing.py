@@ -31,7 +31,7 @@ class TemporaryStore:
     read_token: str
 
     def __init__(self, *, settings: Mapping[str, str] | None = None) -> None:
-        """Start the shop, with further `settings` such as `{"EMPORIUM_CURRENCY": "€"}`."""
+        """The constructor starts the shop, with `settings` such as `{"EMPORIUM_CURRENCY": "€"}`."""
         short = {name.removeprefix("EMPORIUM_"): text for name, text in (settings or {}).items()}
         with ExitStack() as stack:
             self._launcher = stack.enter_context(shop.running(short))

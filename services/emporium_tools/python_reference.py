@@ -50,7 +50,8 @@ def _entry(title: str, code: str, *described: object) -> str:
 def _class(cls: type) -> Iterator[str]:
     name = cls.__name__
     if cls in {emporium.Client, TemporaryStore}:
-        yield _entry(name, _signature(name, cls.__init__), cls, cls.__init__)
+        constructor = inspect.getattr_static(cls, "__init__")
+        yield _entry(name, _signature(name, constructor), cls, constructor)
     else:
         yield _entry(name, "\n".join(_fields(cls)), cls)
     for member in dict.fromkeys(member for base in cls.__mro__ for member in vars(base)):
