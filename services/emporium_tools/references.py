@@ -16,26 +16,36 @@ import fnmatch
 import os
 import re
 import sys
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Final
 from unittest import mock
 
-from emporium.cli._selection.options import TITLE, add_routes
+from emporium.cli._option_groups import ITEM_FILE
+from emporium.cli._selection.options import TITLE
 from emporium.cli._usage import arguments, subcommands
 from emporium.cli.commands import GROUPS
 from emporium.cli.main import build_parser
+from emporium.cli.setting_options import option_of
 from emporium.contracts._health.kinds import SEVERITY
+from emporium.contracts.roles import ROLES
 from emporium.contracts.store_health import HealthProblem
 from emporium.ops.config.setting_kinds import PREFIX, Kind
 from emporium.ops.config.setting_records import TABLE
 from emporium.ops.telemetry.meanings import COUNTERS, GAUGES
 from emporium.ops.telemetry.metrics import FrontendMetrics, ReplicaMetrics
 from emporium.ops.telemetry.problem_metrics import ProblemCollector
+from emporium_tools import python_reference
 
 DIRECTORY: Final = Path(__file__).resolve().parents[2] / "docs" / "reference"
+SERVICE: Final = "service options"
 BLOCK: Final = re.compile(r"(<!-- generated: ([^>]*) -->\n)(?:(?!<!--).*\n)*(<!-- /generated -->)")
 CODE: Final = re.compile(r"`([^`]*)`|((?<![\w-])--\w[\w-]*|\$?EMPORIUM_\w+|s3://[\w/]*|~/[\w./]+)")
+SHORT_KINDS: Final = {  # settings.md explains each once; a changed text appears in full again
+    "distinct comma-separated host:port pairs, in ID order": "distinct host:port pairs",
+    "a readable file with 1 to 2 lines of at least 16 characters": "a secret file",
+    "an existing file (TLS requires a certificate, a key and a CA file)": "an existing file",
+}
 
 
 def markdown(text: str) -> str:
@@ -70,74 +80,131 @@ def spelling(action: argparse.Action) -> list[str]:
     return [f"{option} {value}".strip() for option in action.option_strings] or [value]
 
 
-def _repeats_setting(action: argparse.Action) -> bool:
-    """Whether its group lists the option, and the settings reference has the same description."""
-    return bool(vars(action)["container"].description) and any(
-        action.help == f"{each.meaning} (default: {each.shown_default})" for each in TABLE
+def _entry(action: argparse.Action) -> str:
+    text = ((action.help or "") % vars(action)).removesuffix(" (default: none)")
+    return f"- `{'`, `'.join(spelling(action))}`: {sentence(text)}\n"
+
+
+def _names(actions: Iterable[argparse.Action]) -> str:
+    return markdown(", ".join(" or ".join(_long_options(each)) for each in actions))
+
+
+def _long_options(action: argparse.Action) -> list[str]:
+    return [each for each in action.option_strings if each.startswith("--")]
+
+
+def _link(text: str, heading: str) -> str:
+    return f"[{text}](#{heading.replace(' ', '-')})"
+
+
+def _shown(parser: argparse.ArgumentParser) -> list[argparse.Action]:
+    """The positional arguments in their order, and then the options."""
+    shown = [a for a in arguments(parser) if a.dest != "help" and a.help != argparse.SUPPRESS]
+    shown = [action for action in shown if action.nargs != argparse.PARSER]
+    return sorted(shown, key=lambda action: bool(action.option_strings))
+
+
+def _is_setting(action: argparse.Action) -> bool:
+    """Whether the settings reference describes the option under the same name."""
+    return action.dest.startswith(PREFIX) or any(
+        option_of(each) in action.option_strings
+        and action.help == f"{each.meaning} (default: {each.shown_default})"
+        for each in TABLE
     )
 
 
-def _argument_row(action: argparse.Action) -> str:
-    return row(f"`{'`, `'.join(spelling(action))}`", sentence((action.help or "") % vars(action)))
+def _group(action: argparse.Action) -> str:
+    return str(vars(action)["container"].title)
 
 
-def command(parser: argparse.ArgumentParser, common: Collection[str] = ()) -> Iterator[str]:
-    """The paragraphs about a command and its subcommands, without the `common` table rows."""
-    shown = [a for a in arguments(parser) if a.dest != "help" and a.help != argparse.SUPPRESS]
-    shown.sort(key=lambda action: bool(action.option_strings))
-    needed = [spelling(a)[-1] for a in shown if a.required or not a.option_strings]
-    usage = [parser.prog, *needed, *(["[OPTION ...]"] if len(needed) < len(shown) else [])]
-    yield f"#{'#' * len(parser.prog.split())} {parser.prog}\n"
-    yield f"{markdown(parser.description or '')}\n"
-    yield f"```text\n{' '.join(usage)}\n```\n"
-    for subcommand in subcommands(parser).values():
-        yield from command(subcommand, common)
-    mirrored = [action for action in shown if action.dest.startswith(PREFIX)]
-    shared = [action for action in shown if _argument_row(action) in common]
-    if own := [a for a in shown if a not in mirrored + shared and a.nargs != argparse.PARSER]:
-        yield header("Argument", "Description") + "".join(
-            _argument_row(action) for action in own if not _repeats_setting(action)
-        )
-    if shared:
-        names = ", ".join(action.option_strings[-1] for action in shared)
-        yield f"[{TITLE.capitalize()}](#{TITLE.replace(' ', '-')}): {markdown(names)}.\n"
-    if mirrored:
-        names = ", ".join(sorted(" or ".join(action.option_strings) for action in mirrored))
-        yield f"It also takes these [settings](settings.md) as options: {markdown(names)}.\n"
-    for group in dict.fromkeys(vars(action)["container"] for action in own):
-        if group.description:
-            names = ", ".join(a.option_strings[0] for a in own if vars(a)["container"] is group)
-            yield sentence(f"{group.title}: {names}. {group.description}") + "\n"
-    if parser.epilog:
-        yield f"{markdown(parser.epilog)}\n"
+def _described(actions: list[argparse.Action]) -> Iterator[str]:
+    """A list of the arguments, and the names of those that are settings or are remembered."""
+    if own := [each for each in actions if not _is_setting(each)]:
+        yield "".join(map(_entry, own))
+    lists: dict[str, list[argparse.Action]] = {}
+    for each in sorted(actions, key=_long_options):
+        if _group(each).endswith("(remembered)"):
+            lists.setdefault(_group(each).capitalize(), []).append(each)
+        elif _is_setting(each):
+            lists.setdefault("[Settings](settings.md)", []).append(each)
+    yield from (f"{title}: {_names(listed)}.\n" for title, listed in sorted(lists.items()))
+
+
+class CommandPages:
+    """Describes each option once: in a shared section, or under the first command that has it."""
+
+    def __init__(self, shared: Mapping[str, list[argparse.Action]], json: argparse.Action) -> None:
+        """`shared` has the options of each shared section. The introduction describes `json`."""
+        self._shared = shared
+        self._homes = {_entry(a): title for title, each in shared.items() for a in each}
+        self._homes[_entry(json)] = ""
+
+    def paragraphs(self, parser: argparse.ArgumentParser) -> Iterator[str]:
+        """The paragraphs about a command and its subcommands."""
+        yield f"#{'#' * len(parser.prog.split())} {parser.prog}\n"
+        yield f"{markdown(parser.description or '')}\n"
+        by_home: dict[str, list[argparse.Action]] = {}
+        for each in _shown(parser):
+            by_home.setdefault(self._home(each, parser.prog), []).append(each)
+        yield from _described(by_home.pop(parser.prog, []))
+        if by_home:
+            references = (self._reference(home, by_home[home]) for home in sorted(by_home))
+            yield f"Shared options: {'; '.join(references)}.\n"
+        if parser.epilog and SERVICE not in by_home:
+            yield f"{markdown(parser.epilog)}\n"
+        for subcommand in subcommands(parser).values():
+            yield from self.paragraphs(subcommand)
+
+    def _home(self, action: argparse.Action, command: str) -> str:
+        text = _entry(action)
+        if action.dest.startswith(PREFIX):
+            return SERVICE if self._homes.get(text) == SERVICE else command
+        if action.required or not action.option_strings or _is_setting(action):
+            return command
+        return self._homes.setdefault(text, command)
+
+    def _reference(self, home: str, actions: list[argparse.Action]) -> str:
+        if not home:
+            return _names(actions)
+        if home not in self._shared:
+            command = home.removeprefix("emporium ")
+            options = ", ".join(f"`{spelling(each)[-1]}`" for each in actions)
+            return f"{options} as in {_link(f'`{command}`', home)}"
+        if len(actions) == len(self._shared[home]):
+            return f"all {_link(home, home)}"
+        return _link(_names(actions), home)
 
 
 def commands() -> tuple[str, dict[str, str]]:
-    """The index of commands, and the section of each group."""
+    """The index of commands with the shared options, and the section of each group."""
     with (  # the help shows defaults from the user's environment
         mock.patch.dict(os.environ, clear=True),
         mock.patch(
             "emporium.cli._selection.options.default_root", return_value="~/.local/state/emporium"
         ),
     ):
-        parser, store_options = build_parser(), argparse.ArgumentParser(add_help=False)
-        add_routes(store_options, "")
-    common = list(map(_argument_row, arguments(store_options)))
+        parsers = subcommands(build_parser())
+    options = _shown(parsers["import"])
+    shared = {title: [a for a in options if _group(a) == title] for title in (TITLE, ITEM_FILE)}
+    common = set.intersection(*({*map(_entry, _shown(parsers[role]))} for role in ROLES))
+    shared[SERVICE] = [a for a in _shown(parsers["cache"]) if _entry(a) in common]
+    pages = CommandPages(shared, next(each for each in options if each.dest == "json"))
     index, sections = header("Task", "Commands"), {}
     for title, modules in GROUPS.items():
         names = [name for each in modules.values() for name in each]
-        index += row(title, ", ".join(f"[`{name}`](#emporium-{name})" for name in names))
-        parts = [part for name in names for part in command(subcommands(parser)[name], common)]
+        index += row(title, ", ".join(_link(f"`{name}`", parsers[name].prog) for name in names))
+        parts = [part for name in names for part in pages.paragraphs(parsers[name])]
         sections[title] = "\n".join([f"\n## {title}\n", *parts])
-    index += f"\n## {TITLE.capitalize()}\n\n{header('Option', 'Description')}{''.join(common)}"
-    return index, sections
+    for title, actions in shared.items():
+        index += "\n".join([f"\n## {title.capitalize()}\n", *_described(actions)])
+    return f"{index}\n{markdown(parsers['cache'].epilog or '')}\n", sections
 
 
 def allowed(kind: Kind[object]) -> str:
     """The values of a setting, as a list if they are fixed words."""
     if choices := re.fullmatch(r"\{(.*)\}", kind.metavar):
         return ", ".join(f"`{word}`" for word in choices[1].split(","))
-    return markdown(kind.allowed)
+    return SHORT_KINDS.get(kind.allowed) or markdown(kind.allowed.removeprefix("an integer from "))
 
 
 def settings() -> tuple[str, dict[str, str]]:
@@ -151,6 +218,12 @@ def settings() -> tuple[str, dict[str, str]]:
         )
         for each in TABLE
     }
+
+
+def _labels(labels: Mapping[str, str]) -> str:
+    """How a metric's labels differ from `role` and `id`, which the introduction states."""
+    own = ", ".join(f"`{each}`" for each in labels if each not in ("role", "id", "le"))
+    return f" Labels: {own}." * bool(own) + " It has no `role` or `id`." * ("role" not in labels)
 
 
 def metrics() -> tuple[str, dict[str, str]]:
@@ -171,18 +244,21 @@ def metrics() -> tuple[str, dict[str, str]]:
             continue  # the library's process metrics exist only on Linux
         if not family.samples:
             raise ValueError(f"{name} has no series; record a sample in {__file__}")
-        labels = [f"`{label}`" for label in family.samples[0].labels if label != "le"]
         exported = f"{name}_total" if family.type == "counter" else name
         rows[exported.removeprefix("emporium_")] = row(
             f"`{exported}`",
             family.type,
-            ", ".join(labels) or "none",
-            sentence(family.documentation),
+            sentence(family.documentation) + _labels(family.samples[0].labels),
         )
-    return header("Metric", "Type", "Labels", "Description"), rows
+    return header("Metric", "Type", "Description"), rows
 
 
-PAGES: Final = {"cli.md": commands, "settings.md": settings, "metrics.md": metrics}
+PAGES: Final = {
+    "cli.md": commands,
+    "settings.md": settings,
+    "metrics.md": metrics,
+    "python.md": python_reference.entries,
+}
 
 
 def filled(page: str, first_lines: str, entries: Mapping[str, str]) -> str:
