@@ -53,7 +53,7 @@ ITEMS: Final = Parameter[str](
     "query",
     ItemIds,
     f"The items to report. By default all items if there are at most {MAX_ITEMS}, otherwise the"
-    " best sellers and the next item to open",
+    " ten items with the most revenue and the next item to open, chosen at most every 2 s",
 )
 LAST: Final = Parameter[int](
     "last",
@@ -72,7 +72,8 @@ SELECT: Final = Parameter[str](
     "select",
     "query",
     Literal["current"],
-    "Puts overfull items and open and scheduled sales before the default items (feature level 7)",
+    "Starts a larger catalog's items with up to 10 that are overfull or have uncounted units, the"
+    " 20 newest open sales and the next 10 to open (feature level 7). Not allowed with `items`",
 )
 PARAMETERS: Final = (ITEMS, SELECT, LAST, UTC_OFFSET)
 
@@ -90,8 +91,8 @@ class SalesTotals(Struct):
 
 
 class SalesSeries(Struct):
-    """The change in `units` and `revenue` during each interval of `step_seconds` from `start`. A
-    cancellation counts when it happens, so values can be negative."""
+    """The change in `units` and `revenue` during each of up to 101 intervals of `step_seconds` from
+    `start`. A cancellation counts when it happens, so values can be negative."""
 
     start: responses.Timestamp
     step_seconds: int
@@ -103,7 +104,9 @@ class ItemSales(Struct):
     """An item, with its units in confirmed orders, including those that other items used.
     `taken` has the units of other items that its held and confirmed orders took. `revision` changes
     with edits and restocks, but not with orders. Both are null below feature level 6. From level 7,
-    `occupied` counts its own and its users' held and confirmed units, even without a capacity."""
+    `occupied` counts its own and its users' held and confirmed units, even without a capacity.
+    `sold` omits deducted units. `revenue` is read separately, so it can differ from the other
+    fields by the latest orders."""
 
     item: responses.Item
     sold: int

@@ -34,7 +34,9 @@ class LogSummary(Struct):
 
 
 class Replica(Struct):
-    """A replica or a cache. The optional fields appear after a replica's first heartbeat."""
+    """A replica or a cache. The optional fields appear after a replica's first heartbeat.
+    A replica is `healthy` if it sent a heartbeat within the failure timeout, and a cache while it
+    is connected."""
 
     role: str
     id: int
@@ -131,7 +133,9 @@ class Sales(Struct):
 
 
 class CheckResults(Struct):
-    """The results of the continuous checks. All fields are null before the first check."""
+    """The results of the continuous checks. All fields are null before the first check.
+    Each frontend checks the purchases that it acknowledged, so `lost` is their sum and `at` is
+    their oldest check time. An old `at` means that the checks cannot run."""
 
     lost: Annotated[int | None, Meta(description="Acknowledged purchases without an order")]
     double: Annotated[int | None, Meta(description="Idempotency keys with two orders")]
@@ -159,7 +163,9 @@ class Access(Struct):
 
 
 class LastingFault(Struct):
-    """A problem of the store. Later releases may add kinds, so act on `severity`."""
+    """A problem of the store. Later releases may add kinds, so act on `severity`.
+    A link is reported only while both of its ends are known to run, so a process that has lost all
+    its links appears as unhealthy instead."""
 
     kind: Annotated[str, Meta(extra_json_schema={"enum": list(SEVERITY)})]
     processes: Annotated[list[str], Meta(description="A link's ends, processes, or a group")]
@@ -171,7 +177,8 @@ class LastingFault(Struct):
 
 class ClusterHealth(Struct):
     """Whether orders can succeed through this frontend. A store that sells despite `problems` is
-    degraded."""
+    degraded. A leader that is reached `via` a follower may appear as unhealthy, and its ledger
+    mismatch is reported only as `cannot_sell`."""
 
     selling: bool
     reason: Annotated[str, Meta(description="Why no order can succeed; empty while selling")]
@@ -208,7 +215,11 @@ class Cluster(Struct):
 
 
 class Change(Struct):
-    """A cluster event. `id` is -1 if it concerns a whole role, or if there is no leader."""
+    """A cluster event. `id` is -1 if it concerns a whole role, or if there is no leader.
+    `what` is `leader`, `silent`, `healthy`, `voter`, `learner`, `caught_up`, `behind`,
+    `transferring`, `shutting_down`, `chosen`, `nominated`, `route`, `upgrade` or a fault action.
+    After `route`, the replica receives the requests for an unchanged leader from the frontend in
+    `detail`. `upgrade` reports a different `EMPORIUM_REVISION`."""
 
     number: int
     at: Timestamp
@@ -232,14 +243,16 @@ class Second(Struct):
 
 
 class Downtime(Struct):
-    """A period of write downtime: purchases were waiting and none was decided."""
+    """A period of write downtime: purchases were waiting and none was decided. The threshold is
+    three typical purchase latencies, but at least 200 ms and at most 1 s."""
 
     start: Timestamp = field(name="from")
     to: Timestamp
 
 
 class History(Struct):
-    """The last ten minutes. The first `changes` describe the state at `from`."""
+    """The last ten minutes. The first `changes` describe the state at `from`.
+    The longest-running frontend keeps the history, and the others copy it."""
 
     start: Timestamp = field(name="from")
     to: Timestamp
