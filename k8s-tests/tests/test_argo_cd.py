@@ -48,7 +48,7 @@ def finalize(application: Application, store: RenderedShop) -> None:
 
 
 def rotate(application: Application, store: RenderedShop, give: Callable[[str], None]) -> None:
-    """The steps of docs/operating/security.md, with an attempt to skip the second."""
+    """The steps of docs/operating/rotation.md, with an attempt to skip the second."""
     prepare, switch, end = (
         {"sellTokenGeneration": 2, "tokenRotation": step} for step in ("prepare", "switch", "none")
     )

@@ -1,6 +1,6 @@
 """A formed group that gets more pods: they become voters, and leave the voters before they go.
 
-docs/operating/kubernetes.md describes it.
+docs/operating/scaling.md describes it.
 """
 
 from __future__ import annotations

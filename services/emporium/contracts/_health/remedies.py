@@ -20,7 +20,7 @@ def _manual(section: str, page: str = "recovery") -> str:
     return f'"{section}" in docs/operating/{page}.md'
 
 
-_MATCH_VOTERS: Final = f"Run a full sync, or follow {_manual('Changing the voters', 'kubernetes')}."
+_MATCH_VOTERS: Final = f"Run a full sync, or follow {_manual('Changing the voters', 'scaling')}."
 _LOST_MAJORITY: Final = _manual("Loss of a majority")
 _RECONCILE: Final = (
     "Keep buyers away, and delete nothing. Restore that history to a new directory, reconcile its"
