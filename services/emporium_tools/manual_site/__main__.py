@@ -28,7 +28,7 @@ PACKAGE_DESCRIPTION: Final = DOCS / "PACKAGE.md"
 OUTPUT: Final = Path("output/site")
 IMAGES: Final = {".gif", ".jpg", ".png", ".svg", ".webp"}
 LANGUAGES: Final = {".conf": "nginx", ".html": "html+jinja"}
-UNSEARCHED: Final = "---\nsearch:\n  exclude: true\n---\n"
+SOURCE_PAGE: Final = "---\nhide: [toc]\nsearch:\n  exclude: true\n---\n"
 CODE_OR_LINK: Final = re.compile(
     r'(?s)(`+).+?\1|(?:(?<=\]\()|(?<= src="))(?!\w+:)(?P<target>[^\s)#"]+)'
 )
@@ -96,7 +96,7 @@ class Stage:
 
     def _listing(self, path: Path, copy: Path) -> str:
         archive = copy.with_suffix(".zip")
-        text = f'{UNSEARCHED}# `{path}/`\n\n<a href="{archive.name}">Download these files</a>\n\n'
+        text = f'{SOURCE_PAGE}# `{path}/`\n\n<a href="{archive.name}">Download these files</a>\n\n'
         with ZipFile(archive, "w", ZIP_DEFLATED, strict_timestamps=False) as files:
             for each in sorted(path.rglob("*")):
                 if each.is_file() and self._is_public(each):
@@ -109,7 +109,7 @@ class Stage:
         if path.suffix != ".md":
             fence = max(re.findall("`+", text), default="") + "```"
             language = LANGUAGES.get(path.suffix, path.suffix[1:])
-            return f"{UNSEARCHED}# `{path}`\n\n{fence}{language}\n{text.rstrip()}\n{fence}\n"
+            return f"{SOURCE_PAGE}# `{path}`\n\n{fence}{language}\n{text.rstrip()}\n{fence}\n"
         if "```mermaid" not in text:
             return text
         # The theme would load Mermaid from a CDN for a diagram on a page without it.
