@@ -15,6 +15,7 @@ from emporium import Client as BlockingClient
 from emporium.client.responses import REJECTIONS
 from emporium.contracts import _attributes
 from emporium.contracts.shop_requests import ORDER_STATES
+from emporium.lab.checkers._orders import in_full
 from tests.support.fake_server import serve
 from tests.support.frontend import TOKEN
 from tests.support.gateway import forward, gateway
@@ -54,7 +55,7 @@ def test_unwrap_returns_an_order_without_stock_only_to_cancel():
         buy = partial(client.buy, "ticket", request_id=KEY[::-1])
         held, bought = hold().unwrap(), buy().unwrap()
         for _ in range(2):
-            assert client.cancel(bought.number).unwrap() == client.order(bought.number)
+            assert in_full(client.cancel(bought.number)) == in_full(client.order(bought.number))
         wired.wait(2_000)
         for ended in (hold(), buy(), client.order(bought.number), client.confirm(held.number)):
             with pytest.raises(RejectedError, check=lambda error: error.reason == "order_state"):
