@@ -1,4 +1,4 @@
-"""What all tests share: a clean environment and marks by directory."""
+"""What all tests share: a clean environment, marks by directory, and `run` for commands."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from werkzeug.routing import Rule
 
 # The entry point is missing where the package is only on the path.
 from emporium._testing.plugin import emporium_store  # noqa: F401
+from emporium.cli import main as cli
 
 TESTS = Path(__file__).parent
 MARK_OF_FOLDER = {"integration": "local", "simulation": "simulation"}
@@ -70,6 +71,28 @@ def _no_settings_from_outside(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
     for name in ("AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"):
         monkeypatch.setenv(name, os.devnull)
+
+
+class Output(str):
+    """What a command printed: `out` followed by `err`. `code` is its exit code."""
+
+    __slots__ = ("code", "err", "out")
+
+
+@pytest.fixture
+def run(capsys):
+    """Runs `emporium` in this process. It must exit with `code`, unless that is None."""
+
+    def command(*words: object, data: Path | None = None, code: int | None = 0) -> Output:
+        capsys.readouterr()
+        status = cli.main([*map(str, words), *(["--data", str(data)] if data else [])])
+        out, err = capsys.readouterr()
+        output = Output(out + err)
+        output.code, output.out, output.err = status, out, err
+        assert code in (None, status), f"{words} exited with {status}:\n{output}"
+        return output
+
+    return command
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -9,7 +9,6 @@ import shutil
 import sqlite3
 import subprocess
 import sys
-from collections.abc import Callable
 from pathlib import Path
 from typing import IO, Any, Final
 
@@ -17,7 +16,6 @@ import pytest
 
 from emporium.admin._backup import pods as admin_pods
 from emporium.admin._backup.pods import waiting_pod
-from emporium.cli import main as cli
 from emporium.local.folder import StoreFolder
 from emporium.ops.files import JOURNAL
 from emporium.storage._decimals_file import record_decimals, stored_decimals
@@ -26,7 +24,6 @@ from emporium.storage.restore import placed_backup
 from tests.support import chart, pod_security
 from tests.support.store_journals import logs_with, state_at_start, write_journal, write_store
 
-Run = Callable[..., str]
 ACCEPT: Final = "--i-accept-that-the-store-stops"
 KUBECTL: Final = """\
 #!{python} -IS
@@ -66,7 +63,7 @@ match words[2:]:
 """
 
 
-@pytest.fixture
+@pytest.fixture(autouse=True)
 def root(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A release with its volumes and their journals, and a fake kubectl that is first in PATH."""
     root = tmp_path / "cluster"
@@ -89,38 +86,23 @@ def root(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return root
 
 
-@pytest.fixture
-def run(root: Path, capsys: pytest.CaptureFixture[str]) -> Run:
-    """A function that runs one command and returns its output with its exit code."""
-    assert root.is_dir()
-
-    def command(*words: object) -> str:
-        code = cli.main([str(word) for word in words])
-        captured = capsys.readouterr()
-        return f"{captured.out}{captured.err}exit {code}"
-
-    return command
-
-
 def pods(action: str, folder: Path, *more: str) -> list[str]:
     """The words of a `pods` command."""
     where = ["--data", str(folder), "-n", "shop", "--store", "bookstore-emporium"]
     return ["pods", action, *where, *more]
 
 
-def test_a_pulled_folder_can_be_verified_and_backed_up(tmp_path: Path, run: Run) -> None:
+def test_a_pulled_folder_can_be_verified_and_backed_up(tmp_path: Path, run) -> None:
     """A folder of pulled journals is a store's data folder."""
     folder = tmp_path / "pulled"
     output = run(*pods("pull", folder))
-    assert "exit 0" in output
     assert re.search(r"order-2\D+entry 5", output)
-    assert "exit 0" in run("verify", "--data", folder)
+    run("verify", "--data", folder)
     output = run("backup", tmp_path / "file", "--data", folder)
     assert "3 sales" in output
-    assert "exit 0" in output
 
 
-def test_a_journal_in_use_is_pulled_whole(root: Path, tmp_path: Path, run: Run) -> None:
+def test_a_journal_in_use_is_pulled_whole(root: Path, tmp_path: Path, run) -> None:
     """Rows that only the write-ahead log has are pulled, too."""
     path = root / "volumes" / "bookstore-emporium-order-0" / JOURNAL
     writer = sqlite3.connect(path)
@@ -128,26 +110,23 @@ def test_a_journal_in_use_is_pulled_whole(root: Path, tmp_path: Path, run: Run) 
     writer.execute("CREATE TABLE beside (one INTEGER)")
     writer.execute("INSERT INTO beside VALUES (7)")
     writer.commit()
-    assert "exit 0" in run(*pods("pull", tmp_path / "pulled"))
+    run(*pods("pull", tmp_path / "pulled"))
     writer.close()
     pulled = sqlite3.connect(tmp_path / "pulled" / "replicas" / "order-0" / JOURNAL)
     assert pulled.execute("SELECT one FROM beside").fetchall() == [(7,)]
     pulled.close()
 
 
-def test_a_pod_that_cannot_be_reached_is_left_out(root: Path, tmp_path: Path, run: Run) -> None:
+def test_a_pod_that_cannot_be_reached_is_left_out(root: Path, tmp_path: Path, run) -> None:
     """The output and the exit code show it; a majority is enough for a backup."""
     shutil.rmtree(root / "volumes" / "bookstore-emporium-catalog-1")
     folder = tmp_path / "pulled"
-    output = run(*pods("pull", folder))
+    output = run(*pods("pull", folder), code=1)
     assert "catalog-1: NOT pulled: kubectl exec bookstore-emporium-catalog-1 --: Error" in output
-    assert "exit 1" in output
-    assert "exit 0" in run("backup", tmp_path / "file", "--data", folder)
+    run("backup", tmp_path / "file", "--data", folder)
 
 
-def test_an_unreachable_replica_with_a_volume_isnt_lost(
-    root: Path, tmp_path: Path, run: Run
-) -> None:
+def test_an_unreachable_replica_with_a_volume_isnt_lost(root: Path, tmp_path: Path, run) -> None:
     """While its volume claim exists, no new group starts without its journal."""
     shutil.rmtree(root / "volumes" / "bookstore-emporium-order-1")
     (root / "volumes" / "bookstore-emporium-order-2").rename(root / "away")
@@ -155,18 +134,16 @@ def test_an_unreachable_replica_with_a_volume_isnt_lost(
     claim.parent.mkdir()
     claim.touch()
     words = ("group", "force-new", "order", "--i-accept-losing-acknowledged-purchases", "--data")
-    output = run(*pods("pull", tmp_path / "pulled"))
-    assert "exit 1" in output
+    output = run(*pods("pull", tmp_path / "pulled"), code=1)
     assert [path.parent.name for path in tmp_path.rglob("NOT_PULLED")] == ["order-2"]
-    output = run(*words, tmp_path / "pulled")
+    output = run(*words, tmp_path / "pulled", code=1)
     assert "order-2: kubectl exec bookstore-emporium-order-2 --: Error" in output
     assert "order-1" not in output
-    assert "exit 1" in output
     assert not list(tmp_path.glob("pulled/replicas/*/restore"))
     assert not list(tmp_path.glob("pulled/replicas/*/set-aside-*"))
 
 
-def test_a_stopped_group_is_pulled_from_its_volumes(root: Path, tmp_path: Path, run: Run) -> None:
+def test_a_stopped_group_is_pulled_from_its_volumes(root: Path, tmp_path: Path, run) -> None:
     """Pods that keep crashing cannot run a command, so the operator scales them to zero."""
     path = root / "bookstore-emporium-catalog.json"
     statefulset = json.loads(path.read_text("utf-8"))
@@ -175,31 +152,26 @@ def test_a_stopped_group_is_pulled_from_its_volumes(root: Path, tmp_path: Path, 
     (root / "claims").mkdir()
     for number in range(3):
         (root / "claims" / f"data-bookstore-emporium-catalog-{number}").touch()
-    assert "exit 0" in run(*pods("pull", tmp_path / "pulled"))
+    run(*pods("pull", tmp_path / "pulled"))
     calls = (root / "calls").read_text("utf-8")
     assert re.findall(r"exec \S+-(\w+)-\d-volume", calls) == ["catalog"] * 3
 
 
-def test_a_folder_with_data_is_refused(tmp_path: Path, run: Run) -> None:
+def test_a_folder_with_data_is_refused(tmp_path: Path, run) -> None:
     """The journals of two stores must not mix."""
-    output = run(*pods("pull", tmp_path / "made"))
+    output = run(*pods("pull", tmp_path / "made"), code=1)
     assert "--data" in output
-    assert "exit 1" in output
 
 
-def test_a_backup_is_placed_while_the_store_is_stopped(
-    root: Path, tmp_path: Path, run: Run
-) -> None:
+def test_a_backup_is_placed_while_the_store_is_stopped(root: Path, tmp_path: Path, run) -> None:
     """The groups stop, every volume gets its part, then they start; the old journals are set
     aside."""
     run("backup", tmp_path / "file", "--data", tmp_path / "made")
     folder = tmp_path / "restored"
     run("restore", tmp_path / "file", "--data", folder, "--mode", "order=raft")
-    output = run(*pods("place", folder))
-    assert "exit 2" in output
+    run(*pods("place", folder), code=2)
     assert "scale" not in (root / "calls").read_text("utf-8")
-    output = run(*pods("place", folder, ACCEPT))
-    assert "exit 0" in output
+    run(*pods("place", folder, ACCEPT))
     for role in ("catalog", "order"):
         for number in range(3):
             volume = root / "volumes" / f"bookstore-emporium-{role}-{number}"
@@ -215,45 +187,42 @@ def test_a_backup_is_placed_while_the_store_is_stopped(
     assert max(placed) < min(started)
     waits = [call for call in calls if call.startswith("get pod ")]
     assert len(waits) == 2
-    output = run(*pods("place", folder, ACCEPT))
-    assert "exit 1" in output  # a second placement would undo later purchases
+    run(*pods("place", folder, ACCEPT), code=1)  # a second placement would undo later purchases
     assert (root / "calls").read_text("utf-8").count("scale") == len(scaled)
 
 
-def test_a_running_replica_keeps_the_store_stopped(root: Path, tmp_path: Path, run: Run) -> None:
+def test_a_running_replica_keeps_the_store_stopped(root: Path, tmp_path: Path, run) -> None:
     """Its journal isn't touched, and the command can be run again."""
     run("backup", tmp_path / "file", "--data", tmp_path / "made")
     run("restore", tmp_path / "file", "--data", tmp_path / "restored")
     lock = FolderLock(root / "volumes" / "bookstore-emporium-order-1")
     lock.acquire(0.0)
-    output = run(*pods("place", tmp_path / "restored", ACCEPT))
+    output = run(*pods("place", tmp_path / "restored", ACCEPT), code=1)
     assert "DataFolderInUse" in output
-    assert "exit 1" in output
     assert "=3" not in (root / "calls").read_text("utf-8")
     lock.release()
-    assert "exit 0" in run(*pods("place", tmp_path / "restored", ACCEPT))
+    run(*pods("place", tmp_path / "restored", ACCEPT))
 
 
-def test_one_group_starts_from_its_last_journal(root: Path, tmp_path: Path, run: Run) -> None:
+def test_one_group_starts_from_its_last_journal(root: Path, tmp_path: Path, run) -> None:
     """After the loss of two disks, `force-new` on the pulled folder replaces that group, and only
     it stops."""
     for number in (1, 2):
         shutil.rmtree(root / "volumes" / f"bookstore-emporium-order-{number}")
     folder = tmp_path / "pulled"
-    run(*pods("pull", folder))
-    output = run(
+    run(*pods("pull", folder), code=1)
+    run(
         *("group", "force-new", "order", "--data", folder),
         "--i-accept-losing-acknowledged-purchases",
     )
-    assert "exit 0" in output
     for number in (1, 2):
         (root / "volumes" / f"bookstore-emporium-order-{number}").mkdir()
-    assert "exit 0" in run(*pods("place", folder, ACCEPT))
+    run(*pods("place", folder, ACCEPT))
     assert "scale statefulset bookstore-emporium-catalog" not in (root / "calls").read_text("utf-8")
 
 
 def test_both_groups_recover_with_the_orders_that_the_catalog_lacks(
-    root: Path, tmp_path: Path, run: Run
+    root: Path, tmp_path: Path, run
 ) -> None:
     """One pull, `force-new` for each group and one placement give every volume all three sales."""
     volumes, folder = root / "volumes", tmp_path / "pulled"
@@ -263,35 +232,33 @@ def test_both_groups_recover_with_the_orders_that_the_catalog_lacks(
     behind = StoreFolder(tmp_path / "behind")
     write_journal(behind, "catalog-1", logs_with(1).catalog)
     behind.replica("catalog-1").replace(volumes / "bookstore-emporium-catalog-1")
-    run(*pods("pull", folder))
+    run(*pods("pull", folder), code=1)
     for role in ("catalog", "order"):
         accept = "--i-accept-losing-acknowledged-purchases"
-        assert "exit 0" in run("group", "force-new", role, "--data", folder, accept)
-    assert "exit 0" in run(*pods("place", folder, ACCEPT))
+        run("group", "force-new", role, "--data", folder, accept)
+    run(*pods("place", folder, ACCEPT))
     for volume in volumes.iterdir():
         assert state_at_start(volume, volume.name.split("-")[-2]).rows.length == 3
 
 
-def test_a_folder_without_a_starting_state_stops_nothing(
-    root: Path, tmp_path: Path, run: Run
-) -> None:
+def test_a_folder_without_a_starting_state_stops_nothing(root: Path, tmp_path: Path, run) -> None:
     """Journals aren't placed, since they hold old votes."""
-    output = run(*pods("place", tmp_path / "made", ACCEPT))
+    output = run(*pods("place", tmp_path / "made", ACCEPT), code=1)
     assert "emporium restore" in output
     assert "scale" not in (root / "calls").read_text("utf-8")
 
 
-def test_a_release_of_another_size_is_refused(root: Path, tmp_path: Path, run: Run) -> None:
+def test_a_release_of_another_size_is_refused(root: Path, tmp_path: Path, run) -> None:
     """It is refused before any pod stops."""
     run("backup", tmp_path / "file", "--data", tmp_path / "made")
     run("restore", tmp_path / "file", "--data", tmp_path / "restored")
     path = root / "bookstore-emporium-order.json"
     text = path.read_text("utf-8")
     path.write_text(text.replace("EMPORIUM_ORDER", "EMPORIUM_NONE"), encoding="utf-8")
-    output = run(*pods("place", tmp_path / "restored", ACCEPT))
+    output = run(*pods("place", tmp_path / "restored", ACCEPT), code=1)
     assert "EMPORIUM_ORDER" in output
     path.write_text(text.replace('ORDER", "value": "', 'ORDER", "value": "a:1,b:1,'), "utf-8")
-    assert "5 order" in run(*pods("place", tmp_path / "restored", ACCEPT))
+    assert "5 order" in run(*pods("place", tmp_path / "restored", ACCEPT), code=1)
     assert "scale" not in (root / "calls").read_text("utf-8")
 
 
@@ -322,9 +289,7 @@ def test_the_waiting_pod_has_the_rights_of_a_replica_and_runs_no_role() -> None:
     assert chart.COMPONENT not in pod["metadata"]["labels"]
 
 
-def test_the_newest_backup_is_fetched_out_of_its_volume(
-    root: Path, tmp_path: Path, run: Run
-) -> None:
+def test_the_newest_backup_is_fetched_out_of_its_volume(root: Path, tmp_path: Path, run) -> None:
     """By a pod with the rights of the CronJob's, that only waits."""
     (cronjob,) = chart.of_kind(chart.example("toys"), "CronJob")
     (root / "cronjob.json").write_text(json.dumps(cronjob), encoding="utf-8")
@@ -336,17 +301,15 @@ def test_the_newest_backup_is_fetched_out_of_its_volume(
     shutil.copy(made, volume / "shop-20260102T000000Z.backup")
     where = ["-n", "shop", "--store", "bookstore-emporium"]
     fetched = tmp_path / "fetched"
-    assert "exit 0" in run("pods", "fetch", fetched, *where)
+    run("pods", "fetch", fetched, *where)
     assert fetched.read_bytes() == made.read_bytes()
     pod = json.loads((root / "bookstore-emporium-backup-volume").read_text("utf-8"))
     assert pod_security.violations(pod["spec"]) == []
     assert pod["spec"]["containers"][0]["command"][-1] == "wait"
-    assert "exit 1" in run("pods", "fetch", fetched, *where)
+    run("pods", "fetch", fetched, *where, code=1)
 
 
-def test_an_older_backup_is_listed_fetched_and_deleted(
-    root: Path, tmp_path: Path, run: Run
-) -> None:
+def test_an_older_backup_is_listed_fetched_and_deleted(root: Path, tmp_path: Path, run) -> None:
     """After a loss, the latest backup can be the wrong one."""
     (cronjob,) = chart.of_kind(chart.example("toys"), "CronJob")
     (root / "cronjob.json").write_text(json.dumps(cronjob), encoding="utf-8")
@@ -357,35 +320,35 @@ def test_an_older_backup_is_listed_fetched_and_deleted(
     new.write_text("of an empty store")
     where = ["-n", "shop", "--store", "bookstore-emporium"]
     assert re.findall(r"\d\.backup", run("pods", "fetch", "--list", *where)) == [old.name, new.name]
-    assert "exit 2" in run("pods", "fetch", "--list", "--name", old.name, *where)
+    run("pods", "fetch", "--list", "--name", old.name, *where, code=2)
     for wrong in ("", "3.backup"):
-        assert "exit 1" in run("pods", "fetch", fetched, "--name", wrong, *where)
-    assert "exit 0" in run("pods", "fetch", fetched, "--name", old.name, *where)
+        run("pods", "fetch", fetched, "--name", wrong, *where, code=1)
+    run("pods", "fetch", fetched, "--name", old.name, *where)
     assert fetched.read_bytes() == old.read_bytes()
-    assert "exit 2" in run("pods", "delete", old.name, *where)
-    assert "exit 1" in run("pods", "delete", "*.backup", "--yes", *where)
-    assert "exit 0" in run("pods", "delete", old.name, "--yes", *where)
+    run("pods", "delete", old.name, *where, code=2)
+    run("pods", "delete", "*.backup", "--yes", *where, code=1)
+    run("pods", "delete", old.name, "--yes", *where)
     assert list(volume.iterdir()) == [new]
     documents = chart.render("--set=backup.enabled=true,backup.s3.bucket=books")
     (root / "cronjob.json").write_text(json.dumps(*chart.of_kind(documents, "CronJob")))
-    assert "bucket" in run("pods", "fetch", "--list", *where)
+    assert "bucket" in run("pods", "fetch", "--list", *where, code=1)
 
 
-def test_only_a_quarantined_journal_with_a_successor_is_deleted(root: Path, run: Run) -> None:
+def test_only_a_quarantined_journal_with_a_successor_is_deleted(root: Path, run) -> None:
     """Until the replica has caught up or was restored, it may be the last copy."""
     volume = root / "volumes" / "bookstore-emporium-catalog-0"
     delete = ["pods", "delete", "--yes", "-n", "shop", "--store", "bookstore-emporium"]
     old = set_aside(volume)
-    assert "exit 1" in run(*delete, f"catalog-0/{old.name}")
+    run(*delete, f"catalog-0/{old.name}", code=1)
     write_journal(behind := StoreFolder(root / "behind"), "catalog-0", logs_with(1).catalog)
     shutil.copytree(behind.replica("catalog-0"), volume, dirs_exist_ok=True)
-    assert "exit 1" in run(*delete, f"catalog-0/{old.name}")
+    run(*delete, f"catalog-0/{old.name}", code=1)
     connection = sqlite3.connect(volume / JOURNAL, isolation_level=None)
     connection.execute("INSERT INTO rows VALUES (9, 'a later sale', 0)")
     connection.close()
     for wrong in ("catalog-0", "catalog-0/", f"catalog-0/{JOURNAL}", "catalog-0/set-aside-9"):
-        assert "exit 0" not in run(*delete, wrong)
-    assert "exit 0" in run(*delete, f"catalog-0/{old.name}")
+        assert run(*delete, wrong, code=None).code
+    run(*delete, f"catalog-0/{old.name}")
     assert (old.exists(), (volume / JOURNAL).exists()) == (False, True)
 
 
@@ -426,7 +389,7 @@ def test_a_long_transfer_may_last_while_data_moves(
     assert process.killed
 
 
-def test_price_decimals_go_with_the_data(root: Path, tmp_path: Path, run: Run) -> None:
+def test_price_decimals_go_with_the_data(root: Path, tmp_path: Path, run) -> None:
     """A backup of a release in yen cannot be placed in a release with two decimal places."""
     usual = {path: path.read_text("utf-8") for path in root.glob("*.json")}
     for path, text in usual.items():
@@ -437,11 +400,11 @@ def test_price_decimals_go_with_the_data(root: Path, tmp_path: Path, run: Run) -
     run("restore", tmp_path / "file", "--data", tmp_path / "restored")
     for path, text in usual.items():
         path.write_text(text, encoding="utf-8")
-    assert "priceDecimals=0" in run(*pods("place", tmp_path / "restored", ACCEPT))
+    assert "priceDecimals=0" in run(*pods("place", tmp_path / "restored", ACCEPT), code=1)
     assert "scale" not in (root / "calls").read_text("utf-8")
 
 
-def test_volumes_decide_the_price_decimals(root: Path, tmp_path: Path, run: Run) -> None:
+def test_volumes_decide_the_price_decimals(root: Path, tmp_path: Path, run) -> None:
     """A stalled rollout does not mislabel a backup, and a placed state drops the former value."""
     run(*pods("pull", tmp_path / "euro"))
     run("backup", tmp_path / "file", "--data", tmp_path / "euro")
@@ -455,7 +418,7 @@ def test_volumes_decide_the_price_decimals(root: Path, tmp_path: Path, run: Run)
     assert {stored_decimals(volume) for volume in volumes} == {None}
 
 
-def test_a_backup_of_a_private_release_stays_private(root: Path, tmp_path: Path, run: Run) -> None:
+def test_a_backup_of_a_private_release_stays_private(root: Path, tmp_path: Path, run) -> None:
     """`up` may serve it in a drill."""
     variable = '{"name": "EMPORIUM_PRIVATE", "value": "true"}, '
     for path in root.glob("*.json"):
@@ -467,7 +430,7 @@ def test_a_backup_of_a_private_release_stays_private(root: Path, tmp_path: Path,
 
 
 @pytest.mark.parametrize("result", ["Succeeded", "Failed"])
-def test_the_audit_log_includes_finished_backups(root: Path, run: Run, result: str) -> None:
+def test_the_audit_log_includes_finished_backups(root: Path, run, result: str) -> None:
     """A waiting backup has no log, and a recent backup does not shorten the period covered."""
     found = []
     for role, phase in (("frontend", "Running"), ("backup", result), ("backup", "Pending")):
@@ -478,4 +441,4 @@ def test_the_audit_log_includes_finished_backups(root: Path, run: Run, result: s
     (root / result).write_text(line)
     (root / "Running").write_text("time=2025 level=info")
     output = run("logs", "--audit", "--namespace", "shop", "--store", "bookstore-emporium")
-    assert all(each in output for each in (line, "before 2025", "exit 0")), output
+    assert all(each in output for each in (line, "before 2025")), output

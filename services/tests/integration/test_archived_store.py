@@ -42,19 +42,6 @@ from tests.support.waiting import eventually
 from tests.support.wired_shop import cancel, confirm
 
 
-@pytest.fixture
-def run(capsys):
-    """Runs a command, and returns what it has printed."""
-
-    def command(*words, code=0):
-        capsys.readouterr()
-        status, printed = main([*map(str, words)]), "".join(capsys.readouterr())
-        assert code in (None, status), printed
-        return printed
-
-    return command
-
-
 @contextlib.contextmanager
 def running(data, *words, catalog=1):
     """A shop under `emporium up`."""

@@ -7,11 +7,11 @@ import signal
 import socket
 from collections.abc import Callable, Iterator
 from contextlib import closing
+from functools import partial
 from pathlib import Path
 
 import pytest
 
-from emporium.cli import main as cli
 from emporium.cli.store import DATA_STAYS
 from emporium.local import processes
 from emporium.local.folder import StoreFolder
@@ -22,7 +22,6 @@ from tests.support.up_process import HOST, Up, config_text, processes_in, run_ap
 from tests.support.waiting import eventually
 
 COUNTS = {"frontend": 1, "catalog": 3, "order": 1}
-Run = Callable[..., tuple[int, str]]
 
 
 @pytest.fixture
@@ -40,15 +39,9 @@ def config(tmp_path: Path) -> Path:
 
 
 @pytest.fixture
-def run(capsys: pytest.CaptureFixture[str], folder: StoreFolder) -> Run:
-    """Run one command on the folder; exit code and output."""
-
-    def command(*words: str) -> tuple[int, str]:
-        code = cli.main([*words, "--data", str(folder.root)])
-        captured = capsys.readouterr()
-        return code, captured.out + captured.err
-
-    return command
+def run(run, folder):
+    """Runs a command on the store."""
+    return partial(run, data=folder.root)
 
 
 StartUp = Callable[..., Up]
@@ -122,15 +115,14 @@ def test_up_can_be_interrupted_while_it_starts(
     assert processes_in(folder.root) == []
 
 
-def test_up_reports_a_kill_and_a_start(up: Up, run: Run, folder: StoreFolder) -> None:
+def test_up_reports_a_kill_and_a_start(up: Up, run, folder: StoreFolder) -> None:
     """`up` reports a killed process without starting it; `start` does, and `up` reports that,
     too."""
     before = keys_of(folder)["catalog-1"]
-    assert run("kill", "catalog-1")[0] == 0
+    run("kill", "catalog-1")
     up.prints("`emporium start catalog-1 --data ")
     assert "SIGKILL" in up.text
-    code, text = run("status")
-    assert code == 1
+    text = run("status", code=1)
     row = next(line for line in text.splitlines() if line.split()[:2] == ["catalog", "1"])
     assert "dead" in row
     with up.reports("catalog-1"):
@@ -143,27 +135,26 @@ def test_up_reports_a_kill_and_a_start(up: Up, run: Run, folder: StoreFolder) ->
     assert not processes.alive(after)
 
 
-def test_down(up: Up, run: Run) -> None:
+def test_down(up: Up, run) -> None:
     """`down` stops `up` and all its processes."""
-    assert run("down")[0] == 0
+    run("down")
     assert up.ends() == 0
-    code, text = run("status")
-    assert code == 1
+    text = run("status", code=1)
     assert "`emporium up " in text
 
 
-def test_down_after_up_was_killed(up: Up, run: Run, folder: StoreFolder) -> None:
+def test_down_after_up_was_killed(up: Up, run, folder: StoreFolder) -> None:
     """`down` stops the processes of an `up` that was killed."""
     keys = list(keys_of(folder).values())
     up.signal(signal.SIGKILL)
     up.ends()
     assert all(processes.alive(key) for key in keys)
-    assert run("down")[0] == 0
+    run("down")
     assert not any(processes.alive(key) for key in keys)
 
 
 @pytest.mark.slow
-def test_old_data(up: Up, run: Run, start_up: StartUp, folder: StoreFolder) -> None:
+def test_old_data(up: Up, run, start_up: StartUp, folder: StoreFolder) -> None:
     """`up` goes on from old data and reports it; another number of replicas is refused."""
     up.signal(signal.SIGTERM)
     assert up.ends() == 0
@@ -173,17 +164,15 @@ def test_old_data(up: Up, run: Run, start_up: StartUp, folder: StoreFolder) -> N
     assert folder.token() == token
     again.signal(signal.SIGTERM)
     assert again.ends() == 0
-    code, text = run("up", "--catalog", "5", "--order", "1")
-    assert code == 1
+    text = run("up", "--catalog", "5", "--order", "1", code=1)
     assert "group add catalog 4 " in text
 
 
-def test_taken_port(run: Run, config: Path, folder: StoreFolder) -> None:
+def test_taken_port(run, config: Path, folder: StoreFolder) -> None:
     """A taken port is named, and no process starts."""
     port = int(config.read_text().splitlines()[0].rpartition(":")[2])
     with closing(socket.create_server((HOST, port))):
-        code, text = run("up", "--config", str(config))
-    assert code == 1
+        text = run("up", "--config", str(config), code=1)
     assert f"{port} (frontend-0)" in text
     assert not folder.run_file.exists()
 
@@ -231,52 +220,48 @@ class TestSharedStore:
         assert str(folder.token_file) in up.text
         assert "\x1b" not in up.text
 
-    def test_status(self, up: Up, run: Run) -> None:
+    def test_status(self, up: Up, run) -> None:
         """`status` shows the lag of each replica; `--json` has the same for programs."""
-        code, text = run("status")
-        assert code == 0
+        text = run("status")
         row = next(line for line in text.splitlines() if line.split()[:2] == ["catalog", "2"])
         assert row.split()[4:] == ["up", "backup", "1", "yes", "yes", "7", "5", "2"]
-        code, text = run("status", "--json")
+        text = run("status", "--json")
         catalog = [each for each in json.loads(text) if each["role"] == "catalog"]
         assert [each["lag"] for each in catalog] == [0, 1, 2]
         assert catalog[0]["leading"] is True
         assert up.process.poll() is None
 
-    def test_pause_and_resume(self, up: Up, run: Run) -> None:
+    def test_pause_and_resume(self, up: Up, run) -> None:
         """`up` and `status` show a paused process."""
         with up.reports("order-0"):
-            assert run("pause", "order-0")[0] == 0
-        assert "paused" in run("status")[1]
+            run("pause", "order-0")
+        assert "paused" in run("status", code=None)
         with up.reports("order-0"):
-            assert run("resume", "order-0")[0] == 0
-        assert run("status")[0] == 0
+            run("resume", "order-0")
+        run("status")
 
-    def test_logs(self, up: Up, run: Run) -> None:
+    def test_logs(self, up: Up, run) -> None:
         """`logs` shows the log of one process, or all logs with their names."""
         for words, line in (
             (("logs", "catalog-0"), "catalog-0 listens"),
             (("logs",), "order-0     order-0 listens"),
         ):
-            eventually(lambda words=words, line=line: line in run(*words)[1], line)
-            assert run(*words)[0] == 0
-        code, text = run("logs", "nobody-7")
-        assert code == 1
+            eventually(lambda words=words, line=line: line in run(*words, code=None), line)
+            run(*words)
+        text = run("logs", "nobody-7", code=1)
         assert "'nobody-7'" in text
         assert up.process.poll() is None
 
-    def test_an_unknown_name_is_refused(self, up: Up, run: Run) -> None:
+    def test_an_unknown_name_is_refused(self, up: Up, run) -> None:
         """The error lists the known names."""
-        code, text = run("kill", "catalog-7")
-        assert code == 1
+        text = run("kill", "catalog-7", code=1)
         assert "'catalog-7'" in text
         assert "catalog-2" in text
-        assert "'HUGO'" in run("kill", "catalog-0", "--signal", "HUGO")[1]
+        assert "'HUGO'" in run("kill", "catalog-0", "--signal", "HUGO", code=None)
         assert up.process.poll() is None
 
-    def test_second_up(self, up: Up, run: Run, config: Path) -> None:
+    def test_second_up(self, up: Up, run, config: Path) -> None:
         """A second `up` in the same folder reports the first one."""
-        code, text = run("up", "--config", str(config))
-        assert code == 1
+        text = run("up", "--config", str(config), code=1)
         assert f"pid {up.process.pid}" in text
         assert up.process.poll() is None

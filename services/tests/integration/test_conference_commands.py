@@ -4,19 +4,17 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 
 import pytest
 
 from emporium.admin._importing import item_import
-from emporium.cli.main import main
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from tests.support.up_process import Up, config_text
 from tests.support.waiting import eventually
-
-Run = Callable[..., str]
 
 
 @pytest.fixture(scope="module")
@@ -34,50 +32,45 @@ def root(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 
 
 @pytest.fixture
-def run(root: Path, capsys: pytest.CaptureFixture[str]) -> Run:
-    """Runs a command, checks its exit code and returns its output."""
-
-    def command(*words: object, code: int = 0) -> str:
-        assert main([*map(str, words), "--data", str(root / "data")]) == code
-        return capsys.readouterr()[bool(code)]
-
-    return command
+def run(run, root):
+    """Runs a command on the store."""
+    return partial(run, data=root / "data")
 
 
-def test_availability_counts_the_hall(run: Run) -> None:
+def test_availability_counts_the_hall(run) -> None:
     """The client splits a long list into requests, and an unknown item is an error."""
-    hold = json.loads(run("buy", "pass:3", "--hold", 600, "--json"))["number"]
-    assert run("availability").count("may return") >= 2
+    hold = json.loads(run("buy", "pass:3", "--hold", 600, "--json").out)["number"]
+    assert run("availability").out.count("may return") >= 2
     run("cancel", hold)
-    found = json.loads(run("availability", *["pass"] * 30, "hall", "--json"))
+    found = json.loads(run("availability", *["pass"] * 30, "hall", "--json").out)
     assert [(each["available"], each["price"]) for each in found] == [(3, 1000)] * 30 + [(3, 0)]
-    assert "nope" in run("availability", "pass", "nope", code=1)
+    assert "nope" in run("availability", "pass", "nope", code=1).err
 
 
-def test_a_partial_refund_and_a_conditional_cancel(run: Run) -> None:
+def test_a_partial_refund_and_a_conditional_cancel(run) -> None:
     """A stale cancellation leaves the paid order alone."""
-    first = json.loads(run("buy", "pass:3", "--json"))["number"]
-    assert "hall" in run("buy", "pass", code=1)
-    assert json.loads(run("buy", "pass:2", "--replaces", first, "--json"))["replaces"] == first
-    assert f"order {first + 1}" in run("cancel", first, code=1)
+    first = json.loads(run("buy", "pass:3", "--json").out)["number"]
+    assert "hall" in run("buy", "pass", code=1).err
+    assert json.loads(run("buy", "pass:2", "--replaces", first, "--json").out)["replaces"] == first
+    assert f"order {first + 1}" in run("cancel", first, code=1).err
     run("cancel", first + 1, "--if-state", "held", code=1)
-    assert "replaced_by" in run("orders")
-    assert "hall:2" in run("events")
-    last = json.loads(run("events", "--json").splitlines()[-1])
+    assert "replaced_by" in run("orders").out
+    assert "hall:2" in run("events").out
+    last = json.loads(run("events", "--json").out.splitlines()[-1])
     assert last["order"]["used"] == [{"item": "hall", "quantity": 2, "price": 0}]
     run("cancel", first + 1, "--if-state", "confirmed")
 
 
-def test_a_repeated_option_adds_to_uses(run: Run) -> None:
+def test_a_repeated_option_adds_to_uses(run) -> None:
     """An empty value removes them."""
     run("add-item", "lunch", "--price=1", "--stock=1")
     words = ("vip", "--price=1", "--stock=1", "--uses=hall:1", "--uses=lunch:2", "--json")
-    assert json.loads(run("add-item", *words))["uses"] == {"hall": 1, "lunch": 2}
-    assert json.loads(run("edit-item", "vip", "--uses=", "--json"))["uses"] is None
+    assert json.loads(run("add-item", *words).out)["uses"] == {"hall": 1, "lunch": 2}
+    assert json.loads(run("edit-item", "vip", "--uses=", "--json").out)["uses"] is None
 
 
 def test_an_import_succeeds_wherever_its_batches_end(
-    run: Run, root: Path, monkeypatch: pytest.MonkeyPatch
+    run, root: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Each row depends on a later one. An export then imports without changes."""
     monkeypatch.setattr(item_import, "MAX_BATCH_ITEMS", 1)
@@ -86,17 +79,18 @@ def test_an_import_succeeds_wherever_its_batches_end(
         "2,1,3:1,\n1,1,5:2,\n3,1,,2030-05-04T10:00:00+02:00\n5,1,,",
     ):
         (root / "file").write_text(f"sku,price,uses,sale_starts_at\n{rows}\n")
-        planned = json.loads(run("import", root / "file", "--dry-run", "--json"))["changes"]
-        assert len(json.loads(run("import", root / "file", "--json"))["changes"]) == len(planned)
+        planned = json.loads(run("import", root / "file", "--dry-run", "--json").out)["changes"]
+        applied = json.loads(run("import", root / "file", "--json").out)["changes"]
+        assert len(applied) == len(planned)
     run("export", root / "out")
     exported = root / "out/catalog0/catalog.csv"
     assert "'5:2" in exported.read_text()  # a spreadsheet would read a time of day
     for path in (root / "file", exported):
-        assert json.loads(run("import", path, "--json"))["changes"] == []
+        assert json.loads(run("import", path, "--json").out)["changes"] == []
 
 
 @pytest.mark.parametrize("command", ["edit-item", "import"])
-def test_a_late_uses_reports_earlier_sales_and_deducts_them_once(run, root, capsys, command):
+def test_a_late_uses_reports_earlier_sales_and_deducts_them_once(run, root, command):
     """Sold and held units count, and the offer can be taken later."""
     room, ticket = f"{command}-room", f"{command}-ticket"
     for item in (room, ticket):
@@ -106,23 +100,23 @@ def test_a_late_uses_reports_earlier_sales_and_deducts_them_once(run, root, caps
     (root / "late").write_text(f"sku,uses\n{ticket},{room}:1\n")
     words = [str(root / "late")] if command == "import" else [ticket, f"--uses={room}:1"]
     for _ in range(2):
-        assert main([command, *words, f"--data={root / 'data'}"]) == 0
-        assert re.search(f" 137 .*{room}.*--capacity", capsys.readouterr().err)
-    assert " 137 " in run("items", "--search", room)
+        assert re.search(f" 137 .*{room}.*--capacity", run(command, *words).err)
+    assert " 137 " in run("items", "--search", room).out
     for _ in range(2):
         run(command, *words, "--deduct")
-        (item,) = json.loads(run("items", "--search", room, "--json"))
+        (item,) = json.loads(run("items", "--search", room, "--json").out)
         assert (item["stock"], item["uncounted_units"], item["deducted_units"]) == (263, None, 137)
 
 
-def test_status_reports_an_overfull_hall_until_it_is_restocked(run, root, capsys):
+def test_status_reports_an_overfull_hall_until_it_is_restocked(run, root):
     """Also through a frontend, whose `/v1/cluster` the web UI shows."""
-    url = "http://" + next(n["address"] for n in json.loads(run("status", "--json")) if n["health"])
+    rows = json.loads(run("status", "--json").out)
+    url = "http://" + next(row["address"] for row in rows if row["health"])
 
     def overfull():
         for where in (("--url", url), ("--data", str(root / "data"))):
-            code = main(["status", *where])
-            yield "overfull" in capsys.readouterr().out and code == 1
+            status = run("status", *where, data=None, code=None)
+            yield "overfull" in status.out and status.code == 1
 
     for item, stock in (("cellar", 1), ("tasting", 2)):
         run("add-item", item, "--price=1", f"--stock={stock}")
@@ -133,7 +127,7 @@ def test_status_reports_an_overfull_hall_until_it_is_restocked(run, root, capsys
     eventually(lambda: not any(overfull()), "the end of the warning")
 
 
-def test_no_import_returns_deducted_seats(run, root, capsys):
+def test_no_import_returns_deducted_seats(run, root):
     """Neither a repeated `--set-stock` nor an old file does. `edit-item` says how many return."""
     for item in ("attic", "course"):
         run("add-item", item, "--price=1", "--stock=200")
@@ -146,20 +140,8 @@ def test_no_import_returns_deducted_seats(run, root, capsys):
     ):
         (root / "seats").write_text(text)
         run("import", root / "seats", "--set-stock", "--deduct", code=code)
-        assert json.loads(run("items", "--search=attic", "--json"))[0]["stock"] == 113
-    assert main(["edit-item", "course", "--uses=", f"--data={root / 'data'}"]) == 0
-    assert re.search(" 87 .*attic", capsys.readouterr().err)
-
-
-@pytest.fixture
-def warnings(root, capsys):
-    """Runs a command that succeeds, and returns its standard error."""
-
-    def command(*words):
-        assert main([*words, f"--data={root / 'data'}"]) == 0
-        return capsys.readouterr().err
-
-    return command
+        assert json.loads(run("items", "--search=attic", "--json").out)[0]["stock"] == 113
+    assert re.search(" 87 .*attic", run("edit-item", "course", "--uses=").err)
 
 
 def follow(run, message, seats):
@@ -171,59 +153,60 @@ def follow(run, message, seats):
 
 def available(run, *items):
     """The units on offer."""
-    return [each["available"] for each in json.loads(run("availability", *items, "--json"))]
+    return [each["available"] for each in json.loads(run("availability", *items, "--json").out)]
 
 
-def test_the_advice_after_a_swap_of_stages_leads_to_the_right_seats(run, warnings):
+def test_the_advice_after_a_swap_of_stages_leads_to_the_right_seats(run):
     """Without capacities, orders keep the stage that they leave."""
     for stage, seats, band, guests in (("big", 100, "jazz", 10), ("small", 40, "rock", 40)):
         run("add-item", stage, "--price=0", f"--stock={seats}")
         run("add-item", band, "--price=1", "--stock=500", f"--uses={stage}:1")
-        order = json.loads(run("buy", f"{band}:{guests}", "--json"))["number"]
-    assert re.search(" 40 .*small", warnings("edit-item", "rock", "--uses=big:1", "--deduct"))
-    message = warnings("edit-item", "jazz", "--uses=small:1", "--deduct")
-    assert "--capacity" in warnings("restock", "small", "40")
+        order = json.loads(run("buy", f"{band}:{guests}", "--json").out)["number"]
+    assert re.search(" 40 .*small", run("edit-item", "rock", "--uses=big:1", "--deduct").err)
+    message = run("edit-item", "jazz", "--uses=small:1", "--deduct").err
+    assert "--capacity" in run("restock", "small", "40").err
     follow(run, message, {"big": 100, "small": 40})
     assert available(run, "jazz", "rock") == [30, 60]
     run("cancel", order)
     assert available(run, "jazz", "rock") == [30, 100]
 
 
-def test_a_sold_out_room_can_lose_seats(run, warnings):
+def test_a_sold_out_room_can_lose_seats(run):
     """Each command that leaves it overfull says so, and refunded seats do not sell again."""
     run("add-item", "loft", "--price=1", "--stock=17")
-    order = json.loads(run("buy", "loft:17", "--json"))["number"]
-    follow(run, run("restock", "loft", -4, code=1), {"loft": 13})
+    order = json.loads(run("buy", "loft:17", "--json").out)["number"]
+    follow(run, run("restock", "loft", -4, code=1).err, {"loft": 13})
     run("buy", "loft:15", "--replaces", order)
     assert available(run, "loft") == [0]
-    assert "overfull by 3" in warnings("restock", "loft", "-1", "--json")
-    assert "overfull by 15" in warnings("edit-item", "loft", "--capacity=0")
-    assert "overfull by 15" in warnings("items")
-    assert "capacity 0, occupied 15" in run("events").splitlines()[-1]
-    assert "--capacity" not in run("restock", "loft", -1, code=1)
-    assert re.findall(r"\d+", run("restock", "loft", 19)) == ["4", "19", "15"]
+    assert "overfull by 3" in run("restock", "loft", "-1", "--json").err
+    assert "overfull by 15" in run("edit-item", "loft", "--capacity=0").err
+    assert "overfull by 15" in run("items").err
+    assert "capacity 0, occupied 15" in run("events").out.splitlines()[-1]
+    assert "--capacity" not in run("restock", "loft", -1, code=1).err
+    assert re.findall(r"\d+", run("restock", "loft", 19).out) == ["4", "19", "15"]
 
 
-def test_a_move_between_capacities_warns_only_of_an_overfull_room(run, warnings):
+def test_a_move_between_capacities_warns_only_of_an_overfull_room(run):
     """`--deduct` is accepted, and is unnecessary."""
     for options in ((), ("--stock=1", "--capacity=1")):
-        assert "--capacity" in run("add-item", "barn", "--price=0", *options, code=2)
+        assert "--capacity" in run("add-item", "barn", "--price=0", *options, code=2).err
     run("add-item", "barn", "--price=0", "--capacity=9")
-    header, row = map(str.split, run("add-item", "shed", "--price=0", "--capacity=0").splitlines())
+    table = run("add-item", "shed", "--price=0", "--capacity=0").out
+    header, row = map(str.split, table.splitlines())
     assert (row[header.index("capacity")], row[header.index("occupied")]) == ("0", "0")
     run("add-item", "dance", "--price=1", "--stock=50", "--uses=barn:1")
     run("buy", "dance:7")
     assert re.fullmatch(
-        ".*shed is overfull by 7.*\n", warnings("edit-item", "dance", "--uses=shed:1")
+        ".*shed is overfull by 7.*\n", run("edit-item", "dance", "--uses=shed:1").err
     )
-    assert not warnings("edit-item", "dance", "--uses=barn:1", "--deduct")
+    assert not run("edit-item", "dance", "--uses=barn:1", "--deduct").err
     assert available(run, "dance") == [2]
 
 
-def test_a_new_title_warns_only_if_orders_would_show_it(run, warnings):
+def test_a_new_title_warns_only_if_orders_would_show_it(run):
     """A hold counts as an order."""
     run("add-item", "show40", "--price=1", "--stock=5")
-    assert not warnings("edit-item", "show40", "--title=Show 2040")
+    assert not run("edit-item", "show40", "--title=Show 2040").err
     run("buy", "show40", "--hold=600")
-    assert not warnings("edit-item", "show40", "--title=Show 2040")
-    assert "add-item" in warnings("edit-item", "show40", "--title=Show 2041")
+    assert not run("edit-item", "show40", "--title=Show 2040").err
+    assert "add-item" in run("edit-item", "show40", "--title=Show 2041").err

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import re
 import shutil
-from collections.abc import Callable
 from dataclasses import asdict
 from pathlib import Path
 
@@ -13,7 +12,6 @@ import pytest
 
 from emporium.admin._backup.store_backup import read_store_backup, restore, write_store_backup
 from emporium.catalog.state_machine import CatalogState
-from emporium.cli import main as cli
 from emporium.local.folder import StoreFolder
 from emporium.ops.files import JOURNAL
 from emporium.replication.messages import NOOP
@@ -32,8 +30,6 @@ from tests.support.store_journals import (
     write_store,
 )
 
-Run = Callable[..., str]
-
 
 @pytest.fixture
 def folder(tmp_path: Path) -> StoreFolder:
@@ -41,41 +37,27 @@ def folder(tmp_path: Path) -> StoreFolder:
     return StoreFolder(tmp_path / "data")
 
 
-@pytest.fixture
-def run(capsys: pytest.CaptureFixture[str]) -> Run:
-    """A function that runs one command and returns its output with its exit code."""
-
-    def command(*words: object) -> str:
-        code = cli.main([str(word) for word in words])
-        captured = capsys.readouterr()
-        return f"{captured.out}{captured.err}exit {code}"
-
-    return command
-
-
-def test_verify_good(folder: StoreFolder, run: Run) -> None:
+def test_verify_good(folder: StoreFolder, run) -> None:
     """Equal whole journals pass, and the output shows how far they were compared."""
     write_store(folder, logs_with(3))
     page = folder.root / "findings.html"
     output = run("verify", "--data", folder.root, "--html", page)
-    assert "exit 0" in output
     assert "catalog-2" in page.read_text("utf-8")
     assert "entry 6, 3 sales" in output
     assert "3 orders, 3 sales" in output
 
 
-def test_verify_a_replica_that_is_behind(folder: StoreFolder, run: Run) -> None:
+def test_verify_a_replica_that_is_behind(folder: StoreFolder, run) -> None:
     """A shorter journal is no error; the output shows how many entries the others have more."""
     logs = logs_with(3)
     write_store(folder, logs)
     shutil.rmtree(folder.replica("catalog-2"))
     write_journal(folder, "catalog-2", logs.catalog[:4])
     output = run("verify", "--data", folder.root)
-    assert "exit 0" in output
     assert re.search(r"catalog-0\D+2\D+entry 4", output)
 
 
-def test_verify_an_end_that_will_be_replaced(folder: StoreFolder, run: Run) -> None:
+def test_verify_an_end_that_will_be_replaced(folder: StoreFolder, run) -> None:
     """Entries of an old leader that were never acknowledged are no error."""
     logs = logs_with(3)
     write_store(folder, logs)
@@ -84,11 +66,10 @@ def test_verify_an_end_that_will_be_replaced(folder: StoreFolder, run: Run) -> N
     extend(old, NOOP, "", epoch=1)
     write_journal(folder, "catalog-0", old)
     output = run("verify", "--data", folder.root)
-    assert "exit 0" in output
     assert "entry 4" in output
 
 
-def test_verify_damage(folder: StoreFolder, run: Run) -> None:
+def test_verify_damage(folder: StoreFolder, run) -> None:
     """A changed byte in a journal is found, and the journal is named."""
     write_store(folder, logs_with(3))
     journal = folder.replica("order-1") / JOURNAL
@@ -96,31 +77,28 @@ def test_verify_damage(folder: StoreFolder, run: Run) -> None:
     place = data.find(b"request-0000000000000001")
     data[place + 8] ^= 1
     journal.write_bytes(data)
-    output = run("verify", "--data", folder.root)
-    assert "exit 1" in output
+    output = run("verify", "--data", folder.root, code=1)
     assert re.search(r"WRONG.*order-1", output)
 
 
-def test_verify_lost_sales(folder: StoreFolder, run: Run) -> None:
+def test_verify_lost_sales(folder: StoreFolder, run) -> None:
     """Orders that the catalog's ledger lacks are found."""
     logs = logs_with(3)
     logs.catalog = logs_with(2).catalog
     logs.order = logs_with(3).order
     write_store(folder, logs)
-    output = run("verify", "--data", folder.root)
+    output = run("verify", "--data", folder.root, code=1)
     assert re.search(r"WRONG.*ledger", output)
-    assert "exit 1" in output
 
 
-def test_no_store(folder: StoreFolder, run: Run) -> None:
+def test_no_store(folder: StoreFolder, run) -> None:
     """`verify` and `backup` report a folder without data."""
     for words in (["verify"], ["backup", "x"]):
-        output = run(*words, "--data", folder.root)
+        output = run(*words, "--data", folder.root, code=1)
         assert str(folder.root) in output
-        assert "exit 1" in output
 
 
-def test_backup_and_restore(folder: StoreFolder, run: Run, tmp_path: Path) -> None:
+def test_backup_and_restore(folder: StoreFolder, run, tmp_path: Path) -> None:
     """A backup of one folder makes a new group in another, with the same sales and the same
     ledger."""
     logs = logs_with(3)
@@ -129,8 +107,7 @@ def test_backup_and_restore(folder: StoreFolder, run: Run, tmp_path: Path) -> No
     assert "3 sales" in run("backup", "--data", folder.root, file)
     assert file.stat().st_mode & 0o077 == 0
     other = StoreFolder(tmp_path / "other")
-    output = run("restore", "--data", other.root, file)
-    assert "exit 0" in output
+    run("restore", "--data", other.root, file)
     for number in range(3):
         machine = state_at_start(other.replica(f"catalog-{number}"), "catalog")
         assert isinstance(machine, CatalogState)
@@ -156,7 +133,7 @@ def test_a_restore_says_what_it_does(tmp_path: Path) -> None:
         assert subject in line
 
 
-def test_a_backup_of_the_version_before(folder: StoreFolder, run: Run, tmp_path: Path) -> None:
+def test_a_backup_of_the_version_before(folder: StoreFolder, run, tmp_path: Path) -> None:
     """It has each state as one text, and begins the same groups."""
     logs = logs_with(3)
     write_store(folder, logs)
@@ -181,39 +158,37 @@ def test_a_backup_of_the_version_before(folder: StoreFolder, run: Run, tmp_path:
         assert whole(one) == whole(other)
 
 
-def test_backup_from_a_majority(folder: StoreFolder, run: Run, tmp_path: Path) -> None:
+def test_backup_from_a_majority(folder: StoreFolder, run, tmp_path: Path) -> None:
     """A backup needs the journals of a majority."""
     write_store(folder, logs_with(2))
     shutil.rmtree(folder.replica("catalog-0"))
     assert "2 sales" in run("backup", "--data", folder.root, tmp_path / "backup.json")
     shutil.rmtree(folder.replica("catalog-1"))
-    output = run("backup", "--data", folder.root, tmp_path / "backup.json")
+    output = run("backup", "--data", folder.root, tmp_path / "backup.json", code=1)
     assert re.search(r"majority.*catalog", output)
-    assert "exit 1" in output
 
 
 def test_a_damaged_row_costs_no_backup_while_a_majority_is_whole(
-    folder: StoreFolder, run: Run, tmp_path: Path
+    folder: StoreFolder, run, tmp_path: Path
 ) -> None:
     """Nobody knows of the damage before the row is read."""
     write_store(folder, logs_with(3))
     for number in (0, 1):
         bring_to_disk(folder, f"catalog-{number}")
     damage_row(folder, "catalog-0", 2)
-    assert "exit 0" in run("verify", "--data", folder.root)
+    run("verify", "--data", folder.root)
     file = tmp_path / "backup"
     output = run("backup", "--data", folder.root, file)
     assert re.search(r"catalog-0.*row 2", output)
     assert "3 sales" in output
-    assert "exit 0" in run("restore", "--data", tmp_path / "other", file)
+    run("restore", "--data", tmp_path / "other", file)
     damage_row(folder, "catalog-1", 2)
-    output = run("backup", "--data", folder.root, file)
+    output = run("backup", "--data", folder.root, file, code=1)
     assert re.search(r"majority.*catalog", output)
-    assert "exit 1" in output
 
 
 def test_a_damaged_row_is_a_finding_and_prevents_no_restore(
-    folder: StoreFolder, run: Run, tmp_path: Path
+    folder: StoreFolder, run, tmp_path: Path
 ) -> None:
     """Of a store that has sold more than what it is compared with."""
     logs = logs_with(3)
@@ -224,14 +199,13 @@ def test_a_damaged_row_is_a_finding_and_prevents_no_restore(
     for number in range(3):
         bring_to_disk(folder, f"catalog-{number}")
         damage_row(folder, f"catalog-{number}", 2)
-    output = run("verify", "--data", folder.root)
+    output = run("verify", "--data", folder.root, code=1)
     assert re.search(r"WRONG.*ledger", output)
     assert "row 2" in output
     output = run("restore", "--data", folder.root, tmp_path / "backup", "--yes")
-    assert "exit 0" in output
 
 
-def test_backup_takes_the_newest_log(folder: StoreFolder, run: Run, tmp_path: Path) -> None:
+def test_backup_takes_the_newest_log(folder: StoreFolder, run, tmp_path: Path) -> None:
     """A backup takes the log with the newest epoch, however short it is (PROTOCOL 1.4)."""
     logs = logs_with(3)
     write_store(folder, logs)
@@ -245,7 +219,7 @@ def test_backup_takes_the_newest_log(folder: StoreFolder, run: Run, tmp_path: Pa
 
 
 def test_a_restore_leaves_no_journal_of_a_removed_replica(
-    folder: StoreFolder, run: Run, tmp_path: Path
+    folder: StoreFolder, run, tmp_path: Path
 ) -> None:
     """It would go on with the old group when the new one grows."""
     logs = logs_with(1)
@@ -257,7 +231,7 @@ def test_a_restore_leaves_no_journal_of_a_removed_replica(
     assert not (folder.replica("order-3") / JOURNAL).exists()
 
 
-def test_restore_over_a_running_replica(folder: StoreFolder, run: Run, tmp_path: Path) -> None:
+def test_restore_over_a_running_replica(folder: StoreFolder, run, tmp_path: Path) -> None:
     """A replica that holds its folder's lock prevents a restore."""
     write_store(folder, logs_with(1))
     file = tmp_path / "backup.json"
@@ -265,7 +239,7 @@ def test_restore_over_a_running_replica(folder: StoreFolder, run: Run, tmp_path:
     lock = FolderLock(folder.replica("order-0"))
     lock.acquire(0.0)
     try:
-        assert "exit 1" in run("restore", "--data", folder.root, file)
+        run("restore", "--data", folder.root, file, code=1)
     finally:
         lock.release()
     assert "set-aside-1" in run("restore", "--data", folder.root, file)
@@ -280,17 +254,16 @@ def test_restore_over_a_running_replica(folder: StoreFolder, run: Run, tmp_path:
         ('{"format": "emporium-store-backup", "version": 2}', "edition, made, replicas"),
     ],
 )
-def test_bad_backup(folder: StoreFolder, run: Run, tmp_path: Path, text: str, error: str) -> None:
+def test_bad_backup(folder: StoreFolder, run, tmp_path: Path, text: str, error: str) -> None:
     """A file that is no backup is refused, and nothing changes."""
     file = tmp_path / "backup.json"
     file.write_text(text)
-    output = run("restore", "--data", folder.root, file)
+    output = run("restore", "--data", folder.root, file, code=1)
     assert error in output
-    assert "exit 1" in output
     assert not folder.root.exists()
 
 
-def test_damaged_backup(folder: StoreFolder, run: Run, tmp_path: Path) -> None:
+def test_damaged_backup(folder: StoreFolder, run, tmp_path: Path) -> None:
     """A changed digit inside a part is found by its checksum."""
     write_store(folder, logs_with(2))
     file = tmp_path / "backup.json"
@@ -300,4 +273,4 @@ def test_damaged_backup(folder: StoreFolder, run: Run, tmp_path: Path) -> None:
         digit = max(place for place, letter in enumerate(lines[number]) if letter.isdigit())
         changed = lines[number][:digit] + str(9 - int(lines[number][digit])) + "\n"
         file.write_text("".join([*lines[:number], changed, *lines[number + 1 :]]))
-        assert "exit 1" in run("restore", "--data", tmp_path / "other", file), number
+        run("restore", "--data", tmp_path / "other", file, code=1)

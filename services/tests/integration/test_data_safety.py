@@ -43,16 +43,9 @@ NOBODY = 65534
 
 
 @pytest.fixture
-def run(capsys):
-    """Run a command on a store, check its exit code, and return its output."""
-
-    def command(folder, *words, code=0):
-        found = cli.main([*map(str, words), "--data", str(folder.root)])
-        output = "".join(capsys.readouterr())
-        assert found == code, output
-        return output
-
-    return command
+def run(run):
+    """Runs a command on a store."""
+    return lambda folder, *words, code=0: run(*words, data=folder.root, code=code)
 
 
 @pytest.fixture

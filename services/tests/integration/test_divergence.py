@@ -32,14 +32,13 @@ def cluster():
 
 
 @pytest.fixture
-def status_shows(cluster, capsys):
+def status_shows(cluster, run):
     """Waits until the local and the remote status have this exit code and flag these replicas."""
 
     def status(flag, *source):
-        capsys.readouterr()
-        code = cli.main(["status", "--json", *source])
-        rows = json.loads(capsys.readouterr().out)
-        return code, [f"{row['role']}-{row['id']}" for row in rows if row[flag]]
+        output = run("status", "--json", *source, code=None)
+        rows = json.loads(output.out)
+        return output.code, [f"{row['role']}-{row['id']}" for row in rows if row[flag]]
 
     def wait(code, flag, names):
         sources = [("--data", str(cluster.folder.root)), ("--url", cluster.frontends()[0])]

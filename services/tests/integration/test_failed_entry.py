@@ -1,5 +1,6 @@
 """An entry whose `apply` raises stops its group, and no acknowledged order is lost."""
 
+from functools import partial
 from types import SimpleNamespace
 
 import pytest
@@ -8,7 +9,6 @@ from msgspec.structs import replace
 from emporium.admin import backup_job
 from emporium.admin._backup.store_backup import read_store_backup
 from emporium.catalog.state_machine import CatalogState
-from emporium.cli import main as cli
 from emporium.contracts._bugs import EntryFailed
 from emporium.contracts._stopped_groups import StoppedGroups
 from emporium.local.folder import StoreFolder
@@ -29,14 +29,9 @@ def folder(tmp_path):
 
 
 @pytest.fixture
-def run(folder, capsys):
-    """Returns a command's exit code and output."""
-
-    def command(*words):
-        code = cli.main([*map(str, words), "--data", str(folder.root)])
-        return code, "".join(capsys.readouterr())
-
-    return command
+def run(run, folder):
+    """Runs a command on the store."""
+    return partial(run, data=folder.root)
 
 
 @pytest.fixture
@@ -68,11 +63,11 @@ def test_commands_name_the_entry_and_save_every_recorded_order(
     inject(role)
     file, named = tmp_path / "file", f"log entry {getattr(history, role)[-2].index} "
     for words in (["verify"], ["backup", file], ["export", tmp_path / "csv"]):
-        code, output = run(*words)
-        assert (code, named in output) == (1, True), output
+        output = run(*words, code=1)
+        assert named in output, output
     assert len(list(tmp_path.glob("csv/*/*.csv"))) == 6
     assert read_store_backup(file, print).order_counts == {"catalog": saved, "order": saved}
-    assert run("restore", file, "--yes")[0] == 0
+    run("restore", file, "--yes")
     assert state_at_start(folder.replica("catalog-0"), "catalog").inventory["0"].bought == saved
 
 
@@ -84,8 +79,8 @@ def test_a_new_catalog_has_the_recorded_orders_and_no_half_applied_entry(
     write_disks(folder, {"catalog": history.catalog, "order": history.order[:recorded]})
     inject("catalog")
     before = data_files(folder)
-    code, plan = run("group", "force-new", "catalog")
-    assert (code, data_files(folder)) == (2, before)
+    plan = run("group", "force-new", "catalog", code=2)
+    assert data_files(folder) == before
     assert f"log entry {history.catalog[-2].index} " in plan
     catalog = recovered(folder)
     assert catalog.ledger.orders == catalog.inventory["0"].bought == saved
@@ -95,7 +90,7 @@ def test_no_backup_leaves_out_recorded_orders(folder, run, history, inject, tmp_
     """Only `force-new` can add them to the catalog."""
     write_disks(folder, {"catalog": history.catalog, "order": history.order})
     inject("catalog")
-    assert run("backup", tmp_path / "file")[0] == 1
+    run("backup", tmp_path / "file", code=1)
     assert not (tmp_path / "file").exists()
 
 
@@ -149,5 +144,5 @@ def test_a_row_that_cannot_be_recorded_needs_another_release(
     monkeypatch.setattr(OrderState, "count_records", lambda *_: 1 / 0)
     before = data_files(folder)
     assert (force(folder, "order"), data_files(folder)) == (1, before)
-    assert run("backup", tmp_path / "file")[0] == 1
+    run("backup", tmp_path / "file", code=1)
     assert read_store_backup(tmp_path / "file", print).order_counts == {"catalog": 3, "order": 0}

@@ -10,7 +10,6 @@ import pytest
 
 from emporium.admin._importing.item_export import exported_pages
 from emporium.cli import item_import
-from emporium.cli.main import main
 from emporium.frontend.monitor.audit import FRESH_MS
 from emporium.replication import levels
 from tests.integration.test_season import WiredStore
@@ -25,10 +24,10 @@ TICKETS = "sku,price,stock,uses\njazz,20,500,big:1\nrock,20,500,small:1"
 class Shop:
     """Runs `import` against a store in this process."""
 
-    def __init__(self, level, path, capsys, monkeypatch):
+    def __init__(self, level, path, run, monkeypatch):
         store = WiredStore()
         store.wired = self.wired = WiredFrontend(level=level)
-        self.client, self.path, self.capsys, self.patch = store.client, path, capsys, monkeypatch
+        self.client, self.path, self.run, self.patch = store.client, path, run, monkeypatch
         monkeypatch.setattr(item_import, "operator_of", lambda *_: nullcontext(self.client))
 
     def load(self, text, options="--set-stock", code=0):
@@ -36,9 +35,7 @@ class Shop:
         self.wired.wait(FRESH_MS)
         before = list(self.client.items())
         self.path.write_text(text)
-        result = main(["import", str(self.path), *options.split()])
-        output = self.capsys.readouterr()
-        assert result == code, output
+        output = self.run("import", self.path, *options.split(), code=code)
         assert not code or list(self.client.items()) == before
         return output
 
@@ -65,9 +62,9 @@ class Shop:
 
 
 @pytest.fixture
-def shop(request, tmp_path, capsys, monkeypatch):
+def shop(request, tmp_path, run, monkeypatch):
     """Everything except tea has sales. The parameter is the feature level."""
-    shop = Shop(getattr(request, "param", levels.NEWEST), tmp_path / "file", capsys, monkeypatch)
+    shop = Shop(getattr(request, "param", levels.NEWEST), tmp_path / "file", run, monkeypatch)
     with shop.client:
         for text in (GOODS, ROOMS, TICKETS):
             shop.load(text)
@@ -93,9 +90,9 @@ def shop(request, tmp_path, capsys, monkeypatch):
 def test_a_risky_change_is_shown_and_needs_consent(shop, file, options, shown):
     """A script sees the same numbers, and continues."""
     text = file if isinstance(file, str) else shop.export(**file)
-    asked, (out, warned) = shop.declined(text, options), shop.load(text, f"{options} --json")
-    assert all(shown in " ".join(each.split()) for each in (asked, warned))
-    assert json.loads(out)["updated"] and json.loads(out)["warnings"]
+    asked, loaded = shop.declined(text, options), shop.load(text, f"{options} --json")
+    assert all(shown in " ".join(each.split()) for each in (asked, loaded.err))
+    assert json.loads(loaded.out)["updated"] and json.loads(loaded.out)["warnings"]
     shop.declined(text, options, code=0)
 
 
@@ -103,7 +100,7 @@ def test_a_risky_change_is_shown_and_needs_consent(shop, file, options, shown):
 def test_a_capacity_does_not_become_the_free_seats_of_an_older_store(shop):
     """Without sales, both numbers are the same."""
     for options, code in (("", 0), ("--set-stock", 1)):
-        output = "".join(shop.load("sku,Capacity\nbig,80", options, code))
+        output = shop.load("sku,Capacity\nbig,80", options, code)
         assert "finalize" in output and "--set-stock" not in output
     shop.load("sku,Capacity\ntea,80")
     assert shop.client.lookup("tea").stock == 80

@@ -8,7 +8,6 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 import requests
 
-from emporium.cli.main import main
 from emporium.contracts._archive import ROWS_PATH
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.readiness import status_of, wait_until_answers
@@ -26,13 +25,12 @@ FORGED = (
 class Store:
     """Reaches a store through its commands and routes."""
 
-    def __init__(self, cluster, capsys):
-        self.cluster, self.capsys = cluster, capsys
+    def __init__(self, cluster, run):
+        self.cluster, self.run = cluster, run
         self.frontend = cluster.launcher.plan.endpoint("frontend-0")
 
     def cli(self, *words):
-        assert main([*words, "--data", str(self.cluster.folder.root)]) == 0
-        return self.capsys.readouterr().out
+        return self.run(*words, data=self.cluster.folder.root).out
 
     def send(self, token, method, path, body=None, key="", at="frontend-0"):
         key = key or uuid.uuid4().hex * (method != "GET") or None
@@ -68,9 +66,9 @@ def shop(tmp_path_factory):
 
 
 @pytest.fixture
-def store(shop, capsys):
+def store(shop, run):
     """The shared store."""
-    return Store(shop, capsys)
+    return Store(shop, run)
 
 
 def test_revoking_ends_only_that_tokens_requests_and_polls(store):
@@ -243,10 +241,10 @@ def test_a_crash_does_not_hide_a_write(store):
 
 
 @pytest.mark.slow
-def test_course_routes_that_write_with_get_and_fail_with_200(capsys):
+def test_course_routes_that_write_with_get_and_fail_with_200(run):
     """The outcome is that of the change."""
     with fresh("bookstore") as cluster:
-        store, token = Store(cluster, capsys), cluster.operator_token()
+        store, token = Store(cluster, run), cluster.operator_token()
         for stock in (1, -100_000):
             assert store.send(
                 token, "GET", f"/update?item_number=1&stock={stock}", at="catalog-0"

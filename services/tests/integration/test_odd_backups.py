@@ -13,19 +13,9 @@ from pathlib import Path
 
 import pytest
 
-from emporium.cli.main import main
 from emporium.local.folder import StoreFolder
 from tests.support.store_journals import logs_with, write_store
 from tests.support.up_process import in_one_line
-
-Run = Callable[..., tuple[int, str]]
-
-
-@pytest.fixture
-def run(capsys):
-    """Run a command in this process and return its exit code and output."""
-    return lambda *words: (main([*map(str, words)]), "".join(capsys.readouterr()))
-
 
 # --- backup and restore ---
 
@@ -56,22 +46,21 @@ def a_socket(path: Path) -> None:
     ],
 )
 def test_a_backup_replaces_files_only(
-    make: Callable[[Path], None], kind: str, run: Run, store: StoreFolder, tmp_path: Path
+    make: Callable[[Path], None], kind: str, run, store: StoreFolder, tmp_path: Path
 ) -> None:
     """A link, FIFO, device, socket or folder is refused, and so is the target of a link."""
     (tmp_path / "target").write_text("precious")
     path = tmp_path / "file"
     make(path)
     before = path.lstat()
-    code, text = run("backup", path, "--data", store.root)
-    assert code == 1
+    text = run("backup", path, "--data", store.root, code=1)
     assert in_one_line(text)
     assert kind in text.partition(str(path))[2]
     assert path.lstat() == before
     assert (tmp_path / "target").read_text() == "precious"
 
 
-def test_a_backup_uses_a_new_temporary_file(run: Run, store: StoreFolder, tmp_path: Path) -> None:
+def test_a_backup_uses_a_new_temporary_file(run, store: StoreFolder, tmp_path: Path) -> None:
     """The backup replaces an existing file, and never writes through a link beside it."""
     path = tmp_path / ("f" * 255)
     path.touch()
@@ -79,25 +68,25 @@ def test_a_backup_uses_a_new_temporary_file(run: Run, store: StoreFolder, tmp_pa
     (tmp_path / "target").write_text("precious")
     (tmp_path / "file.new").symlink_to(tmp_path / "target")
     for each in (path, short):
-        assert run("backup", each, "--data", store.root)[0] == 0
+        run("backup", each, "--data", store.root)
         assert json.loads(each.read_text().splitlines()[0])["format"] == "emporium-store-backup"
         assert each.stat().st_mode & 0o777 == 0o600
     assert (tmp_path / "target").read_text() == "precious"
     assert not list(tmp_path.glob(".emporium-*"))
 
 
-def test_a_backup_needs_an_existing_folder(run: Run, store: StoreFolder, tmp_path: Path) -> None:
+def test_a_backup_needs_an_existing_folder(run, store: StoreFolder, tmp_path: Path) -> None:
     """The error is one line, also when the parent is a file or the name is too long."""
     (tmp_path / "plain").write_text("")
     for path in (tmp_path / "no" / "file", tmp_path / "plain" / "file", tmp_path / ("z" * 300)):
-        code, text = run("backup", path, "--data", store.root)
-        assert (code, in_one_line(text)) == (1, True), text
+        text = run("backup", path, "--data", store.root, code=1)
+        assert in_one_line(text), text
 
 
-def test_a_wrong_file_has_a_plain_error(run: Run, tmp_path: Path, store: StoreFolder) -> None:
+def test_a_wrong_file_has_a_plain_error(run, tmp_path: Path, store: StoreFolder) -> None:
     """The error has no text of Python's exceptions, and a FIFO isn't opened."""
     good = tmp_path / "good"
-    assert run("backup", good, "--data", store.root)[0] == 0
+    run("backup", good, "--data", store.root)
     first, *lines = good.read_text().splitlines(keepends=True)
     head, middle = json.loads(first), len(lines) // 2
     order, catalog = "".join(lines[:middle]), "".join(lines[middle:])
@@ -130,48 +119,46 @@ def test_a_wrong_file_has_a_plain_error(run: Run, tmp_path: Path, store: StoreFo
         (tmp_path / name).write_text(text, errors="surrogateescape")
     os.mkfifo(tmp_path / "fifo")
     for name in [*texts, "fifo", "store", "nowhere"]:
-        code, output = run("restore", tmp_path / name, "--data", tmp_path / "new")
-        assert (code, in_one_line(output)) == (1, True), (name, output)
+        output = run("restore", tmp_path / name, "--data", tmp_path / "new", code=1)
+        assert in_one_line(output), (name, output)
         for word in ("Errno", "Expecting", "codec", "char ", "NoneType", "object", "KeyError"):
             assert word not in output.replace("JSON object", ""), (name, output)
     assert not (tmp_path / "new").exists()
 
 
 def test_a_restore_needs_a_confirmation_to_drop_purchases(
-    run: Run, store: StoreFolder, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    run, store: StoreFolder, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Without a terminal it exits with code 2; `--yes`, or `yes` at a terminal, confirms it."""
     file = tmp_path / "file"
-    assert run("backup", file, "--data", store.root)[0] == 0
-    assert run("restore", file, "--data", store.root)[0] == 0  # the same: nothing is dropped
+    run("backup", file, "--data", store.root)
+    run("restore", file, "--data", store.root)  # the same: nothing is dropped
     shutil.rmtree(store.root)
     write_store(store, logs_with(5))
-    code, text = run("restore", file, "--data", store.root)
-    assert code == 2
+    text = run("restore", file, "--data", store.root, code=2)
     assert in_one_line(text)
     assert re.search(r" 2\D+5 sales", text)
     assert not list(store.root.rglob("set-aside*"))
     typed = iter(["no\n", "yes\n"])
     monkeypatch.setattr(sys.stdin, "isatty", lambda: True, raising=False)
     monkeypatch.setattr(sys.stdin, "readline", lambda: next(typed), raising=False)
-    assert run("restore", file, "--data", store.root)[0] == 2
+    run("restore", file, "--data", store.root, code=2)
     assert not list(store.root.rglob("set-aside*"))
-    assert run("restore", file, "--data", store.root)[0] == 0
+    run("restore", file, "--data", store.root)
     assert list(store.root.rglob("set-aside*"))
 
 
 def test_a_restore_over_unreadable_journals_needs_a_confirmation(
-    run: Run, store: StoreFolder, tmp_path: Path
+    run, store: StoreFolder, tmp_path: Path
 ) -> None:
     """The journals may have sales that the backup lacks."""
     file = tmp_path / "file"
-    assert run("backup", file, "--data", store.root)[0] == 0
+    run("backup", file, "--data", store.root)
     for number in range(2):
         shutil.rmtree(store.replica(f"catalog-{number}"))
-    code, text = run("restore", file, "--data", store.root)
-    assert code == 2
+    text = run("restore", file, "--data", store.root, code=2)
     assert "--yes" in text
-    assert run("restore", file, "--data", store.root, "--yes")[0] == 0
+    run("restore", file, "--data", store.root, "--yes")
 
 
 # --- exit codes ---
@@ -188,9 +175,7 @@ def test_a_restore_over_unreadable_journals_needs_a_confirmation(
     ],
     ids=" ".join,
 )
-def test_a_wrong_command_line_has_exit_code_2(
-    words: tuple[str, ...], run: Run, tmp_path: Path
-) -> None:
+def test_a_wrong_command_line_has_exit_code_2(words: tuple[str, ...], run, tmp_path: Path) -> None:
     """Errors of argparse and of the commands have the same exit code."""
     data = (
         ()
@@ -198,7 +183,7 @@ def test_a_wrong_command_line_has_exit_code_2(
         else ("--data", tmp_path / "data")
     )
     try:
-        code, _ = run(*words, *data)
+        code = run(*words, *data, code=None).code
     except SystemExit as end:  # argparse's
         code = end.code if isinstance(end.code, int) else 99
     assert code == 2

@@ -32,16 +32,9 @@ pytestmark = pytest.mark.local
 
 
 @pytest.fixture
-def run(capsys):
-    """Run a command, check its exit code, and return its output."""
-
-    def command(root, *words, code=0):
-        found = cli.main([*map(str, words), "--data", str(root)])
-        output = "".join(capsys.readouterr())
-        assert found == code, output
-        return output
-
-    return command
+def run(run):
+    """Runs a command on a data directory."""
+    return lambda root, *words, code=0: run(*words, data=root, code=code)
 
 
 @contextlib.contextmanager

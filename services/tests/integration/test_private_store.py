@@ -116,11 +116,10 @@ def test_health_ports_show_no_item_or_order(shop):
 
 
 @pytest.mark.slow
-def test_a_revocation_ends_a_cluster_stream(shop, capsys):
+def test_a_revocation_ends_a_cluster_stream(shop, run):
     """It ends long before its usual lifetime."""
     data, (frontend,) = f"--data={shop.folder.root}", shop.launcher.plan.of("frontend")
-    main(["token", "add", "alice", "--role=read", data])
-    token = capsys.readouterr().out.strip()
+    token = run("token", "add", "alice", "--role=read", data).out.strip()
     eventually(lambda: send(frontend, "GET", "/v1/cluster", None, token)[0] == 200, "a valid token")
     url, headers = f"{frontend.url}/v1/cluster/events", {"Authorization": f"Bearer {token}"}
     with ThreadPoolExecutor() as pool:
@@ -159,13 +158,8 @@ def test_the_previous_release_refuses_a_private_store(tmp_path):
 
 
 @pytest.mark.slow
-def test_the_commands_work_and_a_restored_store_stays_private(tmp_path, capsys):
+def test_the_commands_work_and_a_restored_store_stays_private(tmp_path, run):
     """The second `up` has no --private."""
-
-    def run(*words, code=0):
-        assert main(list(map(str, words))) == code
-        return capsys.readouterr()[bool(code)]
-
     config, backup = tmp_path / "config", tmp_path / "backup.json"
     config.write_text(config_text(COUNTS))
     for name, options in (("first", ["--edition=shop", "--private"]), ("restored", [])):
@@ -173,20 +167,22 @@ def test_the_commands_work_and_a_restored_store_stays_private(tmp_path, capsys):
         data = f"--data={folder.root}"
         if not options:
             run("restore", backup, data)
-            assert "--private" in run("up", "--faults", data, f"--config={config}", code=2)
+            assert "--private" in run("up", "--faults", data, f"--config={config}", code=2).err
         up = Up(data, f"--config={config}", *options).ready()
         launcher = Launcher.running(folder)
         keys, url = list(launcher.keys().values()), launcher.plan.of("frontend")[0].url
         try:
             run("add-item", name, "--price=1", "--stock=5", data)
             run(
-                "confirm", json.loads(run("buy", name, "--hold=60", "--json", data))["number"], data
+                "confirm",
+                json.loads(run("buy", name, "--hold=60", "--json", data).out)["number"],
+                data,
             )
             for command in ("items", "availability", "orders", "status"):
                 run(command, data)
                 run(command, "--url", url, "--token-file", folder.read_token_file)
-                assert "--token-file" in run(command, "--url", url, code=1)
-            assert "private" in run("client", "--p=0", "--frontends", url, code=1)
+                assert "--token-file" in run(command, "--url", url, code=1).err
+            assert "private" in run("client", "--p=0", "--frontends", url, code=1).err
             if options:
                 run("backup", backup, data)
         finally:

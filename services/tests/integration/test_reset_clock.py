@@ -4,11 +4,11 @@ import contextlib
 import json
 import time
 from datetime import datetime
+from functools import partial
 
 import pytest
 
 from emporium.admin._backup.object_store import open_target
-from emporium.cli.main import main
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.folder import StoreFolder
 from tests.support.archived_shop import Shop
@@ -24,16 +24,11 @@ def ahead_s(text):
 
 
 @pytest.mark.acceptance
-def test_a_store_that_is_a_year_ahead_is_repaired_for_good(tmp_path, capsys):
+def test_a_store_that_is_a_year_ahead_is_repaired_for_good(tmp_path, run):
     """It begins at level 6, with a hold of an hour. A backup and its archive have the new time."""
     data, old, archive, config = (tmp_path / name for name in ("data", "old", "archive", "config"))
     config.write_text(config_text({"frontend": 1, "catalog": 1, "order": 1}))
-
-    def run(*words, code=0):
-        status = main([*map(str, words), "--data", str(data)])
-        printed = capsys.readouterr()
-        assert status == code, printed
-        return printed
+    run = partial(run, data=data)
 
     @contextlib.contextmanager
     def restored(source, *words):

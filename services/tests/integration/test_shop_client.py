@@ -7,7 +7,6 @@ import pytest
 
 from emporium import AsyncClient, Client, Line, Refused, RejectedError
 from emporium.admin._importing.item_import import MAX_BATCH_ITEMS, ItemImport
-from emporium.cli.main import main
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.drafts import ReadOptions
 from emporium.lab.cluster.local import LocalCluster
@@ -35,15 +34,12 @@ def client(store):
 
 
 @pytest.fixture
-def run(store, capsys):
+def run(run, store):
     """Runs a command, and returns its output or, if it must fail, its errors."""
 
     def command(line, code=0):
-        where = [] if "--url" in line else ["--data", str(store.folder.root)]
-        status = main([*line.split(), *where])
-        out, errors = capsys.readouterr()
-        assert status == code, errors
-        return errors if code else json.loads(out) if "--json" in line else out
+        output = run(*line.split(), data=None if "--url" in line else store.folder.root, code=code)
+        return output.err if code else json.loads(output.out) if "--json" in line else output.out
 
     return command
 

@@ -9,7 +9,6 @@ from itertools import count
 import pytest
 
 from emporium import Client
-from emporium.cli.main import main
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from tests.support.up_process import Up, config_text
@@ -36,15 +35,12 @@ def root(tmp_path_factory):
 class Shop:
     """Runs commands. A `~` stands for a suffix that keeps the tests' items apart."""
 
-    def __init__(self, root, capsys):
-        self._root, self._capsys, self._suffix = root, capsys, f"-{next(_numbers)}"
+    def __init__(self, root, run):
+        self._root, self._run, self._suffix = root, run, f"-{next(_numbers)}"
 
     def run(self, command, code=0):
         words = command.replace("~", self._suffix).split()
-        result = main([*words, "--data", str(self._root / "data")])
-        output = "".join(self._capsys.readouterr()).replace(self._suffix, "~")
-        assert result == code, output
-        return output
+        return self._run(*words, data=self._root / "data", code=code).replace(self._suffix, "~")
 
     def load(self, text, options="", code=0):
         (self._root / "file").write_text(text.replace("~", self._suffix))
@@ -56,9 +52,9 @@ class Shop:
 
 
 @pytest.fixture
-def shop(root, capsys):
+def shop(root, run):
     """A shop with the `UNCHANGED` items."""
-    shop = Shop(root, capsys)
+    shop = Shop(root, run)
     shop.load("sku,title,price,stock\nmug~,Red mug~,10,10\ntea~,Tea~,10,40")
     return shop
 

@@ -111,17 +111,11 @@ def cluster(store, tmp_path, monkeypatch):
 
 
 @pytest.fixture
-def run(capsys, tmp_path, monkeypatch):
-    """Runs a command, checks its exit code, and returns what it printed."""
+def run(run, tmp_path, monkeypatch):
+    """Runs a command line in an empty directory."""
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     monkeypatch.chdir(tmp_path)
-
-    def command(line, code=0):
-        status, printed = main(shlex.split(line)), capsys.readouterr()
-        assert status == code, printed
-        return printed
-
-    return command
+    return lambda line, code=0: run(*shlex.split(line), code=code)
 
 
 @pytest.mark.parametrize(

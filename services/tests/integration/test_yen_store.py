@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import json
+from functools import partial
 from pathlib import Path
 
 import pytest
 
 from emporium.cli import up_arguments
-from emporium.cli.main import build_parser, main
+from emporium.cli.main import build_parser
 from emporium.lab.cluster.local import LocalCluster, temporary_plan
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
@@ -26,13 +27,10 @@ def settings_of(data: Path, *words: str) -> dict[str, str]:
 
 
 @pytest.mark.slow
-def test_prices_stay_in_whole_yen(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_prices_stay_in_whole_yen(tmp_path: Path, run) -> None:
     """Every command and file shows the integer that the API has."""
     data, items, config = (tmp_path / name for name in ("data", "items.csv", "config"))
-
-    def run(*words: object, code: int = 0, at: Path = data) -> str:
-        assert main([*map(str, words), "--data", str(at)]) == code
-        return capsys.readouterr().out
+    run = partial(run, data=data)
 
     items.write_text("sku,price,stock\npass,¥12000,5\n")
     config.write_text(config_text({"frontend": 1, "catalog": 1, "order": 1}))
@@ -41,17 +39,17 @@ def test_prices_stay_in_whole_yen(tmp_path: Path, capsys: pytest.CaptureFixture[
     launcher = Launcher.recorded(StoreFolder(data))
     assert launcher
     try:
-        assert "24000" in run("buy", "pass:2@12000").split()
-        assert "5000000" in run("add-item", "a", "--price", "5000000", "--stock", "1").split()
-        assert json.loads(run("price", "a", "800", "--json"))["price"] == 800
+        assert "24000" in run("buy", "pass:2@12000").out.split()
+        assert "5000000" in run("add-item", "a", "--price", "5000000", "--stock", "1").out.split()
+        assert json.loads(run("price", "a", "800", "--json").out)["price"] == 800
         run("price", "a", "8.5", code=2)
         for words in (["items"], ["orders"], ["orders", "1"], ["events"]):
-            assert {"12000", "24000"} & {*run(*words).replace(",", " ").split()}
+            assert {"12000", "24000"} & {*run(*words).out.replace(",", " ").split()}
         run("export", tmp_path / "out")
         for path in (tmp_path / "out").glob("*/*.csv"):
             assert "12000" in path.read_text().replace("\n", ",").split(",")
         for path in (items, tmp_path / "out/catalog0/catalog.csv"):
-            assert json.loads(run("import", path, "--json"))["changes"] == []
+            assert json.loads(run("import", path, "--json").out)["changes"] == []
         eventually(
             lambda: (
                 all("12000\n" in each.read_text() for each in data.glob("output/*/orders.csv"))
@@ -62,7 +60,7 @@ def test_prices_stay_in_whole_yen(tmp_path: Path, capsys: pytest.CaptureFixture[
         run("backup", tmp_path / "backup")
     finally:
         up.close(list(launcher.keys().values()))
-    run("restore", tmp_path / "backup", at=tmp_path / "new")
+    run("restore", tmp_path / "backup", data=tmp_path / "new")
     for each in (data, tmp_path / "new"):
         assert settings_of(each)["PRICE_DECIMALS"] == "0"
         with pytest.raises(LocalError, match="--price-decimals"):

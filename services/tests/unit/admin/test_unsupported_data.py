@@ -72,18 +72,17 @@ def journals(folder):
     return {path: path.read_bytes() for path in folder.root.rglob(JOURNAL)}
 
 
-def expect_rejection(folder, capsys, *words):
+def expect_rejection(folder, run, *words):
     """Check that a command reports unsupported data and changes no journal."""
     before = journals(folder)
-    assert main([*map(str, words), "--data", str(folder.root)]) == 1
-    output = "".join(capsys.readouterr())
+    output = run(*words, data=folder.root, code=1)
     assert TITLE in output
     assert "corrupt" not in output
     assert journals(folder) == before
 
 
 @pytest.mark.parametrize("case", [*ENTRIES, *UPDATES])
-def test_every_reader_of_a_journal_fails(case, folder, tmp_path, capsys):
+def test_every_reader_of_a_journal_fails(case, folder, tmp_path, run):
     """One journal with newer data is enough, even if a majority is readable."""
     if case in ENTRIES:
         entries = logs_with(3).order
@@ -92,13 +91,13 @@ def test_every_reader_of_a_journal_fails(case, folder, tmp_path, capsys):
         write_journal(folder, NAME, entries)
     else:
         update(folder, UPDATES[case])
-    expect_rejection(folder, capsys, "verify", "--all")
-    expect_rejection(folder, capsys, "export", tmp_path / "tables")
-    expect_rejection(folder, capsys, "backup", tmp_path / "backup")
+    expect_rejection(folder, run, "verify", "--all")
+    expect_rejection(folder, run, "export", tmp_path / "tables")
+    expect_rejection(folder, run, "backup", tmp_path / "backup")
     assert not (tmp_path / "backup").exists()
     for lost in ("order-1", "order-2"):
         shutil.rmtree(folder.replica(lost))
-    expect_rejection(folder, capsys, "group", "force-new", "order", ACCEPT)
+    expect_rejection(folder, run, "group", "force-new", "order", ACCEPT)
 
 
 def test_a_journal_with_an_unknown_document_field_is_not_quarantined(folder):
@@ -124,7 +123,7 @@ def test_a_bulk_copy_stops_at_an_unknown_row_layout(folder, tmp_path):
 
 
 @pytest.mark.parametrize("case", ["order", "catalog", "rows", "header"])
-def test_restore_fails_before_it_replaces_a_journal(case, folder, tmp_path, capsys):
+def test_restore_fails_before_it_replaces_a_journal(case, folder, tmp_path, run):
     """The backup has valid checksums."""
     original, newer = tmp_path / "original", tmp_path / "newer"
     assert main(["backup", str(original), "--data", str(folder.root)]) == 0
@@ -141,4 +140,4 @@ def test_restore_fails_before_it_replaces_a_journal(case, folder, tmp_path, caps
     else:
         part = replace(backup.part(case), head=backup.part(case).head[:-1] + ',"coupons":1}')
         write_store_backup(newer, replace(backup, **{case: part}), lambda _: None)
-    expect_rejection(folder, capsys, "restore", newer, "--yes")
+    expect_rejection(folder, run, "restore", newer, "--yes")

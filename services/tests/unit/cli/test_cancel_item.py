@@ -7,7 +7,6 @@ import pytest
 
 from emporium import Client
 from emporium.cli import store_client
-from emporium.cli.main import main
 from emporium.client._operations import Operations
 from emporium.client.responses import HttpAnswer
 from tests.support.frontend import TOKEN
@@ -56,13 +55,12 @@ def shop(request, monkeypatch):
 
 
 @pytest.fixture
-def run(capsys):
+def run(run):
     """Runs a command, checks its exit code, and returns its JSON or all its text."""
 
     def command(words, code=0):
-        assert main(words.split()) == code
-        out, err = capsys.readouterr()
-        return json.loads(out) if "--json" in words else out + err
+        output = run(*words.split(), code=code)
+        return json.loads(output.out) if "--json" in words else output
 
     return command
 

@@ -13,7 +13,6 @@ from typing import Any
 
 import pytest
 
-from emporium.cli import main as cli
 from emporium.local.folder import StoreFolder
 from tests.support.sampling import sampled
 from tests.support.store_journals import logs_with, write_store
@@ -21,24 +20,11 @@ from tests.support.up_process import config_text, in_one_line
 
 COUNTS = {"frontend": 1, "catalog": 1, "order": 1}
 
-Run = Callable[..., tuple[int, str]]
 COMMANDS = (
     *(("up",), ("status",), ("status", "--json"), ("down",), ("logs",), ("verify",)),
     *(("kill", "catalog-0"), ("start", "catalog-0"), ("pause", "order-0"), ("resume", "order-0")),
     *(("backup", "file"), ("group", "force-new", "order")),
 )
-
-
-@pytest.fixture
-def run(capsys: pytest.CaptureFixture[str]) -> Run:
-    """A function that runs one command in this process and returns its exit code and output."""
-
-    def command(*words: object) -> tuple[int, str]:
-        code = cli.main([str(word) for word in words])
-        captured = capsys.readouterr()
-        return code, captured.out + captured.err
-
-    return command
 
 
 @pytest.fixture
@@ -102,55 +88,52 @@ def with_a_file_as_logs(path: Path) -> None:
     ids=lambda make: make.__name__,
 )
 def test_every_command_refuses_an_unusable_data_folder(
-    make: Callable[[Path], None], words: tuple[str, ...], run: Run, tmp_path: Path
+    make: Callable[[Path], None], words: tuple[str, ...], run, tmp_path: Path
 ) -> None:
     """The error names the folder; nothing is changed, and no command blocks."""
     root = tmp_path / "some where" / "data"
     root.parent.mkdir()
     make(root)
-    code, text = run(*words, "--data", root)
-    assert code == 1
+    text = run(*words, "--data", root, code=1)
     assert in_one_line(text), text
     assert str(root.parent) in text
 
 
-def test_a_name_that_is_too_long_is_refused(run: Run, tmp_path: Path) -> None:
+def test_a_name_that_is_too_long_is_refused(run, tmp_path: Path) -> None:
     """The error has the system's reason."""
     for root in (tmp_path / ("x" * 300), tmp_path / "/".join(["y" * 200] * 30)):
         for words in COMMANDS:
-            code, text = run(*words, "--data", root)
-            assert (code, in_one_line(text)) == (1, True), text
+            text = run(*words, "--data", root, code=1)
+            assert in_one_line(text), text
 
 
-def test_a_path_that_is_too_long_for_the_journals_is_refused(run: Run, tmp_path: Path) -> None:
+def test_a_path_that_is_too_long_for_the_journals_is_refused(run, tmp_path: Path) -> None:
     """The system takes such a path, SQLite doesn't: the error is one line, and no folder is
     made."""
     root = tmp_path / "/".join(["z" * 100] * 5)
     for words in COMMANDS:
-        code, text = run(*words, "--data", root)
-        assert (code, in_one_line(text)) == (1, True), text
+        text = run(*words, "--data", root, code=1)
+        assert in_one_line(text), text
         assert "504 bytes" in text
     assert list(tmp_path.iterdir()) == []
     (tmp_path / "link").symlink_to(root)
-    code, text = run("up", "--data", tmp_path / "link" / "store")
-    assert (code, in_one_line(text)) == (1, True), text
+    text = run("up", "--data", tmp_path / "link" / "store", code=1)
+    assert in_one_line(text), text
 
 
-def test_a_folder_with_other_content_is_refused(run: Run, config: Path, tmp_path: Path) -> None:
+def test_a_folder_with_other_content_is_refused(run, config: Path, tmp_path: Path) -> None:
     """The folder may be a user's home; it isn't changed."""
     root = tmp_path / "home"
     (root / "pictures").mkdir(parents=True)
-    code, text = run("up", "--config", config, "--data", root)
-    assert code == 1
+    text = run("up", "--config", config, "--data", root, code=1)
     assert in_one_line(text)
     assert "pictures" in text
     assert [path.name for path in root.iterdir()] == ["pictures"]
 
 
-def test_an_unknown_home_folder_is_an_error(run: Run) -> None:
+def test_an_unknown_home_folder_is_an_error(run) -> None:
     """`~name` of an unknown user gives one line."""
-    code, text = run("status", "--data", "~nobody-of-this-name/store")
-    assert code == 1
+    text = run("status", "--data", "~nobody-of-this-name/store", code=1)
     assert in_one_line(text)
 
 
@@ -196,15 +179,14 @@ RUN_FILES = [
 
 
 @pytest.mark.parametrize(("text", "why"), sampled(RUN_FILES, 12))
-def test_a_wrong_run_file_is_refused(run: Run, tmp_path: Path, text: str, why: str) -> None:
+def test_a_wrong_run_file_is_refused(run, tmp_path: Path, text: str, why: str) -> None:
     """Another format, damaged parts and pids that would signal other processes are errors."""
     folder = StoreFolder(tmp_path / "data")
     write_store(folder, logs_with(1))
     folder.run_file.write_text(text, errors="surrogateescape")
     for words in COMMANDS:
         if words[0] not in {"up", "logs", "verify", "backup"}:
-            code, output = run(*words, "--data", folder.root)
-            assert code == 1, words
+            output = run(*words, "--data", folder.root, code=1)
             assert in_one_line(output), output
             assert why in output
     assert folder.run_file.exists()
@@ -213,7 +195,7 @@ def test_a_wrong_run_file_is_refused(run: Run, tmp_path: Path, text: str, why: s
 @pytest.mark.parametrize(
     "text", ['{"format": 2}', '{"format": 2, "edition": 4, "catalog": 3, "order": 3}', "{", "[]"]
 )
-def test_a_wrong_store_file_is_refused(run: Run, tmp_path: Path, text: str) -> None:
+def test_a_wrong_store_file_is_refused(run, tmp_path: Path, text: str) -> None:
     """The commands check store.json before they touch the data."""
     folder = StoreFolder(tmp_path / "data")
     write_store(folder, logs_with(1))
@@ -224,15 +206,15 @@ def test_a_wrong_store_file_is_refused(run: Run, tmp_path: Path, text: str) -> N
         ("backup", tmp_path / "x"),
         ("group", "force-new", "order"),
     ):
-        code, output = run(*words, "--data", folder.root)
-        assert (code, in_one_line(output)) == (1, True), output
+        output = run(*words, "--data", folder.root, code=1)
+        assert in_one_line(output), output
         assert "store.json" in output
 
 
-def test_a_hint_is_a_valid_shell_command(run: Run, tmp_path: Path) -> None:
+def test_a_hint_is_a_valid_shell_command(run, tmp_path: Path) -> None:
     """A path with blanks and special characters is quoted."""
     root = tmp_path / "my $HOME's store"
-    _, text = run("status", "--data", root)
+    text = run("status", "--data", root, code=1)
     hint = text.splitlines()[1].split("`")[1]
     words = subprocess.run(
         ["sh", "-c", f'printf "%s\\n" {hint.removeprefix("emporium ")}'],
@@ -243,20 +225,19 @@ def test_a_hint_is_a_valid_shell_command(run: Run, tmp_path: Path) -> None:
     assert words == ["up", "--data", str(root)]
 
 
-def test_a_taken_port_leaves_no_folder(run: Run, config: Path, tmp_path: Path) -> None:
+def test_a_taken_port_leaves_no_folder(run, config: Path, tmp_path: Path) -> None:
     """The folder and the parents that were made for it are removed."""
     host, port = config.read_text().splitlines()[-1].split(",")[1].split(":")
     with socket.socket() as taken:
         taken.bind((host, int(port)))
         taken.listen()
-        code, text = run("up", "--config", config, "--data", tmp_path / "a" / "b" / "store")
-    assert code == 1
+        text = run("up", "--config", config, "--data", tmp_path / "a" / "b" / "store", code=1)
     assert f"port {port}" in text
     assert in_one_line(text)
     assert not (tmp_path / "a").exists()
 
 
-def test_a_failed_up_removes_only_its_own_files(run: Run, config: Path, tmp_path: Path) -> None:
+def test_a_failed_up_removes_only_its_own_files(run, config: Path, tmp_path: Path) -> None:
     """An empty folder stays empty, and a folder with a store keeps it."""
     host, port = config.read_text().splitlines()[-1].split(",")[1].split(":")
     empty = tmp_path / "empty"
@@ -267,16 +248,15 @@ def test_a_failed_up_removes_only_its_own_files(run: Run, config: Path, tmp_path
     with socket.socket() as taken:
         taken.bind((host, int(port)))
         taken.listen()
-        assert run("up", "--config", config, "--data", empty)[0] == 1
+        run("up", "--config", config, "--data", empty, code=1)
         words = ("--frontend", "1", "--catalog", "3", "--order", "3")
-        assert run("up", *words, "--data", folder.root, "--edition", "nosuch")[0] == 2
+        run("up", *words, "--data", folder.root, "--edition", "nosuch", code=2)
     assert list(empty.iterdir()) == []
     assert {path for path in folder.root.rglob("*") if path.is_file()} >= before
 
 
-def test_a_command_without_a_running_store(run: Run, tmp_path: Path) -> None:
+def test_a_command_without_a_running_store(run, tmp_path: Path) -> None:
     """Every command reports that no store runs."""
     for words in (["status"], ["down"], ["kill", "catalog-0"], ["start", "order-0"]):
-        code, text = run(*words, "--data", tmp_path)
-        assert code == 1
+        text = run(*words, "--data", tmp_path, code=1)
         assert "`emporium up " in text
