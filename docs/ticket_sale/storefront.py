@@ -66,7 +66,11 @@ page.add_app_template_global(timestamp)
 @page.before_request
 def check_origin() -> ResponseReturnValue | None:
     """Move to the host that Stripe returns to, and reject forms from other sites."""
-    if urlsplit(request.host_url).hostname != urlsplit(SHOP_URL).hostname:
+    host = urlsplit(SHOP_URL).hostname
+    if request.path == "/" and request.headers.get("X-Server-Name", host) != host:
+        # nginx takes the shop's own host for an alias, so a redirect would never end.
+        current_app.logger.error("the first server_name in nginx.conf must be %s", host)
+    elif urlsplit(request.host_url).hostname != host:
         path = "/" if request.method == "POST" else request.full_path.removesuffix("?")
         return redirect(SHOP_URL + path, 303)
     # Browsers send Sec-Fetch-Site only over HTTPS or loopback. Other programs need neither header.

@@ -169,3 +169,12 @@ def test_both_sockets_keep_a_worker(shop, number):
     eventually(lambda: not before <= set(master.children()), "a worker stops")
     assert visit(shop.url + "/orders").status_code == 200
     assert session_of(shop, visit(shop.url + "/cart", CART))
+
+
+def test_a_wrong_server_name_causes_no_redirect_loop(tmp_path):
+    """nginx then takes the shop's own host for an alias."""
+    edit = "server_name shop.example", "server_name other.example"
+    with TemporaryStore() as store, TicketShop(store, tmp_path) as shop:
+        store.client.create_item("regular", topic="tickets", price=100, stock=9)
+        with shop_behind_nginx(EXAMPLES, shop.environment | {"no_proxy": "*"}, edit):
+            assert "<select" in visit(shop.url).text
