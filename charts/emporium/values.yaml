@@ -108,7 +108,7 @@ priceDecimals: 2
 private: null
 # @schema {enum: [primary-backup, leader, raft]}
 # -- Election mode: `primary-backup` (lowest ID leads), `leader` (frontends nominate the highest ID)
-# or `raft`. Fixed when a group forms; see docs/operating/local.md
+# or `raft`. Fixed when a group forms; see docs/operating/groups.md
 mode: primary-backup
 # -- Initial catalog (`--set-file items=FILE`; see docs/reference/item-files.md), used only when the
 # catalog group forms. Empty uses the edition's items
@@ -651,7 +651,7 @@ backup:
 
 archive:
   # -- Continuously archive the ledger to `s3://BUCKET[/PREFIX]`; empty disables the archive.
-  # See docs/operating/backup.md
+  # See docs/operating/archive.md
   url: ""
   # -- Bucket region, also for `restore.from`
   region: ""

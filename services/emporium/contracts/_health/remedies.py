@@ -24,7 +24,8 @@ _MATCH_VOTERS: Final = f"Run a full sync, or follow {_manual('Changing the voter
 _LOST_MAJORITY: Final = _manual("Loss of a majority")
 _RECONCILE: Final = (
     "Keep buyers away, and delete nothing. Restore that history to a new directory, reconcile its"
-    f" orders, and then move it out of the archive: see {_manual('A rolled-back store', 'backup')}."
+    " orders, and then move it out of the archive:"
+    f" see {_manual('A rolled-back store', 'histories')}."
 )
 _FIXED: Final = {
     "failed_entry": f"Keep all data, and follow {_manual('An entry that cannot be applied')}.",
