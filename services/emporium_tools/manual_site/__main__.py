@@ -19,8 +19,6 @@ from pathlib import Path
 from typing import Final
 from zipfile import ZIP_DEFLATED, ZipFile
 
-from pathspec import GitIgnoreSpec
-
 HERE: Final = Path(__file__).parent
 DOCS: Final = Path("docs")
 INDEX: Final = DOCS / "README.md"
@@ -38,6 +36,16 @@ def resolve(page: Path, target: str) -> Path:
     """The path that a link names. As on GitHub, a directory shows its README."""
     path = Path(os.path.relpath(page.parent / target))
     return path / "README.md" if (path / "README.md").is_file() else path
+
+
+def tracked_files() -> set[Path]:
+    """Only these are published, because a checkout can hold keys or Terraform's state."""
+    try:
+        names = subprocess.check_output(["git", "ls-files", "-z"], encoding="utf-8")  # noqa: S607
+    except (OSError, subprocess.CalledProcessError):
+        sys.exit("The site publishes only files that Git tracks, so build it in a Git clone.")
+    paths = map(Path, names.split("\0"))
+    return {path for path in paths if path.is_file() and not path.is_symlink()}
 
 
 def sections() -> dict[str, dict[Path, str]]:
@@ -61,11 +69,11 @@ def location(path: Path) -> Path:
 class Stage:
     """The directory that Zensical builds."""
 
-    def __init__(self, directory: Path, mermaid: Path) -> None:
+    def __init__(self, directory: Path, mermaid: Path, files: set[Path]) -> None:
         self.problems: list[str] = []
         self._directory, self._mermaid = directory, mermaid
         self._added: set[Path] = set()
-        self._ignored = GitIgnoreSpec.from_lines(Path(".gitignore").read_text("utf-8").splitlines())
+        self._public = files.union(*(each.parents for each in files))
 
     def add(self, path: Path) -> None:
         """Copy a path and everything that it links to."""
@@ -80,16 +88,12 @@ class Stage:
         text = self._listing(path, copy) if path.is_dir() else self._markdown(path, copy)
         copy.write_text(CODE_OR_LINK.sub(partial(self._follow, path), text), "utf-8")
 
-    def _is_public(self, path: Path) -> bool:
-        """Ignored files, such as Terraform's state, must never be published."""
-        return path.exists() and ".." not in path.parts and not self._ignored.match_file(path)
-
     def _follow(self, page: Path, found: re.Match[str]) -> str:
         if not found["target"]:
             return found[0]
         path = resolve(page, found["target"])
-        if not self._is_public(path):
-            self.problems.append(f"{page}: the link to {found[0]} names no file of the repository")
+        if path not in self._public:
+            self.problems.append(f"{page}: the link to {found[0]} names no file that Git tracks")
             return found[0]
         self.add(path)
         return os.path.relpath(location(path), location(page).parent)
@@ -99,7 +103,7 @@ class Stage:
         text = f'{SOURCE_PAGE}# `{path}/`\n\n<a href="{archive.name}">Download these files</a>\n\n'
         with ZipFile(archive, "w", ZIP_DEFLATED, strict_timestamps=False) as files:
             for each in sorted(path.rglob("*")):
-                if each.is_file() and self._is_public(each):
+                if each.is_file() and each in self._public:
                     files.write(each, each.relative_to(path.parent))
                     text += f"- [`{each.relative_to(path)}`]({each.relative_to(path.parent)})\n"
         return text
@@ -122,9 +126,11 @@ class Stage:
 
 def build(project: Path, mermaid: Path) -> None:
     """Build in an empty directory, and replace the output only if there is no problem."""
-    stage, listed = Stage(project / "docs", mermaid), sections()
+    files, listed = tracked_files(), sections()
+    stage = Stage(project / "docs", mermaid, files)
     stage.add(INDEX)
-    unlisted = set(DOCS.rglob("*.md")).difference([INDEX, PACKAGE_DESCRIPTION], *listed.values())
+    manual = files.intersection(DOCS.rglob("*.md"))
+    unlisted = manual.difference([INDEX, PACKAGE_DESCRIPTION], *listed.values())
     problems = [f"{page}: add this page to a section of {INDEX}" for page in sorted(unlisted)]
     if problems := stage.problems + problems:
         sys.exit("\n".join(problems))

@@ -31,6 +31,11 @@ def build(root, changes):
     for name, text in (FILES | changes).items():
         (root / name).parent.mkdir(exist_ok=True)
         (root / name).write_text(text)
+    (root / "example/link").symlink_to("secret.tfstate")
+    for command in (["init", "-q"], ["add", "."]):
+        subprocess.run(["git", *command], cwd=root, check=True)
+    for untracked in ("example/.env", "docs/notes.md"):
+        (root / untracked).write_text("secret")
     result = subprocess.run(
         [PYTHON, "-m", "emporium_tools.manual_site", "mermaid.js"],
         cwd=root,
@@ -49,6 +54,7 @@ def build(root, changes):
         ("docs/guide.md", "[link](#missing)", "guide.md"),
         ("chart/README.md", "[link](../docs/guide.md#missing)", "chart/README.md"),
         ("docs/guide.md", "[link](../example/secret.tfstate)", "secret.tfstate"),
+        ("docs/guide.md", "[link](../example/.env)", ".env"),
         ("docs/unlisted.md", "# Unlisted", "unlisted.md"),
     ],
 )
