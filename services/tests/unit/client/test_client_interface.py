@@ -55,7 +55,8 @@ def test_unwrap_returns_an_order_without_stock_only_to_cancel():
         buy = partial(client.buy, "ticket", request_id=KEY[::-1])
         held, bought = hold().unwrap(), buy().unwrap()
         for _ in range(2):
-            assert in_full(client.cancel(bought.number)) == in_full(client.order(bought.number))
+            cancelled = client.cancel(bought.number).unwrap()
+            assert in_full(cancelled) == in_full(client.order(bought.number))
         wired.wait(2_000)
         for ended in (hold(), buy(), client.order(bought.number), client.confirm(held.number)):
             with pytest.raises(RejectedError, check=lambda error: error.reason == "order_state"):
