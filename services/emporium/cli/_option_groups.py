@@ -9,7 +9,7 @@ from emporium.ops.config.setting_kinds import Setting
 
 SHORT_USAGE: Final = "%(prog)s [OPTION ...]"
 ITEM_FILE: Final = "item file options"
-COURSE: Final = "course exercises"
+COURSE: Final = "faults and course exercises"
 TOPICS: Final = {
     "processes": "ID HOST PORT INTERNAL_OFFSET HEALTH_OFFSET CATALOG ORDER CACHE FRONTEND* CONFIG"
     " SUPERVISOR REVISION *_DIR LOG_LEVEL DEPRECATED_METRICS",
