@@ -74,6 +74,7 @@ class Stage:
         self._directory, self._mermaid = directory, mermaid
         self._added: set[Path] = set()
         self._public = files.union(*(each.parents for each in files))
+        self._searched = {INDEX}.union(*sections().values())
 
     def add(self, path: Path) -> None:
         """Copy a path and everything that it links to."""
@@ -114,6 +115,8 @@ class Stage:
             fence = max(re.findall("`+", text), default="") + "```"
             language = LANGUAGES.get(path.suffix, path.suffix[1:])
             return f"{SOURCE_PAGE}# `{path}`\n\n{fence}{language}\n{text.rstrip()}\n{fence}\n"
+        if path not in self._searched:
+            text = SOURCE_PAGE + text
         if "```mermaid" not in text:
             return text
         # The theme would load Mermaid from a CDN for a diagram on a page without it.

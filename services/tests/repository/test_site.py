@@ -85,6 +85,15 @@ def test_a_page_written_for_github_works_on_the_site(tmp_path):
         assert archive.namelist() == ["example/.hidden.conf"]
 
 
+def test_only_listed_pages_are_searched(tmp_path):
+    """The README of a module would otherwise outrank the guide on its subject."""
+    pages = {"docs/guide.md": "# Guide\n\nApples [m](../module)", "module/README.md": "Pears"}
+    status, output = build(tmp_path, pages)
+    assert status == 0, output
+    index = (tmp_path / "output/site/search.json").read_text()
+    assert "Apples" in index and "Pears" not in index
+
+
 def test_without_mermaid_a_diagram_is_text(tmp_path):
     """Otherwise the theme would load Mermaid from another host."""
     status, output = build(tmp_path, {"docs/guide.md": DIAGRAM})
