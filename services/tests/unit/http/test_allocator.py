@@ -9,6 +9,7 @@ import tracemalloc
 import pytest
 
 from emporium.net.streams import RECEIVE_BYTES, FrameSocket
+from tests.support.repository import SERVICES
 
 pytestmark = pytest.mark.skipif(platform.libc_ver()[0] != "glibc", reason="requires glibc")
 
@@ -34,7 +35,7 @@ def test_threads_share_one_arena_without_large_blocks(monkeypatch, call, expecte
     """Without the call, neither holds."""
     monkeypatch.setenv("MALLOC_ARENA_MAX", "8")
     command = [sys.executable, "-c", PROGRAM.format(call)]
-    done = subprocess.run(command, capture_output=True, text=True, check=True)
+    done = subprocess.run(command, cwd=SERVICES, capture_output=True, text=True, check=True)
     assert (done.stderr.count("Arena"), done.stdout.strip()) == expected
 
 
