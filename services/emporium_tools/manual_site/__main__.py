@@ -69,12 +69,12 @@ def location(path: Path) -> Path:
 class Stage:
     """The directory that Zensical builds."""
 
-    def __init__(self, directory: Path, mermaid: Path, files: set[Path]) -> None:
+    def __init__(self, directory: Path, mermaid: Path, files: set[Path], pages: set[Path]) -> None:
         self.problems: list[str] = []
         self._directory, self._mermaid = directory, mermaid
         self._added: set[Path] = set()
         self._public = files.union(*(each.parents for each in files))
-        self._searched = {INDEX}.union(*sections().values())
+        self._searched = pages
 
     def add(self, path: Path) -> None:
         """Copy a path and everything that it links to."""
@@ -130,10 +130,11 @@ class Stage:
 def build(project: Path, mermaid: Path) -> None:
     """Build in an empty directory, and replace the output only if there is no problem."""
     files, listed = tracked_files(), sections()
-    stage = Stage(project / "docs", mermaid, files)
+    indexed = {INDEX}.union(*listed.values())
+    stage = Stage(project / "docs", mermaid, files, indexed)
     stage.add(INDEX)
     manual = files.intersection(DOCS.rglob("*.md"))
-    unlisted = manual.difference([INDEX, PACKAGE_DESCRIPTION], *listed.values())
+    unlisted = manual - indexed - {PACKAGE_DESCRIPTION}
     problems = [f"{page}: add this page to a section of {INDEX}" for page in sorted(unlisted)]
     if problems := stage.problems + problems:
         sys.exit("\n".join(problems))
