@@ -31,7 +31,7 @@ class RenderedShop(Shop):
         self.kubectl.text("delete", "job", "--selector=emporium/sync")
         self.kubectl.raw("apply", "--filename=-", "--selector=emporium/sync=pre", stdin=manifests)
         self._wait_for_job("pre")
-        self.kubectl.raw("apply", "--filename=-", stdin=manifests)
+        self.kubectl.raw("apply", "--filename=-", stdin=manifests, deadline_s=INSTALL_S)
         self._wait_for_job("post")
         self.kubectl.text("rollout", "status", "statefulsets", deadline_s=INSTALL_S)
 

@@ -11,7 +11,7 @@ from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium_e2e.client import wait_until
 from emporium_e2e.cluster import PREVIOUS_RELEASE
 from emporium_e2e.steps import Steps
-from emporium_e2e.workload import CHART, READY_S, RELEASE, STORE, Shop
+from emporium_e2e.workload import CHART, INSTALL_S, READY_S, RELEASE, STORE, Shop
 from emporium_tools.releases import checkout
 
 PODS = {"frontend": 1, "cache": 0, "catalog": 1, "order": 1}
@@ -27,7 +27,7 @@ def apply(shop: Shop, *options: str, chart: Path = CHART) -> dict[str, str]:
     """Render and apply the chart, and wait for its Jobs. Returns the Secret's data."""
     options = (*shop.chart_options(), *OPTIONS, *options)
     manifests = shop.helm.raw("template", RELEASE, str(chart), *options)
-    shop.kubectl.raw("apply", "--filename=-", stdin=manifests)
+    shop.kubectl.raw("apply", "--filename=-", stdin=manifests, deadline_s=INSTALL_S)
     wait_until(
         "all Jobs have succeeded",
         READY_S,

@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from typing import Final
 
 from emporium_e2e._controllers.process import Fabric
+from emporium_e2e.workload import INSTALL_S
 from emporium_tools.go_build import module_directory
 from emporium_tools.install import provide
 
@@ -20,7 +21,7 @@ def cert_manager(fabric: Fabric, namespace: str) -> Iterator[None]:
     command = (provide(NAME), f"--namespace={namespace}")
     definitions = module_directory(NAME, MODULE) / "deploy" / "crds"
     files = [f"--filename={path}" for path in definitions.glob("cert-manager.io_*.yaml")]
-    fabric.kubectl.text("apply", "--server-side", *files)
+    fabric.kubectl.text("apply", "--server-side", *files, deadline_s=INSTALL_S)
     fabric.kubectl.text("wait", "--for=condition=Established", *files)
     with fabric.running(NAME, command):
         yield
