@@ -204,6 +204,22 @@ def test_a_ledger_that_is_cut_at_any_row_recovers_and_sells(tmp_path, seed, reco
         order_everything(Resumed(state))
 
 
+@pytest.mark.parametrize("recover", [forced, archived])
+def test_half_a_replacement_in_a_full_hall_is_undone(tmp_path, recover):
+    """A recount takes the place of the dropped row, so the ledger changes but keeps its length."""
+    sale = Sale(7)
+    create(sale, gala=(9, {}), hall=(1, {"capacity": 1}))
+    sale.ask(cart(("hall", 1)))
+    sale.ask(cart(("gala", 1)))
+    change(sale, gala={"uses": HALL})
+    assert isinstance(sale.ask(replacing(2, ("gala", 1))), shop.OrderResult)
+    cut = sale.state.ledger.find(event_keys.of_transition(2, released=True)).number
+    state = dict(recover(sale, tmp_path))[cut]
+    assert state.ledger.length == cut
+    assert [order.state for order in orders_of(state)] == ["confirmed", "confirmed"]
+    assert state.inventory["hall"].stock == 0
+
+
 def test_a_recount_does_not_pass_for_the_rest_of_a_batch(tmp_path):
     """The retry of the batch must not be told that its second edit was made."""
     sale, folder = Sale(6), StoreFolder(tmp_path)

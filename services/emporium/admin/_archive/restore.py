@@ -150,7 +150,7 @@ def read_history(
         length = states[1].orders.length
         if length < tip.origin.rows and (text := cut_batch(states[1].orders, length)):
             warn(text)
-        if states[0].ledger.length != stored.last:
+        if not states[0].ledger.length == length == stored.last:  # rows were added or dropped
             table = scratch / "completed.sqlite"
             states = _rebuild(_stored(table, states[0].rows.texts()), store, progress)
     except Unsupported as error:
