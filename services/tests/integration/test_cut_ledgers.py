@@ -204,16 +204,21 @@ def test_a_ledger_that_is_cut_at_any_row_recovers_and_sells(tmp_path, seed, reco
         order_everything(Resumed(state))
 
 
-@pytest.mark.parametrize("recover", [forced, archived])
-def test_half_a_replacement_in_a_full_hall_is_undone(tmp_path, recover):
-    """A recount takes the place of the dropped row, so the ledger changes but keeps its length."""
+def replacement_in_a_full_hall():
+    """The sale, and the row that cancels the replaced order."""
     sale = Sale(7)
     create(sale, gala=(9, {}), hall=(1, {"capacity": 1}))
     sale.ask(cart(("hall", 1)))
     sale.ask(cart(("gala", 1)))
     change(sale, gala={"uses": HALL})
     assert isinstance(sale.ask(replacing(2, ("gala", 1))), shop.OrderResult)
-    cut = sale.state.ledger.find(event_keys.of_transition(2, released=True)).number
+    return sale, sale.state.ledger.find(event_keys.of_transition(2, released=True)).number
+
+
+@pytest.mark.parametrize("recover", [forced, archived])
+def test_half_a_replacement_in_a_full_hall_is_undone(tmp_path, recover):
+    """A recount takes the place of the dropped row, so the ledger changes but keeps its length."""
+    sale, cut = replacement_in_a_full_hall()
     state = dict(recover(sale, tmp_path))[cut]
     assert state.ledger.length == cut
     assert [order.state for order in orders_of(state)] == ["confirmed", "confirmed"]

@@ -15,8 +15,10 @@ from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_store
 from emporium.storage.data_folder import DataFolder, set_aside
 from emporium.storage.restore import placed_backup
+from tests.integration.test_cut_ledgers import replacement_in_a_full_hall
 from tests.support import s3_server
 from tests.support.archived_shop import HOUR, START, Shop, damage, restored
+from tests.support.restarts import restarted
 
 NEW, STOPPED = "new", "stopped"
 FORMED = {"group": "formed"}
@@ -173,6 +175,24 @@ def test_a_pod_does_not_start_behind_the_order_group(archive, tmp_path, monkeypa
         assert pod(archive.url, tmp_path / "data") == STOPPED
         shop.sell_and_archive(archive)
     assert pod(archive.url, tmp_path / "data") == 3
+
+
+@pytest.mark.parametrize("dropped", [0, 1])
+def test_a_recount_does_not_pass_for_a_row_of_the_order_group(
+    archive, tmp_path, monkeypatch, capsys, dropped
+):
+    """The restored ledger is as long as the order group's, but ends with another row."""
+    sale, rows = replacement_in_a_full_hall()
+    shop, end = Shop(restored=restarted(sale.state)), rows - 1 + dropped
+    shop.state.ledger.resume(end, sale.state.ledger.chain_at(end))
+    assert shop.archiver(archive).sync()
+    status = {"ledger_rows": rows}
+    monkeypatch.setattr(restore_replica, "read_status", {"127.0.0.1:2": status}.get)
+    monkeypatch.setenv("RESTORE_ORDER", "127.0.0.1:2")
+    assert pod(archive.url, tmp_path / "data") == STOPPED
+    status["ledger_rows"] -= 1
+    assert pod(archive.url, tmp_path / "data") == rows
+    assert capsys.readouterr().out.count("Omitted") == dropped
 
 
 @pytest.mark.parametrize("silent", [0, 1])

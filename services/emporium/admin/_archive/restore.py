@@ -53,6 +53,8 @@ class Restored:
     table: Path
     earliest: int  # the first time that can be restored
     undone: list[str]  # warnings about the omitted rows
+    rows_read: int  # up to the chosen time
+    rows_kept: int  # of those; the backup's further rows, such as a recount, are new
 
     @property
     def tip(self) -> Header:
@@ -65,7 +67,7 @@ class Restored:
         text = f"History {self.history.name}: {plural(orders, 'order')}, hash chain verified"
         text += f", last change at {time_text(part.stamp)}." if part.stamp else "."
         text += f" The archive is complete until {time_text(self.tip.complete_until)}."
-        if (rows := self.tip.last - part.ledger_length) > 0:
+        if (rows := self.tip.last - self.rows_kept) > 0:
             later = plural(self.tip.orders - orders, "order")
             text += f" Omitted: {plural(rows, 'later ledger row')} with {later}."
         return "\nWarning: ".join([text, *self.undone])
@@ -147,10 +149,10 @@ def read_history(
             raise BadObject(f"row {tip.last} does not have the hash in the marker of {name}")
         states = _rebuild(stored, store, progress)
         # An object ends with a whole command, except among the rows that a group began with.
-        length = states[1].orders.length
+        read, length = stored.last, states[1].orders.length
         if length < tip.origin.rows and (text := cut_batch(states[1].orders, length)):
             warn(text)
-        if not states[0].ledger.length == length == stored.last:  # rows were added or dropped
+        if not states[0].ledger.length == length == read:  # rows were added or dropped
             table = scratch / "completed.sqlite"
             states = _rebuild(_stored(table, states[0].rows.texts()), store, progress)
     except Unsupported as error:
@@ -190,7 +192,7 @@ def read_history(
     earliest = (baseline and baseline.stamp) or min(first, tip.origin.time)
     if ledger.shifts.last_row:
         earliest = min(earliest, ledger.record(ledger.shifts.last_row).stamp)
-    return Restored(backup, chosen, survey.tips, table, earliest, undone)
+    return Restored(backup, chosen, survey.tips, table, earliest, undone, read, length)
 
 
 def _pages(

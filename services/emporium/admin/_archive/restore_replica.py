@@ -116,9 +116,8 @@ def _check_not_continued(
 
 def _check_state(given: argparse.Namespace, found: Restored) -> None:
     """Raise LocalError if the store must not start from this state."""
-    rows = found.backup.catalog.ledger_length
-    _check_not_continued(given, found.tip, found.tips, rows)
-    if found.tip.last <= rows and found.history.ledger.tip(found.tip) != found.tip:
+    _check_not_continued(given, found.tip, found.tips, found.backup.catalog.ledger_length)
+    if found.tip.last <= found.rows_read and found.history.ledger.tip(found.tip) != found.tip:
         raise LocalError(
             "the archive is still growing, so the replicas would restore different states",
             "stop its store or set restore.until to a past time, then uninstall and install again",
@@ -128,7 +127,7 @@ def _check_state(given: argparse.Namespace, found: Restored) -> None:
 def _check_orders(given: argparse.Namespace, found: Restored | None) -> None:
     """Raise LocalError if the order group has survived with more than the archive has. The catalog
     would diverge from it, for example by expiring a hold that was confirmed."""
-    field, known = ("ledger_rows", found.backup.catalog.ledger_length) if found else ("sales", 0)
+    field, known = ("ledger_rows", found.rows_kept) if found else ("sales", 0)
     for peer in given.order:
         if (read_status(str(peer)) or {}).get(field, 0) > known:
             raise LocalError(
