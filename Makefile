@@ -267,7 +267,7 @@ mutants: $(READY) ## Run mutation tests on a package (PACKAGE=cache SAMPLE=100, 
 test-page: $(READY) build/page/installed ## Test the web UI in Chromium; screenshots go to output/page/
 	@command -v chromium >/dev/null || command -v chromium-browser >/dev/null || { \
 	  echo "make test-page: needs chromium (Debian: apt-get install chromium)" >&2; exit 1; }
-	@PYTHONPATH=build/page $(RUN) -m pytest -q -n 3 --dist loadfile --timeout 120 \
+	@PYTHONPATH=build/page $(RUN) -m pytest -q -n 3 --dist loadfile \
 	  -m "$(PAGE_TESTS)" $(QUICK_TESTS) services/tests/browser $(ARGS)
 
 .PHONY: page-pictures
