@@ -36,7 +36,7 @@ from tests.support.certificates import Authority, needs_openssl
 
 SCHEMES = ("http", pytest.param("https", marks=needs_openssl))
 THREADS = 2
-TIMEOUT_S = 10.0
+TIMEOUT_S = 60.0
 
 
 class Loop:

@@ -31,13 +31,10 @@ def test_only_a_learner_that_lacks_many_rows_begins_anew(
 def test_a_replica_begins_anew_once_its_source_shows_many_rows() -> None:
     """Once: where there is no copy after all, it fetches them slowly."""
     world = World()
-    world.seen = {"serving": False, "voter": False, "missing_rows": 0}
+    statuses = iter([LACKS | {"missing_rows": 0}])
     with handled(world) as handle:
-        looks = threading.Thread(target=handle.copy_what_it_lacks)
-        looks.start()
-        world.seen = LACKS
-        looks.join(30)
-        assert not looks.is_alive()
+        world.status = lambda: dict(next(statuses, LACKS))
+        handle.copy_what_it_lacks()
         assert world.happened == BEGAN_ANEW
         assert handle.up
         assert handle.starting == ""
