@@ -1,5 +1,6 @@
 """A frontend leaves its load balancer for a fault of its own, but not for one of the store."""
 
+import time
 from contextlib import closing
 
 import pytest
@@ -10,7 +11,7 @@ from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.workload.store import Store
 from emporium.local.readiness import get_json, status_of
 from tests.support.shared_store import repaired
-from tests.support.waiting import eventually, never
+from tests.support.waiting import eventually
 
 pytestmark = pytest.mark.acceptance
 
@@ -45,9 +46,17 @@ def ready(store):
 
 
 def expect_ready(store, *names):
-    """These frontends become and stay the ready ones."""
-    eventually(lambda: ready(store) == names, f"only {names} are ready", 20)
-    never(lambda: ready(store) != names, "another change", LASTING_S, 0.1)
+    """These frontends become and stay the ready ones. A change of leader, such as the failback
+    after a restart, briefly changes readiness too, and restarts the wait."""
+    since = None
+
+    def settled():
+        nonlocal since
+        now = time.monotonic()
+        since = (since or now) if ready(store) == names else None
+        return since is not None and now - since >= LASTING_S
+
+    eventually(settled, f"only {names} stay ready", 20, 0.1)
 
 
 def wait_for_outage(store, *names):
