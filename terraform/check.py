@@ -33,8 +33,8 @@ from emporium_tools.errors import ToolError  # noqa: E402
 ROOT: Final = HERE.parent
 CHECK_S: Final = 1800
 """In CI, these checks get only the CPU time that other steps leave unused."""
-CHAIN_S: Final = 3600
-"""The full chain needs about 15 minutes of CPU time, and shares the machine with other checks."""
+CHAIN_S: Final = 7200
+"""The full chain can take 50 minutes on two cores, and shares the machine with other checks."""
 WORKERS: Final = 2
 WITH_STAND_IN: Final = ("test_chain.py", "test_examples.py", "test_recovery.py", "test_round.py")
 DOCUMENTED: Final = ("BEGIN_TF_DOCS", "END_TF_DOCS")
