@@ -8,7 +8,7 @@
 #   frontend.autoscaling, frontend.service.externalTrafficPolicy, catalog.mode, order.mode,
 #   order.acknowledge, client.job.run, backup, ingress.paths, ingress.pathType, itemsOptions,
 #   monitoring.deprecatedMetrics, monitoring.traces, monitoring.prometheusRule.legacyAlertNames,
-#   monitoring.prometheusRule.failingPurchases, monitoring.prometheusRule.objective,
+#   monitoring.prometheusRule.failingPurchases, monitoring.prometheusRule.objective, clockReset,
 #   monitoring.prometheusRule.leaderChanges, monitoring.prometheusRule.failingRequests,
 #   monitoring.prometheusRule.slowDiskSeconds, monitoring.prometheusRule.fullRefusals,
 #   monitoring.prometheusRule.freeVolume, monitoring.prometheusRule.runbooks, zoneSpread,
@@ -189,6 +189,10 @@ lease:
 # -- How the catalog leader serves linearizable reads: `lease`, or `round` (a round trip to a
 # majority, independent of clocks)
 reads: lease
+# @schema {enum: [auto, manual]}
+# -- How cluster time follows a step of the catalog's clocks: `auto` (after 15 s), or `manual` (with
+# `emporium reset-clock`)
+clockReset: auto
 requests:
   # @schema {minimum: 1, maximum: 3600000}
   # -- Deadline for a public request, including retries

@@ -135,6 +135,9 @@ archiver gets them as flags, so that a change replaces no catalog pod. */}}
 EMPORIUM_ARCHIVE: {{ include "emporium.literal" . | quote }}
 {{- end }}
 EMPORIUM_READS: {{ $v.reads | quote }}
+{{- if ne $v.clockReset "auto" }}
+EMPORIUM_CLOCK_RESET: {{ $v.clockReset | quote }}
+{{- end }}
 EMPORIUM_REFUSALS_MIB: {{ int64 $v.requests.refusalsMib | quote }}
 {{- if not (kindIs "invalid" $v.restock.intervalMs) }}
 EMPORIUM_RESTOCK_INTERVAL_MS: {{ int64 $v.restock.intervalMs | quote }}

@@ -41,8 +41,10 @@ def running(settings: Mapping[str, str]) -> Iterator[Launcher]:
     with ExitStack() as stack:
         endpoints = stack.enter_context(_reserved_endpoints())
         root = stack.enter_context(tempfile.TemporaryDirectory(prefix="emporium-test-"))
-        # A frontend's cache would compare sale windows with the time before `advance_time`.
-        plan = Plan(SHOP, "off", endpoints, settings=(("PRIVATE", "true"), *settings.items()))
+        # A frontend's cache would compare sale windows with the time before `advance_time`,
+        # and an automatic clock reset would undo it.
+        own = {"PRIVATE": "true", "CLOCK_RESET": "manual", **settings}
+        plan = Plan(SHOP, "off", endpoints, settings=tuple(own.items()))
         launcher = _IsolatedLauncher(StoreFolder(Path(root)), plan, (*_PYTHON, serve.__name__))
         watchdog = subprocess.Popen(  # noqa: S603
             [*_WATCHDOG, *_PYTHON, __name__, root],

@@ -20,7 +20,7 @@ from msgspec import Struct
 
 from emporium.catalog import _overflow, audit_queries
 from emporium.catalog._archive_feed import ArchiveFeed
-from emporium.catalog._clock_reset import reset_clock
+from emporium.catalog._clock_reset import ClockFollower, reset_clock
 from emporium.catalog._figures import figures_of
 from emporium.catalog._queued_order import QueuedOrder
 from emporium.catalog.cache_keys import merged
@@ -129,12 +129,14 @@ class CatalogService:
         max_batched: int = OPEN_LIMIT,
         brief_refusal_ms: int = _overflow.BRIEF_MS,
         archived: StoreInfo | None = None,
+        follow_clocks: bool = False,
     ) -> None:
         """`sides`: what the edition's customers may do. `refusal_bytes`: the memory for refusals
         that last 24 hours; further ones last at least `brief_refusal_ms`. `restock`: the automatic
         one; None: only operators restock.
         `max_batched`: orders in flight beyond it are rejected, however few entries they take.
-        `archived` describes a store that has an archive."""
+        `archived` describes a store that has an archive.
+        `follow_clocks`: reset cluster time without an operator."""
         self._max_batched = min(max_batched, OPEN_LIMIT)
         self.state = state
         self._sides = sides
@@ -155,6 +157,7 @@ class CatalogService:
         self._restock = restock
         self._restocker = Restocker(restock, state, self._pending) if restock else None
         self._expirer = Expirer(state, self._pending)
+        self._clock_follower = ClockFollower(state, self._pending) if follow_clocks else None
         self._settled: Counter[str] = Counter()  # confirmations and cancellations, by result
         # Serial numbers of proposals: the newest, the newest applied, the newest that changes keys.
         self._proposed = self._applied = self._keys_changed = 0
@@ -218,6 +221,8 @@ class CatalogService:
         if self._restocker is not None:
             self._restocker.tick(context)
         self._expirer.tick(context)
+        if self._clock_follower is not None:
+            self._clock_follower.tick(context)
         if self._archive is not None:
             self._archive.tick(context)
         if self._orders_seen != state.orders_seen:

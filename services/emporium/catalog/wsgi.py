@@ -37,6 +37,7 @@ def build(
         max_batched=settings.pending_proposals,
         brief_refusal_ms=BRIEF_MS + settings.request_timeout_ms,
         archived=_store_info(settings) if settings.archive else None,
+        follow_clocks=settings.clock_reset == "auto",
     )
 
     def data() -> str:

@@ -1,4 +1,4 @@
-"""The records of `emporium reset-clock` (PROTOCOL 3.3)."""
+"""The records of a clock reset (PROTOCOL 3.3)."""
 
 from __future__ import annotations
 

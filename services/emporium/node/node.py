@@ -139,7 +139,7 @@ class GroupMember(ABC):
         """The next election raises the epoch."""
 
     @abstractmethod
-    def wall_clocks(self) -> tuple[int, dict[int, int]]:
+    def wall_clocks(self, *, unanimous: bool = False) -> tuple[int, dict[int, int]]:
         """See `StampedTime.wall_clocks`."""
 
 
@@ -288,9 +288,9 @@ class Node(Timed, GroupMember):
         """See `Context`."""
         return self.core.time.now()
 
-    def wall_clocks(self) -> tuple[int, dict[int, int]]:
+    def wall_clocks(self, *, unanimous: bool = False) -> tuple[int, dict[int, int]]:
         """See `GroupMember`."""
-        return self.core.time.wall_clocks()
+        return self.core.time.wall_clocks(unanimous=unanimous)
 
     @property
     def replica(self) -> int:

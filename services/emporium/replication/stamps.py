@@ -9,7 +9,7 @@ long an outage has lasted. The latest of them becomes its ceiling, which is not 
 clock. From then on the ceiling gains at most the allowed drift on the monotonic clock, so a step is
 slewed. Followers keep a ceiling too, so that a failover does not adopt a step.
 
-After `emporium reset-clock`, the wall clocks are read minus the state's `clock_shift`. Log time
+After a clock reset, the wall clocks are read minus the state's `clock_shift`. Log time
 itself does not move, so older stamps and deadlines keep their meaning.
 
 Invariants
@@ -73,13 +73,14 @@ class StampedTime:
         as of the last `now`; 0 in a replica that doesn't lead."""
         return self._reached - self._value if self.replica.open and self._reached else 0.0
 
-    def wall_clocks(self) -> tuple[int, dict[int, int]]:
-        """The time on which a majority of the voters agree, or 0, and their known clocks by id."""
+    def wall_clocks(self, *, unanimous: bool = False) -> tuple[int, dict[int, int]]:
+        """The time on which a majority of the voters agree, or 0, and their known clocks by id.
+        If `unanimous`, no known clock may disagree."""
         clocks, majority = self._voters_clocks(), self.replica.voters.majority
         reached = reached_by_majority(list(clocks.values()), majority)
         tolerance = _AGREEMENT_MS + self.replica.settings.heartbeat_interval_ms
         agreeing = sum(abs(clock - reached) <= tolerance for clock in clocks.values())
-        return reached if agreeing >= majority else 0, clocks
+        return reached if agreeing >= (len(clocks) if unanimous else majority) else 0, clocks
 
     def _adopt_shift(self) -> None:
         """After a reset, trust the clocks again as at a start. A time far beyond them is that of a

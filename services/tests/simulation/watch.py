@@ -43,7 +43,7 @@ COUNTED_EVENTS = frozenset(
     " stepped_down"
     " stale_epoch_refused lease_lapsed session_opened death_proved transfer_started"
     " transfer_received record_failed foreign_group_refused"
-    " campaign_started pre_vote_started nomination_refused items_restocked"
+    " campaign_started pre_vote_started nomination_refused items_restocked clock_reset"
     " replica_impaired".split()
 )
 

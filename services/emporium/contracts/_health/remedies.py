@@ -180,9 +180,9 @@ class Remedies:
     def _reset_clock(self) -> str:
         where = "" if self._local else " with the --url of a frontend"
         return (
-            "Before you start or restart a catalog replica, correct the clocks of its group's"
-            f" machines. If the offset remains, run `emporium reset-clock --yes`{where}."
-            " It requires a finalized upgrade."
+            "By default, cluster time follows once the catalog's clocks have agreed for 15 s."
+            " If the offset remains, correct the clocks, finalize any upgrade, and run"
+            f" `emporium reset-clock --yes`{where}. Restart no catalog replica until then."
         )
 
     def _repair_links(self) -> str:

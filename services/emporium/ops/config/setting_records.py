@@ -541,6 +541,13 @@ class CatalogSettings(ReplicaSettings):
         "lease",
         "serve linearizable reads under the leader's lease, or after a round trip to a majority",
     )
+    clock_reset: str = _setting(
+        choice("auto", "manual"),
+        "auto",
+        "reset cluster time 15 s after a step of the catalog's clocks, or only with"
+        " `emporium reset-clock`",
+        optional=True,
+    )
     refusals_mib: int = _setting(
         whole(1, 65_536),
         "64",

@@ -27,16 +27,17 @@ TICK_MS, MINUTE_MS, HOUR_MS = 125, 60_000, 3_600_000
 class Catalog:
     """A whole group in memory, whose replicas share one machine's clocks."""
 
-    def __init__(self, voters):
+    def __init__(self, voters, level=CLOCK_LEVEL, **options):
         self.now, self.wall_error_ms = 0, 0
         self.own_errors_ms = {}  # by replica, instead of `wall_error_ms`
         self._numbers, self.nodes = count(1), {}
-        data = data_set(ITEMS, level=CLOCK_LEVEL)
+        self.logged_resets = 0
+        data = data_set(ITEMS, level=level)
         for replica in range(voters):
             state = CatalogState()
             settings = CoreSettings("catalog", replica, tuple(range(voters)), data=data)
             core = Core(settings, state, fx.Durable(f"disk-{replica}"), 0.0, LeaseManager)
-            self.nodes[replica] = Node(core, CatalogService(state))
+            self.nodes[replica] = Node(core, CatalogService(state, **options))
         self.run(5_000)
         self._step(self.leader, fx.Request("r", RegisterOrders("orders", 1, 0, ""), 10_000))
 
@@ -79,6 +80,7 @@ class Catalog:
             node, events = waiting.popleft()
             error_ms = self.own_errors_ms.get(node.replica, self.wall_error_ms)
             effects = node.step(events, self.now, START + self.now + error_ms)
+            self.logged_resets += sum(each.name == "clock_reset" for each in effects.events)
             own = node.core.replica
             messages = [*effects.send_early, *effects.send]
             if effects.heartbeat:
@@ -222,3 +224,67 @@ def test_a_reset_needs_a_majority_of_equal_clocks(clocks, hours):
     catalog.own_errors_ms = {replica: each * HOUR_MS for replica, each in enumerate(clocks)}
     catalog.reset()
     assert catalog.error_ms == pytest.approx(hours * HOUR_MS, abs=500)
+
+
+@pytest.mark.parametrize("voters", [1, 3])
+def test_the_leader_follows_each_lasting_step(voters):
+    """A hold keeps its duration through all of them."""
+    catalog = Catalog(voters, follow_clocks=True)
+    catalog.order(("a", 1), hold_seconds=60)
+    for error_ms in (10 * MINUTE_MS, -48 * HOUR_MS, 0):
+        before_ms, catalog.wall_error_ms = catalog.wall_error_ms, error_ms
+        catalog.run(14_000)
+        assert catalog.error_ms == pytest.approx(before_ms, abs=500)
+        catalog.run(2_000)
+        assert catalog.error_ms == pytest.approx(error_ms, abs=500)
+    catalog.run(10_000)
+    assert catalog.open_holds == 1
+    catalog.run(3_000)
+    assert (catalog.open_holds, catalog.logged_resets) == (0, 3)
+
+
+@pytest.mark.parametrize(
+    ("clocks", "hours"),
+    [((1, 1), 1), ((1, 0, 0), 0), ((0, -1, 0), 0), ((1, 1, 0), 0), ((1, 1, 2), 0), ((0, -1), 0)],
+)
+def test_the_leader_follows_only_if_all_reachable_clocks_agree(clocks, hours):
+    """The first clock is the leader's. A replica without a clock is down."""
+    catalog = Catalog(3, follow_clocks=True)
+    catalog.nodes.pop(len(clocks), None)
+    catalog.own_errors_ms = {replica: each * HOUR_MS for replica, each in enumerate(clocks)}
+    catalog.run(20_000)
+    assert catalog.error_ms == pytest.approx(hours * HOUR_MS, abs=500)
+
+
+@pytest.mark.parametrize("seconds", [(60, 0, 60), (60, 120, 180), (8, 8, 8)])
+def test_brief_and_small_steps_are_only_slewed(seconds):
+    """Each lasts for 10 s."""
+    catalog = Catalog(1, follow_clocks=True)
+    for each in seconds:
+        catalog.wall_error_ms = 1_000 * each
+        catalog.run(10_000)
+    assert abs(catalog.error_ms) <= 500
+
+
+def test_level_6_does_not_follow_the_clocks():
+    """Its release could not read the row."""
+    catalog = Catalog(1, level=6, follow_clocks=True)
+    catalog.wall_error_ms = HOUR_MS
+    catalog.run(20_000)
+    assert abs(catalog.error_ms) <= 500
+
+
+@pytest.mark.parametrize("event", ["failover", "manual reset"])
+def test_an_interrupted_wait_moves_the_time_once(event):
+    """The hold stays open."""
+    catalog = Catalog(3, follow_clocks=True)
+    catalog.order(("a", 1), hold_seconds=60)
+    rows, catalog.wall_error_ms = catalog.leader.status()["ledger_rows"], HOUR_MS
+    catalog.run(14_000)
+    if event == "failover":
+        del catalog.nodes[catalog.leader.replica]
+    else:
+        catalog.reset()
+    catalog.run(20_000)
+    assert catalog.error_ms == pytest.approx(HOUR_MS, abs=500)
+    assert (catalog.leader.status()["ledger_rows"], catalog.open_holds) == (rows + 1, 1)

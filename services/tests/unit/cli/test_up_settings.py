@@ -19,6 +19,7 @@ from emporium.ops.config import settings
 PRESCRIBED = [
     ("--acknowledge", "order_acknowledge", "recorded", "order-0"),
     ("--reads", "reads", "round", "catalog-0"),
+    ("--clock-reset", "clock_reset", "manual", "catalog-0"),
     ("--cache", "cache_mode", "off", "frontend-0"),
     ("--heartbeat-ms", "heartbeat_interval_ms", 125, "order-0"),
     ("--failure-timeout-ms", "failure_timeout_ms", 3000, "frontend-0"),
