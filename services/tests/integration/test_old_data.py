@@ -15,6 +15,7 @@ import requests
 
 from emporium.admin._backup.pods import place
 from emporium.cli import main as cli
+from emporium.client.addresses import direct_request
 from emporium.http._web.named_tokens import NamedTokens
 from emporium.local import ports, processes, readiness
 from emporium.local.errors import LocalError
@@ -25,6 +26,7 @@ from emporium.ops.config._named_tokens import digest_of
 from emporium.storage.backup import decode_backup
 from tests.support import level_3
 from tests.support.old_data import contents, unpack
+from tests.support.sampling import sampled
 from tests.support.store_journals import state_at_start
 from tests.support.up_process import Up, config_text
 
@@ -118,7 +120,10 @@ def test_up_serves_old_data(fixture, kind, tmp_path):
 @pytest.mark.parametrize(
     ("fixture", "kind"),
     [
-        ("5ca4d97d-deducted", "store"),
+        ("a25a3e3a-rooms", "store"),
+        pytest.param("a25a3e3a-rooms", "archive", marks=pytest.mark.slow),
+        pytest.param("a25a3e3a-rooms", "placed", marks=pytest.mark.long),
+        pytest.param("5ca4d97d-deducted", "store", marks=pytest.mark.acceptance),
         pytest.param("5ca4d97d-deducted", "archive", marks=pytest.mark.slow),
         pytest.param("5ca4d97d-deducted", "placed", marks=pytest.mark.long),
         pytest.param("5968580d-hall", "store", marks=pytest.mark.slow),
@@ -168,6 +173,7 @@ def test_a_released_shop_continues_its_sale(fixture, kind, tmp_path, run):
         "92a41824-finalized",
         "5968580d-hall",
         "5ca4d97d-deducted",
+        "a25a3e3a-rooms",
     ],
 )
 def test_a_released_backup_restores_the_state_of_its_store(fixture, tmp_path, run):
@@ -203,9 +209,25 @@ def test_a_released_shop_converts_its_halls(tmp_path, run):
         assert [call(f"GET /v1/items/{name}")["stock"] for name in ("hall", "annex")] == [70, 70]
 
 
-def test_the_markers_of_a_released_archive_reveal_a_lost_end(tmp_path):
+@pytest.mark.acceptance
+@pytest.mark.parametrize("kind", sampled(["store", "placed"], 1))
+def test_a_released_shop_stays_private_and_imports_its_export(kind, tmp_path, run):
+    """Only the edited cell is applied."""
+    unpack("a25a3e3a-rooms", tmp_path)
+    export = tmp_path / "items.csv"
+    export.write_bytes(export.read_bytes().replace(b"Studio", b"Attic", 1))
+    with running(root := tmp_path / kind) as send:
+        changed = send("PATCH", "/v1/items/studio", body={"capacity": 33})
+        assert direct_request("GET", changed.url, timeout=30).status_code == 401
+        run(root, "import", export)
+        room = level_3.call(send, "GET /v1/items/studio")
+        assert (room["title"], room["capacity"]) == ("Attic", 33)
+
+
+@pytest.mark.parametrize("fixture", ["5ca4d97d-deducted", "a25a3e3a-rooms"])
+def test_the_markers_of_a_released_archive_reveal_a_lost_end(fixture, tmp_path):
     """The intact archive verifies."""
-    unpack("5ca4d97d-deducted", tmp_path)
+    unpack(fixture, tmp_path)
     verify = ["verify", "--archive", str(tmp_path / "archive")]
     assert cli.main(verify) == 0
     max(tmp_path.glob("archive/*/ledger/0*.gz")).unlink()

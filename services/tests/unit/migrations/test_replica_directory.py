@@ -62,6 +62,7 @@ def replicas(fixture, root):
         ("92a41824-finalized", {10}),
         ("5968580d-hall", {11}),
         ("5ca4d97d-deducted", {12}),
+        ("a25a3e3a-rooms", {13}),
     ],
 )
 def test_golden_logs_give_the_released_digests(fixture, formats, tmp_path):
@@ -81,11 +82,18 @@ def test_the_golden_log_has_every_catalog_command_of_a_shop(tmp_path):
     assert commands >= {"Take", "OrderCommand", "OrderBatch", "ItemCommand", "ExpireHolds"}
 
 
-def test_the_golden_log_has_the_commands_of_level_6(tmp_path):
-    """A frontend chooses the kind of confirmation, so a regenerated fixture could lack it."""
-    unpack("5ca4d97d-deducted", tmp_path)
+@pytest.mark.parametrize(
+    ("fixture", "names"),
+    [
+        ("5ca4d97d-deducted", ("KeyedConfirmation", "if_revision", "deduct_earlier_sales")),
+        ("a25a3e3a-rooms", ("ShiftClock", "capacity", "keep_deadline", "require_on_sale")),
+    ],
+)
+def test_the_golden_log_has_the_commands_of_its_level(fixture, names, tmp_path):
+    """The store chooses which commands to commit, so a regenerated fixture could lack some."""
+    unpack(fixture, tmp_path)
     entries = read_log("catalog-0", tmp_path / "store/replicas/catalog-0").contents.entries
-    for name in ("KeyedConfirmation", "if_revision", "deduct_earlier_sales"):
+    for name in names:
         assert any(name in each.command for each in entries), name
 
 
