@@ -25,6 +25,7 @@ from emporium_e2e.cluster import (
     CONTEXT,
     NEWEST_RELEASE,
     PREVIOUS_RELEASE,
+    RELEASE_AT_LEVEL_6,
     RELEASE_WITHOUT_HTTPS,
     SHOP_RELEASE,
     Cluster,
@@ -105,7 +106,7 @@ def upgrade_reusing_values(shop: Shop, *options: str) -> None:
 
 
 def finalize(shop: Shop, from_level: int = 1, *, reuse_values: bool = False) -> None:
-    """Raise the feature level with the chart value, which must replace no pod."""
+    """Finalize with the chart value, which replaces no pod and also works at the newest level."""
     before = pod_tags(shop)
     assert set(replica_status(shop, "feature_level")) == {from_level}
     if reuse_values:
@@ -113,7 +114,7 @@ def finalize(shop: Shop, from_level: int = 1, *, reuse_values: bool = False) -> 
     else:
         shop.helm.upgrade(FINALIZE, wait_s=ROLL_S)
     wait_until(
-        "the level rises",
+        "the replicas have the newest level",
         READY_S,
         lambda: set(replica_status(shop, "feature_level")) == {levels.NEWEST},
     )
@@ -235,7 +236,7 @@ def upgrades(
                 upgrade_and_fence(store, steps)
             else:
                 roll_back = not pytestconfig.getoption("--quick")
-                upgrade_with_open_holds(release, 6, store, steps, roll_back=roll_back)
+                upgrade_with_open_holds(release, 7, store, steps, roll_back=roll_back)
             with store.evidence_of_failure():
                 expect_holds_and_feed(store)
 
@@ -255,7 +256,9 @@ def test_rolling_upgrade_and_rollback(
 
 
 @pytest.mark.usefixtures("full")
-@pytest.mark.parametrize(("older", "level"), [(SHOP_RELEASE, 4), (RELEASE_WITHOUT_HTTPS, 5)])
+@pytest.mark.parametrize(
+    ("older", "level"), [(SHOP_RELEASE, 4), (RELEASE_WITHOUT_HTTPS, 5), (RELEASE_AT_LEVEL_6, 6)]
+)
 def test_rolling_upgrade_that_skips_a_release(
     cluster: Cluster, steps: Steps, older: str, level: int
 ) -> None:

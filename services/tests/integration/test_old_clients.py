@@ -1,4 +1,4 @@
-"""Release c35b047's own client finds its fields and metrics in a current store."""
+"""The clients of earlier releases work with a current store."""
 
 import json
 import os
@@ -10,10 +10,9 @@ import pytest
 import requests
 
 from emporium.lab.cluster.local import LocalCluster
+from emporium.testing import TemporaryStore
 from emporium_tools.releases import checkout
 from tests.support.in_process import run_here
-
-pytestmark = pytest.mark.slow
 
 COUNTS = {"frontend": 1, "catalog": 1, "order": 1}
 OLD_CLIENT = """
@@ -43,6 +42,18 @@ with LocalCluster.fresh(counts, cache_mode=mode) as old:
     own = {each.role: (each.address, each.health) for each in old.members()}
     print(json.dumps([observe(own), observe(current)]))
 """
+NEWEST_CLIENT = """
+import os, sys, emporium
+assert emporium.__file__.startswith(os.getcwd())
+with emporium.Client(sys.argv[1], token=sys.argv[2]) as store:
+    hold = store.place_order({"seat": 2}, "ada", 600).unwrap()
+    assert store.place_order({"seat": 2}).reason == "out_of_stock"
+    assert store.confirm(hold.number, hold.request_id).state == "confirmed"
+    assert store.purchase(hold.request_id).number == hold.number
+    assert (store.lookup("seat").occupied, store.availability("seat")[0].available) == (2, 1)
+    assert [store.cancel(hold.number, hold.request_id)] == store.orders()
+    assert [e.order.state for e in store.events() if e.order] == ["held", "confirmed", "cancelled"]
+"""
 # c35b047 declared the metrics of replicas in every role, but never updated them there.
 UNUSED = re.compile(r"(frontend|cache)/metrics # TYPE emporium_(events|step|sync)_")
 
@@ -56,9 +67,20 @@ def field_types(documents):
     }
 
 
+@pytest.mark.acceptance
+def test_the_client_of_the_newest_release_sells():
+    """It recognizes each response as the store's."""
+    source = checkout("a25a3e3a") / "services"
+    with TemporaryStore() as store:
+        store.client.create_item("seat", price=100, capacity=3)
+        command = [sys.executable, "-c", NEWEST_CLIENT, store.url, store.sell_token]
+        subprocess.run(command, cwd=source, check=True, timeout=60)
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["server", "frontend"])
 def test_every_old_field_and_metric_is_served(mode):
-    """The expected names and types come from a running store of that release."""
+    """The expected names and types come from a running store of c35b047."""
     counts = COUNTS | ({"cache": 1} if mode == "server" else {})
     source = checkout("c35b047") / "services"
     with LocalCluster.fresh(counts, cache_mode=mode) as cluster:
@@ -74,6 +96,7 @@ def test_every_old_field_and_metric_is_served(mode):
     assert new["catalog/v1/digest"]["books"] == old["catalog/v1/digest"]["books"]
 
 
+@pytest.mark.slow
 def test_the_setting_removes_the_old_metrics_of_every_role_and_keeps_the_fields():
     """Each role passes the setting to its metrics."""
     settings = (("DEPRECATED_METRICS", "false"),)

@@ -27,7 +27,7 @@ from tests.support.up_process import run_apart
 pytestmark = pytest.mark.timeout(600)
 
 WAIT_S = 60.0
-LEVELS = {"5ca4d97d": 6, "5968580d": 5, "92a41824": 4}
+LEVELS = {"a25a3e3a": 7, "5ca4d97d": 6, "5968580d": 5, "92a41824": 4}
 
 
 def released(commit):
@@ -192,10 +192,10 @@ def verify(store):
 
 
 @pytest.mark.acceptance
-@pytest.mark.parametrize("release", sampled(LEVELS, 1))
+@pytest.mark.parametrize("release", sampled(LEVELS, 2))
 def test_a_shop_upgrades_and_rolls_back_under_load(old_store, release, tmp_path, capsys):
     """Holds, limits and a feed cursor survive, and every mixture of processes settles carts. The
-    second upgrade is finalized with a hold open, which locks the old code out."""
+    second upgrade is finalized with a hold open, which locks out the code of a lower level."""
     send = level_3.sender(old_store)
     level_3.use_everything(send)
     cursor = level_3.call(send, "GET /v1/events")["next"]
@@ -217,7 +217,10 @@ def test_a_shop_upgrades_and_rolls_back_under_load(old_store, release, tmp_path,
         operator.roll(operator.names[::-1], SERVE)
         operator.finalize()
         level_3.call(send, f"POST /v1/orders/{number}/cancel", body={})
-        operator.start_old_code_on_a_new_journal("order-1")
+        if LEVELS[release] < levels.NEWEST:
+            operator.start_old_code_on_a_new_journal("order-1")
+        else:
+            operator.roll(["order-1"], operator.old_code)
         assert operator.reported("incarnation") == incarnations
 
     play_under_load(old_store, scenario, tmp_path)

@@ -208,9 +208,10 @@ def test_only_unpaid_holds_are_released(store, shop):
     assert "open" not in [each["status"] for each in shop.stripe.sessions.values()]
 
 
-def test_payments_survive_a_deployment_and_stay_with_their_store(store, shop):
+@pytest.mark.parametrize("release", ["a25a3e3a", "5ca4d97d"])
+def test_payments_survive_a_deployment_and_stay_with_their_store(store, shop, release):
     """In the second store, the same buyers get the same order numbers and keys."""
-    shop.deploy(checkout("5ca4d97d") / "docs/ticket_sale")
+    shop.deploy(checkout(release) / "docs/ticket_sale")
     settled, unreported, unpaid = (shop.checkout(name, seat=2) for name in "abc")
     assert shop.notify(shop.pay(settled)) == 200
     shop.pay(unreported)

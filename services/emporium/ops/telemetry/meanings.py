@@ -100,7 +100,7 @@ NAMES: Final = frozenset(
 )
 """Numbers that name a process or its leadership. They measure nothing: the labels have the first
 two, and `leading` and `epoch` of the replicas say the rest."""
-VERSION: Final = "0.5.0"
+VERSION: Final = "0.6.0"
 """The version in pyproject.toml, which isn't in an image."""
 
 
