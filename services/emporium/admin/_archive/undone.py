@@ -1,35 +1,67 @@
-"""Names the orders that a restore to an earlier time keeps, but in an earlier state."""
+"""Names the orders that a restore to an earlier time keeps, but in an earlier state.
+
+Each order is named once, by the end of its chain of replacements. If 1 was replaced by 2, its row
+says `cancelled`, but cancelling it again would release paid units. If 2 was then cancelled, that is
+the right advice. If 2 has expired, 1 is a hold as well, and expires by itself.
+"""
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from emporium.contracts.events import CANCELLED, CONFIRMED, OrderChange
+from emporium.contracts._extended import later_of
+from emporium.contracts.catalog_requests import LedgerRecord
+from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED, OrderChange, _ExpiredBatch
 from emporium.ledger.records import change_of, order_count, places_order
 from emporium.ledger.sales import decode_rows
 from emporium.ops.terminal import plural
 
 MAX_NAMED: Final = 50
-_ADVICE: Final = {
-    CONFIRMED: "Overdue holds expire at the start, so confirm or order again before sales reopen.",
+REPLACED: Final = "replaced"
+ADVICE: Final = {  # cancellations come first, because the others may need their units
     CANCELLED: "Cancel them again.",
+    REPLACED: "Do not cancel them. Before sales reopen, repeat their replacements in order, and"
+    " confirm any new hold that was paid. The successors may get other numbers.",
+    CONFIRMED: "Overdue holds expire at the start, so confirm or order again before sales reopen.",
 }
 
 
 def undone_changes(omitted: Iterable[list[str]]) -> Iterator[str]:
     """Warnings about these pages of rows, which follow the restored rows."""
-    kept, counts, named = -1, Counter[str](), defaultdict[str, list[str]](list)
-    for record in (each for rows in omitted for each in decode_rows(rows)):
+    fates = _fates(record for rows in omitted for record in decode_rows(rows))
+    for fate, advice in ADVICE.items():
+        if numbers := [number for number, each in fates.items() if each == fate]:
+            named = ", ".join(map(str, numbers[:MAX_NAMED]))
+            named += " and others" * (len(numbers) > MAX_NAMED)
+            orders = plural(len(numbers), "restored order")
+            yield f"{orders} will no longer be {fate}: {named}. {advice}"
+
+
+def _fates(omitted: Iterable[LedgerRecord]) -> dict[int, str]:
+    """The final state, or REPLACED, of each restored order that these records change."""
+    kept, fates = -1, dict[int, str]()
+    origins: dict[int, int] = {}  # the restored order that an omitted order descends from
+    for record in omitted:
         if kept < 0:
             kept = order_count(record) - places_order(record)
-        if isinstance(change := change_of(record), OrderChange) and change.number <= kept:
-            counts[change.state] += 1
-            if counts[change.state] <= MAX_NAMED:
-                named[change.state].append(str(change.number))
-    for state, advice in _ADVICE.items():
-        if count := counts[state]:
-            numbers = ", ".join(named[state]) + " and others" * (count > MAX_NAMED)
-            orders = plural(count, "restored order")
-            yield f"{orders} will no longer be {state}: {numbers}. {advice}"
+        for number, state, successor in _steps(record):
+            if (origin := origins.get(number, number)) > kept:
+                continue
+            if successor:
+                origins[successor], fates[origin] = origin, REPLACED
+            elif state != CONFIRMED or number == origin:
+                fates[origin] = state
+    return fates
+
+
+def _steps(record: LedgerRecord) -> Iterator[tuple[int, str, int]]:
+    """The number, new state and successor of each existing order that a record changes."""
+    change = change_of(record)
+    if isinstance(change, _ExpiredBatch):
+        yield from ((number, EXPIRED, 0) for number in change.orders)
+    elif isinstance(change, OrderChange):
+        if change.previous:
+            yield change.number, change.state, later_of(change).replaced_by
+        elif replaced := later_of(change).replaces:  # an expired hold gets no row of its own
+            yield replaced, REPLACED, change.number
