@@ -54,7 +54,10 @@ def build(
 
 def _store_info(own: CatalogSettings) -> StoreInfo:
     replicas = {role: len(own.public(role)) for role in own.modes}
-    return StoreInfo(own.edition, own.dialect, own.price_decimals, replicas, own.modes)
+    settings = {"PRIVATE": "true"} if own.private else {}
+    return StoreInfo(
+        own.edition, own.dialect, own.price_decimals, replicas, own.modes, settings=settings
+    )
 
 
 def restock_plan(settings: CatalogSettings, edition: Edition) -> RestockPlan | None:

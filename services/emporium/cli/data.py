@@ -38,6 +38,7 @@ from emporium.contracts.edition import Edition
 from emporium.contracts.roles import GROUPS
 from emporium.editions import EditionError, find_edition
 from emporium.lab.report.results import Report, ScenarioResult
+from emporium.local._private_format import is_private
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.folder import StoreFolder, read_json
 from emporium.local.modes import add_mode
@@ -305,6 +306,10 @@ def _place(
     _audit.record(folder, "restored", backup=backup.made)
     for line in broken_rules(backup.catalog.head):
         console.line(f"Warning: {line}", "yellow")
+    if is_private(store_backup.portable_settings(folder)):
+        console.line("The store is private.")
+    else:  # in 0.5.0, only `up` and the chart's backups recorded the setting
+        console.line("The store is not private. If it should be, start it with `--private`.")
     console.line(
         f"Restored the backup of {backup.made} ({plural(backup.orders('catalog'), 'sale')}) to"
         f" {folder.root}. Run {folder.command('up')} to start the store."

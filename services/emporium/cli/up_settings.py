@@ -14,13 +14,14 @@ from typing import Final
 from emporium.cli._last_run import Run
 from emporium.cli._option_groups import TOPICS, topic_of
 from emporium.cli._up_options import CONFIG, FRONTENDS, OPTIONS, REMEMBERED, add_option, chosen_text
-from emporium.local._private_format import fenced
+from emporium.local._private_format import fenced, is_private
 from emporium.local.errors import CommandLineError
 from emporium.local.folder import StoreFolder, read_json, write_json
 from emporium.ops.config._archive_target import TARGET, is_url
 from emporium.ops.config._store_variable import STORE_VARIABLE
 from emporium.ops.config.setting_kinds import PREFIX
 from emporium.ops.config.settings import SETTINGS
+from emporium.storage._private_file import PRIVATE_FILE
 
 _ACCEPTED: Final = (*REMEMBERED, SETTINGS["price_decimals"])  # which store.json keeps
 
@@ -70,6 +71,9 @@ def record_settings(
     names = [each.name for each in (*REMEMBERED, FRONTENDS, CONFIG)]
     kept = {name: settings[name] for name in names if name in settings}
     write_json(folder.settings_file, fenced(kept) | (run.record(folder) if run else {}))
+    if not is_private(kept):  # it was turned off, so restored replicas must not insist on it
+        for marker in folder.root.glob(f"replicas/*/{PRIVATE_FILE}"):
+            marker.unlink()
     shown = [f"{each.variable}={kept[each.name]}" for each in REMEMBERED if each.name in kept]
     return ["Settings: " + " ".join(shown)] if shown else []
 

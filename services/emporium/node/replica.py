@@ -69,6 +69,7 @@ from emporium.replication.state_machine import StateMachine
 from emporium.replication.wire import Unsupported
 from emporium.storage._decimals_file import keep_decimals
 from emporium.storage._poisoned import repair
+from emporium.storage._private_file import keep_private
 from emporium.storage.data_folder import AMNESIAC, DataFolder, Opened
 from emporium.storage.failing_journal import failing_journal
 from emporium.storage.journal import Journal
@@ -506,6 +507,7 @@ def _assemble(
         core = Core(own, machine, opened.durable, SYSTEM.now_ms(), LeaseManager)
         has_group = opened.durable.bootstrap is not None
         keep_decimals(folder.folder, settings.price_decimals, has_group=has_group)
+        keep_private(folder.folder, private=settings.private)
     except ValueError as error:
         folder.close()
         raise errors.SettingsError(f"{settings.name}: {error}") from error

@@ -10,6 +10,7 @@
                                   journal
     rejoin                        from `emporium up`: the group has formed before
     price-decimals                the decimal places of the prices (see `_decimals_file`)
+    private                       the store is private (see `_private_file`)
     failed-once                   a simulated failure has happened (see `failing_journal`)
     lock                          held by the process that runs; its id is in it
     set-aside-1, -2 …             journals that were not trusted, with all that belongs to them;

@@ -16,7 +16,7 @@ from tests.support.waiting import eventually
 URL = "s3://books/shop"
 STORE = "bookstore-emporium"
 ARCHIVER, CATALOG = f"Deployment {STORE}-archive", f"StatefulSet {STORE}-catalog"
-BOTH = (f"--set=archive.url={URL},restore.from={URL}",)
+BOTH = (f"--set=archive.url={URL},restore.from={URL},private=false",)
 WORLD, POD_IDENTITY = Place("203.0.113.7"), Place("169.254.170.23")
 
 
@@ -152,6 +152,7 @@ def test_the_restore_writes_into_the_volume_of_its_replica():
 def test_only_the_stores_own_archive_may_be_absent(source, optional):
     """Nothing else differs from a plain restore, so an older client image still starts."""
     usual = f"--set=archive.url={URL},upgrade.finalize=true,restore.history={'0' * 16}-1"
+    usual += ",private=false"
     documents = render(usual, f"--set=restore.ifExists=true,restore.from={source}")
     plain = render(usual, f"--set=restore.from={source or URL}")
     pods = chart.pods(documents)
@@ -162,6 +163,13 @@ def test_only_the_stores_own_archive_may_be_absent(source, optional):
     init["env"] = []
     assert pods == chart.pods(plain)
     assert connections(documents, "catalog") == connections(plain, "catalog") | {("order", 10011)}
+
+
+@pytest.mark.parametrize("value", ["null", "true", "false"])
+def test_the_restore_knows_whether_private_was_omitted(value):
+    """It then rejects the archive of a private store."""
+    (init,) = chart.pods(render(*BOTH, f"--set=private={value}"))[CATALOG]["initContainers"]
+    assert ("RESTORE_PRIVATE_UNSET" in chart.environment(init, "")) == (value == "null")
 
 
 def test_the_bucket_settings_reach_the_archiver_and_the_restore():

@@ -419,7 +419,7 @@ def test_volumes_decide_the_price_decimals(root: Path, tmp_path: Path, run) -> N
 
 
 def test_a_backup_of_a_private_release_stays_private(root: Path, tmp_path: Path, run) -> None:
-    """`up` may serve it in a drill."""
+    """`up` may serve it in a drill, and only a private release accepts it."""
     variable = '{"name": "EMPORIUM_PRIVATE", "value": "true"}, '
     for path in root.glob("*.json"):
         path.write_text(path.read_text().replace('"env": [', f'"env": [{variable}'))
@@ -427,6 +427,12 @@ def test_a_backup_of_a_private_release_stays_private(root: Path, tmp_path: Path,
     run("backup", tmp_path / "file", "--data", tmp_path / "pulled")
     run("restore", tmp_path / "file", "--data", tmp_path / "restored")
     assert json.loads((tmp_path / "restored/settings.json").read_text())["PRIVATE"] == "true"
+    private = (path := root / "bookstore-emporium-order.json").read_text()
+    path.write_text(private.replace(variable, ""))
+    assert "private=true" in run(*pods("place", tmp_path / "restored", ACCEPT), code=1)
+    assert "scale" not in (root / "calls").read_text("utf-8")
+    path.write_text(private)
+    run(*pods("place", tmp_path / "restored", ACCEPT))
 
 
 @pytest.mark.parametrize("result", ["Succeeded", "Failed"])

@@ -33,6 +33,7 @@ stops within 2 s, and the archivers then need a catalog with a majority to copy 
 {{- $optional := and $v.restore.ifExists (eq (trimSuffix "/" $source) (trimSuffix "/" $v.archive.url)) -}}
 {{- $orders := include "emporium.addresses" (dict "root" . "role" "order" "offset" $v.ports.healthOffset) -}}
 {{- $env := ternary (list (dict "name" "RESTORE_IF_EXISTS" "value" "true") (dict "name" "RESTORE_ORDER" "value" $orders)) list $optional -}}
+{{- if kindIs "invalid" $v.private }}{{ $env = append $env (dict "name" "RESTORE_PRIVATE_UNSET" "value" "true") }}{{ end -}}
 {{- $command := list "python3" "-m" "emporium.admin._restore_replica" (include "emporium.literal" $source) "--data" "/data" "--catalog" $peers "--edition" $v.edition "--price-decimals" (int $v.priceDecimals) -}}
 {{- with $v.archive.url }}{{ $command = concat $command (list "--archive" (include "emporium.literal" .)) }}{{ end -}}
 {{- with $v.restore.until }}{{ $command = concat $command (list "--until" .) }}{{ end -}}

@@ -31,6 +31,7 @@ from emporium.contracts.roles import GROUPS
 from emporium.ledger.event_keys import BASELINE_END
 from emporium.ledger.records import continues
 from emporium.ledger.sales import decode_row, decode_rows, keys_of_record
+from emporium.local._private_format import PRIVATE, is_private
 from emporium.local.errors import LocalError
 from emporium.local.layout import GROUP_SIZES
 from emporium.ops.errors import JournalError
@@ -181,7 +182,7 @@ def read_history(
         modes,
         lambda _: ledger.rows.texts(),
         preset,
-        store.settings,
+        settings_of(tip, survey.tips),
         dict.fromkeys(store.replicas, ledger.orders),
         store.price_decimals,
         table,
@@ -193,6 +194,12 @@ def read_history(
     if ledger.shifts.last_row:
         earliest = min(earliest, ledger.record(ledger.shifts.last_row).stamp)
     return Restored(backup, chosen, survey.tips, table, earliest, undone, read, length)
+
+
+def settings_of(chosen: Header, tips: dict[str, Header]) -> dict[str, str]:
+    """The settings of a history. It is also private if the store became private in a later one."""
+    later = (tip.store.settings for tip in tips.values() if tip.origin.rank > chosen.origin.rank)
+    return chosen.store.settings | (PRIVATE if any(map(is_private, later)) else {})
 
 
 def _pages(
@@ -222,9 +229,7 @@ def _pages(
                 later.writelines(f"{row}\n" for row in rows[count:])
     except LocalError as error:
         if first_later and newest <= tip.stamp:  # otherwise the unread rows include a reset
-            undone.append(
-                f"cannot list all confirmations and cancellations that are undone: {error}"
-            )
+            undone.append(f"cannot list all changes to orders that are undone: {error}")
         elif not isinstance(error, BadObject):
             raise
         elif not until or stamp < until:

@@ -23,12 +23,13 @@ from typing import Final
 from emporium.admin._archive.choice import Survey
 from emporium.admin._archive.layout import Header
 from emporium.admin._archive.presence import has_lost_store
-from emporium.admin._archive.restore import Restored, add_options, read_archive
+from emporium.admin._archive.restore import Restored, add_options, read_archive, settings_of
 from emporium.admin._backup.object_store import Objects, StorageError, open_target
 from emporium.admin._backup.scratch import remove_abandoned, scratch_in
 from emporium.admin._inspect.quarantine import SET_ASIDE, outline
 from emporium.admin._inspect.replay import read_log
 from emporium.admin._inspect.rules import broken_rules
+from emporium.local._private_format import is_private
 from emporium.local.errors import LocalError
 from emporium.ops._progress import ProgressLine
 from emporium.ops.config.arguments import of_kind
@@ -37,6 +38,7 @@ from emporium.ops.errors import FatalError
 from emporium.ops.files import JOURNAL, REJOIN, RESTORE
 from emporium.ops.telemetry.scrape import read_status
 from emporium.storage._decimals_file import record_decimals
+from emporium.storage._private_file import record_private
 from emporium.storage.data_folder import RESTORED, DataFolder, locked, set_aside
 from emporium.storage.journal import RESTORED_ROWS
 from emporium.storage.restore import has_old, place, placed_backup
@@ -52,6 +54,7 @@ _REJOINS: Final = "Not restoring: the store is running, and this replica recover
 _RECONCILE: Final = (
     'later changes are lost; follow "What your backend must reconcile" in docs/operating/restore.md'
 )
+_PUBLIC: Final = "the restored store is not private; if the lost store was, set private=true"
 _UNREACHABLE: Final = (
     "The archive may have orders, so keep the restore values. Check that the bucket exists, and"
     " that the catalog's pods may list and read it. The restore is retried."
@@ -93,6 +96,11 @@ def _check_headers(given: argparse.Namespace, chosen: Header, tips: dict[str, He
         raise LocalError(
             f"the archive needs edition={store.edition} and priceDecimals={store.price_decimals},"
             f" but the chart has {given.edition} and {given.price_decimals}"
+        )
+    if given.private_unset and is_private(settings_of(chosen, tips)):
+        raise LocalError(
+            "private is not set, but the archived store is private",
+            "set private=true; to make the store public, set private=false",
         )
     if not given.until or given.until >= chosen.stamp:
         _check_not_continued(given, chosen, tips, chosen.last)
@@ -186,8 +194,11 @@ def _restore(given: argparse.Namespace) -> str:
             shutil.rmtree(set_aside(data))
         table = found.table.replace(data / f"{RESTORED_ROWS}.new")
         record_decimals(data, given.price_decimals)
+        record_private(data, private=False)  # the chart's value decides
         place(data, replace(found.backup.catalog, group=_OWN), table)
     warnings = [*broken_rules(found.backup.catalog.head), _RECONCILE]
+    if given.private_unset:  # the chart of 0.5.0 did not archive the setting
+        warnings.append(_PUBLIC)
     return "\nWarning: ".join([f"Restored. {found.summary()}", *warnings])
 
 
@@ -207,6 +218,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument(
         "--if-exists", action="store_true", default=os.environ.get("RESTORE_IF_EXISTS") == "true"
     )
+    parser.set_defaults(private_unset=os.environ.get("RESTORE_PRIVATE_UNSET") == "true")
     add_options(parser)
     try:
         print(_restore(parser.parse_args(arguments)))

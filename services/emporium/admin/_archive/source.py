@@ -17,6 +17,7 @@ from emporium.contracts._archive import MAX_PROBLEM, ROWS_PATH, ReadRows, RowPag
 from emporium.contracts.text import in_a_line
 from emporium.ledger.records import order_count
 from emporium.ledger.sales import decode_row, with_index
+from emporium.local._private_format import fenced
 from emporium.local.errors import LocalError
 from emporium.ops.config._token_files import archive_token
 from emporium.ops.config.setting_kinds import Address
@@ -75,7 +76,8 @@ class CatalogLeader:
                 self._leader, page = address, msgspec.convert(body, RowPage)
                 if query.report and page.silent_ms is not None:
                     self._counted[query.archiver] = query.failures
-                return replace(page, store=replace(page.store, **self._known))
+                known = {"settings": fenced(page.store.settings), **self._known}
+                return replace(page, store=replace(page.store, **known))
             unset = status == HTTPStatus.NOT_FOUND
             reasons.append(
                 f"{address}: {'EMPORIUM_ARCHIVE is not set' if unset else body.get('detail')}"

@@ -44,6 +44,7 @@ except ImportError as error:
 ENDS = frozenset({signal.SIGTERM, signal.SIGINT})
 SUFFIX = ".backup"
 _DECIMALS = "price-decimals"  # `DECIMALS_FILE`, which older images lack
+_PRIVATE = "private"  # likewise `PRIVATE_FILE`
 _CONFLICT = "conflict"  # likewise
 COPIED = ("mark", HIGH_WATER_MARK, JOURNAL, f"{JOURNAL}-wal", POISONED, _CONFLICT, _DECIMALS)
 """`mark` is the durability marker of a journal that is not migrated yet."""
@@ -171,6 +172,7 @@ def main(arguments: list[str]) -> int:
                 print(*place_restore([folder], lines, keys_of_rows))
                 # The caller has compared the new state with the setting that the start will record.
                 (folder / _DECIMALS).unlink(missing_ok=True)
+                (folder / _PRIVATE).unlink(missing_ok=True)
             case ["newest" | "read", *names]:
                 found = _backups(folder)
                 with (_named(names[0], found) if names else found[-1]).open("rb") as file:

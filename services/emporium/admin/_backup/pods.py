@@ -19,7 +19,7 @@ import subprocess
 import tarfile
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Any, Final, Protocol
@@ -30,9 +30,9 @@ from emporium.admin._inspect.survey import PULLED
 from emporium.contracts._price_decimals import DEFAULT_DECIMALS, decimals_in, decimals_record
 from emporium.contracts.edition import COURSE
 from emporium.contracts.roles import GROUPS
-from emporium.local._private_format import fenced
+from emporium.local._private_format import fenced, is_private
 from emporium.local.errors import LocalError
-from emporium.local.folder import NOT_PULLED, StoreFolder, read_store, write_json
+from emporium.local.folder import NOT_PULLED, StoreFolder, read_json, read_store, write_json
 from emporium.local.layout import GROUP_SIZES
 from emporium.migrations import backups
 from emporium.migrations.offline import read_any_journal
@@ -447,6 +447,7 @@ def place(pods: Pods, folder: StoreFolder) -> Iterator[str]:
             f"the prices in {folder.root} have {decimals} decimal places; install a release with"
             f" priceDecimals={decimals} first"
         )
+    _check_private(folder, sets.values())
     lines = {role: _placed_lines(states[0].parent, role) for role, states in parts.items()}
     dialect = (read_store(folder) or {}).get("dialect")
     if dialect and any((_dialect(each) or COURSE) != dialect for each in sets.values()):
@@ -473,6 +474,16 @@ def place(pods: Pods, folder: StoreFolder) -> Iterator[str]:
                         f"{claim} holds the old group's data: delete it before adding {role}"
                         " replicas"
                     )
+
+
+def _check_private(folder: StoreFolder, statefulsets: Iterable[dict[str, Any]]) -> None:
+    """Raise LocalError if the release would serve the data of a private store to everyone."""
+    settings = ({"PRIVATE": _setting(each, "PRIVATE", "")} for each in statefulsets)
+    if is_private(read_json(folder.settings_file) or {}) and not all(map(is_private, settings)):
+        raise LocalError(
+            f"the store in {folder.root} is private, but the release is not; set private=true"
+            f" first, or delete {folder.settings_file} to make the data public"
+        )
 
 
 def _placed_lines(directory: Path, role: str) -> Iterator[str]:

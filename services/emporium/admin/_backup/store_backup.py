@@ -38,6 +38,7 @@ from emporium.admin._inspect.replay import (
     read_log,
     replay,
 )
+from emporium.admin._inspect.standalone import StandaloneFolder
 from emporium.admin._inspect.survey import GroupSurvey, remedy, survey_group
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts._price_decimals import DEFAULT_DECIMALS, decimals_in, decimals_record
@@ -46,7 +47,7 @@ from emporium.contracts.roles import GROUPS
 from emporium.editions import EditionError, find_edition
 from emporium.ledger.sales import keys_of_rows
 from emporium.local import modes
-from emporium.local._private_format import fenced
+from emporium.local._private_format import PRIVATE, fenced, is_private
 from emporium.local.errors import LocalError
 from emporium.local.folder import FORCED_ROLE, StoreFolder, read_json, read_store, write_json
 from emporium.local.launcher import Launcher
@@ -65,6 +66,7 @@ from emporium.replication.policies import policy_of
 from emporium.replication.voters import majority
 from emporium.replication.wire import Unsupported
 from emporium.storage._decimals_file import record_decimals
+from emporium.storage._private_file import is_marked_private, record_private
 from emporium.storage.backup import (
     VERSIONS,
     Backup,
@@ -266,6 +268,9 @@ def _take_backup(
 
 def _settings(folder: StoreFolder) -> dict[str, str]:
     recorded = read_json(folder.settings_file) or {}
+    replicas = folder.directories.values() if isinstance(folder, StandaloneFolder) else ()
+    if any(map(is_marked_private, replicas)):
+        recorded |= PRIVATE
     return {name: value for name, value in recorded.items() if name != "format"}
 
 
@@ -541,8 +546,10 @@ def restore(
     store |= modes.as_record(backup.modes | chosen) | decimals_record(backup.price_decimals)
     store["settings_restored"] = backup.catalog.version >= _ALL_SETTINGS_VERSION
     settings = _portable(backup.settings) | _settings(folder)
+    if is_private(backup.settings):
+        settings |= PRIVATE
     try:
-        done = _replace_groups(folder, backup, progress)
+        done = _replace_groups(folder, backup, progress, private=is_private(settings))
         write_json(folder.store_file, {**store, "made": f"the backup of {backup.made}"})
         if settings:
             write_json(folder.settings_file, fenced(settings))
@@ -556,7 +563,9 @@ def restore(
     return done
 
 
-def _replace_groups(folder: StoreFolder, backup: StoreBackup, progress: Progress) -> list[str]:
+def _replace_groups(
+    folder: StoreFolder, backup: StoreBackup, progress: Progress, *, private: bool
+) -> list[str]:
     """Stage both groups, then replace them. The marker keeps a mix of old and new from starting."""
     with contextlib.ExitStack() as stack:
         commits, tables = {}, dict[tuple[int, str], Path]()
@@ -573,7 +582,9 @@ def _replace_groups(folder: StoreFolder, backup: StoreBackup, progress: Progress
         for role, commit in commits.items():
             done += commit() + retire(folder.removed(role, backup.replicas[role]))
             for number in range(backup.replicas[role]):
-                record_decimals(folder.replica(f"{role}-{number}"), backup.price_decimals)
+                replica = folder.replica(f"{role}-{number}")
+                record_decimals(replica, backup.price_decimals)
+                record_private(replica, private=private)
         return done
 
 

@@ -1,0 +1,42 @@
+"""The empty file in a replica's directory that marks the data of a private store.
+
+Replicas that `up` did not start have no settings.json, so this file carries the setting into their
+backups, and from a restore to their first start.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+from emporium.ops._paths import exists
+from emporium.ops.errors import JournalError, SettingsError
+from emporium.ops.files import RESTORE, replace_file
+
+PRIVATE_FILE: Final = "private"
+
+
+def is_marked_private(directory: Path) -> bool:
+    """Whether the replica was private at its last start or restore."""
+    return exists(directory / PRIVATE_FILE)
+
+
+def record_private(directory: Path, *, private: bool) -> None:
+    """Create or delete the file. Raises JournalError."""
+    try:
+        if not private:
+            (directory / PRIVATE_FILE).unlink(missing_ok=True)
+        elif not is_marked_private(directory):
+            replace_file(directory / PRIVATE_FILE, "")
+    except OSError as error:
+        raise JournalError(f"cannot write {directory / PRIVATE_FILE}: {error}") from error
+
+
+def keep_private(directory: Path, *, private: bool) -> None:
+    """Check and record a starting replica's setting. Raises SettingsError and JournalError."""
+    if not private and is_marked_private(directory) and exists(directory / RESTORE):
+        raise SettingsError(
+            "the restored store is private; set EMPORIUM_PRIVATE=true on every process, or delete"
+            f" {directory / PRIVATE_FILE} to make it public"
+        )
+    record_private(directory, private=private)
