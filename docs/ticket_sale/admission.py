@@ -15,9 +15,11 @@ from tempfile import gettempdir
 from time import time
 from urllib.parse import urlsplit
 
-from flask import current_app, redirect, render_template, request
+from flask import Flask, Request, current_app, redirect, render_template, request
 from flask import session as cookie
+from flask.sessions import SecureCookieSession, SecureCookieSessionInterface
 from flask.typing import ResponseReturnValue
+from itsdangerous import BadSignature
 
 from billing import PAGE_PREFIX
 from common import HOLD_SECONDS, SHOP_URL, key_for, store
@@ -34,6 +36,19 @@ SCHEMA = """PRAGMA synchronous = OFF; PRAGMA journal_mode = PERSIST;
     CREATE INDEX IF NOT EXISTS by_time ON slots (done)"""
 TAKE = """INSERT INTO slots SELECT NULL, :address, :buyer, :done WHERE :most >
     (SELECT count(DISTINCT buyer) FROM slots WHERE address = :address AND buyer != :buyer)"""
+
+
+class BuyerCookies(SecureCookieSessionInterface):
+    """Accepts a cookie that is dated in the future, because the clock may have gone back."""
+
+    def open_session(self, app: Flask, request: Request) -> SecureCookieSession:
+        """Read the cookie, unless it is forged or too old."""
+        text = request.cookies.get(self.get_cookie_name(app), "")
+        with suppress(BadSignature):
+            data, signed = self.get_signing_serializer(app).loads(text, return_timestamp=True)
+            if time() <= (signed + app.permanent_session_lifetime).timestamp():
+                return self.session_class(data)
+        return self.session_class()
 
 
 def customer() -> str:
@@ -92,7 +107,8 @@ def hold_slot(buyer: str) -> Iterator[bool]:
         ).fetchall()
         if len(rows) >= HOLDS_PER_ADDRESS:
             for row, other, done in rows:
-                if done <= time() and not store.orders(customer=other, state="held"):
+                in_flight = 0 < done - time() <= IN_FLIGHT_SECONDS  # the clock may have gone back
+                if not in_flight and not store.orders(customer=other, state="held"):
                     db.execute("DELETE FROM slots WHERE id = ?", [row])
         taken = db.execute(TAKE, slot | {"done": time() + IN_FLIGHT_SECONDS})
         yield bool(taken.rowcount)

@@ -17,6 +17,7 @@ from emporium import Line, Refused, StoreError
 
 sys.path.insert(0, str(Path(__file__).parent))  # a WSGI server may start in another directory
 
+from admission import BuyerCookies
 from billing import check_key_secret, fulfil, hold_key, is_ours, order_of, release, session_of
 from common import (
     CHECKOUT_SECRET,
@@ -45,6 +46,7 @@ app.config.update(
     SESSION_REFRESH_EACH_REQUEST=False,  # a slow page view must not overwrite a newer cookie
     PERMANENT_SESSION_LIFETIME=365 * 24 * 3600,
 )
+app.session_interface = BuyerCookies()
 app.register_blueprint(page)
 app.register_blueprint(commands)
 check_currency()

@@ -4,6 +4,7 @@ import copy
 import gzip
 import re
 import threading
+import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
@@ -463,3 +464,22 @@ def test_a_form_that_the_proxy_has_given_up_holds_nothing(buyer):
     request = {"data": {buyer.item: 1}, "headers": {"X-Request-Start": "1000.5"}}
     buyer.browser.post("/cart", data=request["data"])
     assert (buyer.browser.post("/cart", **request).status_code, buyer.orders()) == (503, [])
+
+
+def test_buyers_keep_their_orders_when_the_clock_steps_back(buyer):
+    """Their cookies are then dated in the future."""
+    assert buyer.holds()
+    for _, _, name in list(buyer.browser._cookies):
+        if name != "buyer":  # the others expire soon
+            buyer.browser.delete_cookie(name, domain=HOST)
+    with mock.patch("time.time", return_value=time.time() - 3600):
+        assert states(buyer.reload()) == ["held"]
+
+
+def test_an_address_regains_its_slots_after_the_clock_steps_back(buyer, store):
+    """It may have two holds."""
+    with mock.patch("admission.time", return_value=time.time() + 3600):
+        assert buyer.holds() and buyer.other().holds()
+    for order in buyer.orders():
+        store.cancel(order.number, order.request_id)
+    assert buyer.other().holds()
