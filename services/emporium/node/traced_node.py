@@ -28,6 +28,7 @@ from emporium.ledger.records import order_count, places_order
 from emporium.node.node import Node
 from emporium.ops import errors
 from emporium.ops.telemetry import logs
+from emporium.ops.telemetry._best_effort import best_effort
 from emporium.ops.telemetry._key_digests import key_digest
 from emporium.ops.telemetry.tracing import Tracer, context_of, prefixed, sampled
 from emporium.replication import wire
@@ -93,6 +94,7 @@ class TracedNode:
 
     # --- what goes into a step ---
 
+    @best_effort
     def _received(self, event: object) -> None:
         match event:
             case Request(correlation_id=correlation_id, payload=payload):
@@ -131,6 +133,7 @@ class TracedNode:
 
     # --- what comes out of it ---
 
+    @best_effort
     def _log(self, effects: Effects) -> None:
         """Begin the spans of new entries at the leader; end those of entries that are committed, or
         whose leadership is over."""
@@ -153,6 +156,7 @@ class TracedNode:
                 waiting.append(append)
         self._appends = waiting
 
+    @best_effort
     def _caches(self, effects: Effects) -> None:
         """Begin the spans of invalidations; end those that nothing waits for any more."""
         for holder, message in effects.to_holders:
@@ -170,6 +174,7 @@ class TracedNode:
         for key in [key for key in self._invalidations if key[1] <= visible]:
             _end(self._invalidations, key, lease="ran out")
 
+    @best_effort
     def _messages(self, effects: Effects) -> None:
         """Send contexts along with takes; end the spans of requests that are answered."""
         for messages in effects.pushes.values():

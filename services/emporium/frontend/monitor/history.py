@@ -15,6 +15,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Final
 
+from msgspec.structs import replace
+
 from emporium.contracts.frontend_reports import HistoryChange, HistoryPart
 
 WINDOW_MS: Final = 600_000
@@ -95,6 +97,15 @@ class History:
         """Forget what is older than ten minutes, but not how it left things."""
         while self.changes and self.changes[0].at < now - WINDOW_MS:
             self._remember(self.changes.popleft())
+
+    def clock_stepped(self, now: int) -> None:
+        """Date nothing in the future, so that later changes follow earlier changes."""
+        self.began = min(self.began, now)
+        self._known = {
+            key: replace(each, at=min(each.at, now)) for key, each in self._known.items()
+        }
+        changes = (replace(each, at=min(each.at, now)) for each in self.changes)
+        self.changes = deque(changes, MOST_CHANGES)
 
     def _append(self, change: HistoryChange) -> None:
         if len(self.changes) == MOST_CHANGES:

@@ -37,6 +37,8 @@ REPORT_MS: Final = 250.0
 BACKLOG: Final = 256
 BACKLOG_MS: Final = 10_000
 """How long a frontend that doesn't keep the history remembers what it has observed itself."""
+_STEP_MS: Final = 1_000
+"""A greater difference between the wall clock and the monotonic clock in one tick is a step."""
 STOPPED_MS: Final = 450
 """How long nobody must have been able to buy before the store counts as stopped: the shortest gap,
 and the age that reports of other frontends have."""
@@ -94,6 +96,7 @@ class ClusterObserver:
         self._link, self._clock, self._viewers, self._caches = link, clock, viewers, caches
         self._verdict = verdict
         self._started, self._began = clock.stamp_ms(), clock.now_ms()
+        self._wall_ahead_ms = self._started - self._began
         self._reported_at = -REPORT_MS
         self._lock = threading.Lock()
         self._backlog: deque[ObservedChange] = deque(maxlen=BACKLOG)
@@ -116,6 +119,7 @@ class ClusterObserver:
     def tick(self) -> News:
         """Take everything in that is new."""
         now, stamp = self._clock.now_ms(), self._clock.stamp_ms()
+        self._follow_clock(now, stamp)
         reports = self.peers.reports(now)
         self.observe(self._view_changes(stamp))
         self.observe(self._process_changes(reports, stamp))
@@ -155,6 +159,18 @@ class ClusterObserver:
         return replace(own, lost=lost, at=min([own.at, *(each.checked_at for each in reports)]))
 
     # --- observing ---
+
+    def _follow_clock(self, now: float, stamp: int) -> None:
+        """Otherwise a step back would freeze the statistics, and a step forward look like a gap."""
+        step_ms, self._wall_ahead_ms = round(stamp - now - self._wall_ahead_ms), stamp - now
+        if abs(step_ms) <= _STEP_MS:
+            return
+        self.meter.clock_stepped()
+        with self._lock:
+            self.sales.clock_stepped(stamp)
+            self.history.clock_stepped(stamp)
+        self._no_leader_since = 0
+        self._started += min(step_ms, 0)  # a frontend that starts now must not seem the oldest
 
     def _view_changes(self, stamp: int) -> list[ObservedChange]:
         changes = self.cluster.changes(self._seen)

@@ -19,6 +19,7 @@ from emporium.frontend.monitor.latencies import bucket_of
 from emporium.http._overload.request_queue import arrival_ms
 from emporium.ops.clock import SYSTEM, Clock
 from emporium.ops.errors import ServiceError
+from emporium.ops.telemetry._best_effort import best_effort
 from emporium.ops.telemetry.metrics import FAILED, RECORDED, REFUSED, REPEATED, UNKNOWN
 
 SECOND_MS: Final = 1_000
@@ -82,7 +83,7 @@ class SalesMeter:
     ) -> None:
         """Nothing has been sold. `count` gets the outcome of each purchase, its reason, and its
         time in seconds (`ops.metrics`)."""
-        self._clock, self._count = clock, count
+        self._clock, self._count = clock, best_effort(count)
         self._lock = threading.Lock()
         self._seconds: dict[int, _Second] = {}
         self._under_way: dict[PurchaseTimer, None] = {}  # the oldest first
@@ -106,6 +107,7 @@ class SalesMeter:
         """Count a purchase that has failed before it was routed."""
         self._end(PurchaseTimer(self._clock.stamp_ms(), arrived=self._clock.now_ms()), error)
 
+    @best_effort
     def _end(self, timer: PurchaseTimer, error: BaseException | None) -> None:
         took_ms = self._clock.now_ms() - timer.arrived
         if error is None:
@@ -123,10 +125,20 @@ class SalesMeter:
         if isinstance(error, ServiceError):
             self._count(FAILED if error.definite else UNKNOWN, error.slug, took_ms / 1000)
 
+    @best_effort
     def read(self) -> None:
         """Count a read."""
         with self._lock:
             self._second(self._clock.stamp_ms()).reads += 1
+
+    def clock_stepped(self) -> None:
+        """Forget the times from before a step of the wall clock."""
+        with self._lock:
+            self._seconds.clear()
+            self._left_out = None
+            self._failed_since = self._kept_at = self.decided_at = 0
+            for timer in self._under_way:
+                timer.started = self._clock.stamp_ms()
 
     def _decide(self, timer: PurchaseTimer, took_ms: float) -> None:
         now, waiting = self._clock.stamp_ms(), self._waiting_since()
@@ -158,7 +170,7 @@ class SalesMeter:
         at = now - now % SECOND_MS
         if at not in self._seconds:
             self._seconds[at] = _Second()
-            for old in sorted(self._seconds)[: -KEPT_SECONDS - 1]:
+            for old in list(self._seconds)[: -KEPT_SECONDS - 1]:  # the clock may have gone back
                 del self._seconds[old]
         return self._seconds[at]
 

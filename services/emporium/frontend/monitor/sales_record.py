@@ -56,6 +56,15 @@ class SalesRecord:
         for second in seconds:
             self._close(second)
 
+    def clock_stepped(self, now: int) -> None:
+        """Forget the seconds that will come again. No gap spans the step."""
+        while self.seconds and self.seconds[-1].at > now - SECOND_MS:
+            self.seconds.pop()
+        while self.gaps and self.gaps[-1].end > now:
+            self.gaps.pop()
+        self._open.clear()
+        self._decided_at = 0
+
     def add(self, frontend: int, seconds: Iterable[SalesSecond]) -> None:
         """Take a frontend's seconds in. Those that are closed don't change any more."""
         closed = self.seconds[-1].at if self.seconds else 0
@@ -72,7 +81,7 @@ class SalesRecord:
         for at in range(first, last + 1, SECOND_MS):
             closed.append(_sum(at, list(self._open.get(at, {}).values())))
             gaps += self._close(closed[-1])
-        self._open = {at: each for at, each in self._open.items() if at > last}
+        self._open = {at: each for at, each in self._open.items() if last < at < now + WINDOW_MS}
         while self.gaps and self.gaps[0].end < now - WINDOW_MS:
             self.gaps.popleft()
         return closed, gaps

@@ -31,6 +31,7 @@ from emporium.frontend.routing.tries import MOST_TRIES, Tries
 from emporium.http._overload.request_queue import Line
 from emporium.ops import errors
 from emporium.ops.coroutines import blocking
+from emporium.ops.telemetry._best_effort import best_effort
 
 PurchaseOutcome = OrderRecorded | PurchaseRefused | PurchaseConflict
 CartOutcome = OrderResult | Rejection | PurchaseConflict
@@ -55,7 +56,7 @@ class Writer:
         self._cluster = cluster
         self._gate = SharedGate(gate, cluster.now_ms, loop_gate)
         self._timeout_ms = timeout_ms
-        self._meter, self._on_order = meter, on_order
+        self._meter, self._on_order = meter, best_effort(on_order)
 
     async def purchase_async(
         self, purchase: Purchase, *, in_turn: bool = False

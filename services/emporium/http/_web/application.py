@@ -28,6 +28,7 @@ from emporium.http._web.web import KEY_HEADER, LONGEST_ID, Counted, Limits, refu
 from emporium.ops import errors
 from emporium.ops.clock import SYSTEM
 from emporium.ops.telemetry import logs, tracing
+from emporium.ops.telemetry._best_effort import best_effort
 
 if TYPE_CHECKING:
     from _typeshed.wsgi import StartResponse, WSGIApplication, WSGIEnvironment
@@ -160,6 +161,7 @@ class Traced:
             self.record(environ, status, started, key)
         return answer
 
+    @best_effort
     def record(self, environ: WSGIEnvironment, status: int, started: float, key: str = "") -> None:
         """Count a response, and log it. Successful reads are logged only at level debug. `key` is
         the response's idempotency key, if it has one."""

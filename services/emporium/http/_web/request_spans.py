@@ -8,6 +8,7 @@ from http import HTTPMethod, HTTPStatus
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote
 
+from emporium.ops.telemetry._best_effort import best_effort
 from emporium.ops.telemetry._key_digests import without_keys
 from emporium.ops.telemetry.tracing import Tracer, context_of
 
@@ -69,5 +70,6 @@ def request_span(tracer: Tracer, environ: WSGIEnvironment) -> Iterator[Callable[
                 _set_path(span, environ["PATH_INFO"])
 
 
+@best_effort
 def _set_path(span: Span, path: str) -> None:
     span.set_attribute("url.path", quote(path, _IN_A_PATH, encoding="latin-1"))

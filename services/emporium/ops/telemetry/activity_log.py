@@ -23,6 +23,7 @@ from emporium.contracts.text import in_a_line
 from emporium.ops import files
 from emporium.ops.errors import SettingsError
 from emporium.ops.telemetry import logs
+from emporium.ops.telemetry._best_effort import best_effort
 from emporium.ops.terminal import show_everything
 
 QUEUE_LINES: Final = 10_000
@@ -95,6 +96,7 @@ class ActivityLog:
         self._thread = threading.Thread(target=self._run, name="activity-log", daemon=True)
         self._thread.start()
 
+    @best_effort
     def write(self, fact: object) -> None:
         """Queue the line of a fact; returns at once. A line end within becomes a space, and what
         could change how a terminal shows the line is escaped."""

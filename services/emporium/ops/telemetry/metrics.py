@@ -19,6 +19,7 @@ from prometheus_client.registry import Collector
 
 from emporium.ops import _certificate_files, _watched_files
 from emporium.ops.telemetry import logs
+from emporium.ops.telemetry._best_effort import best_effort
 from emporium.ops.telemetry._histograms import BatchHistogram
 from emporium.ops.telemetry.deferred import DeferredUpdates
 from emporium.ops.telemetry.deprecated_metrics import ExportedMetrics, deprecated_gauges
@@ -276,6 +277,7 @@ class ReplicaMetrics(Metrics):
             self._histogram("journal_sync_seconds", "Duration of a durable journal write", SECONDS)
         )
 
+    @best_effort
     def report(self, event: str, count: int = 1) -> None:
         """Count an event; it has one of a few fixed names."""
         if event == LEADERSHIP_OPEN:
@@ -283,12 +285,14 @@ class ReplicaMetrics(Metrics):
         else:
             self._events.labels(**self._labels, event=event).inc(count)
 
+    @best_effort
     def step(self, seconds: float, processor_seconds: float, events: int) -> None:
         """Time one step of the driver."""
         self._step(seconds)
         self._processor(processor_seconds)
         self._step_events(events)
 
+    @best_effort
     def sync(self, seconds: float) -> None:
         """Time one durable write."""
         self._sync(seconds)

@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Final
 from emporium.ops.errors import SettingsError
 from emporium.ops.lifecycle import PROCESS
 from emporium.ops.telemetry import logs
+from emporium.ops.telemetry._best_effort import best_effort
 from emporium.ops.telemetry._key_digests import without_keys
 from emporium.ops.telemetry.meanings import VERSION
 
@@ -76,6 +77,7 @@ class Tracer:
             prefixed(attributes),
         )
 
+    @best_effort
     def fail(self, span: Span, kind: str, description: str = "") -> None:
         """Mark a span as an error; `kind` is one of few words."""
         span.set_attribute("error.type", kind)

@@ -198,3 +198,27 @@ def test_without_the_catalog_a_purchase_has_no_state_and_a_cart_is_unavailable(m
     purchase = frontend.client.get("/v1/orders/2").json
     assert purchase["request_id"] == CART_KEY
     assert "state" not in purchase
+
+
+@pytest.mark.parametrize(
+    "broken",
+    [
+        "emporium.frontend.monitor.sales_meter.SalesMeter._second",
+        "emporium.http._web.request_log.add",
+    ],
+)
+def test_an_error_in_telemetry_is_logged_and_fails_no_order(broken, monkeypatch, caplog):
+    """The order has already been sold."""
+    caplog.set_level("INFO", "emporium")
+    monkeypatch.setattr(broken, Mock(side_effect=KeyError))
+    request = {"json": {"lines": [LINE]}, "headers": {"Idempotency-Key": CART_KEY}}
+    assert cart_frontend().client.post("/v1/orders", **request).status_code == 201
+    assert any(each.exc_info for each in caplog.records)
+
+
+def test_an_order_ends_although_its_metric_and_its_check_fail():
+    """It would otherwise count as downtime."""
+    meter = SalesMeter(count=(broken := Mock(side_effect=KeyError)))
+    writer = Writer(cart_frontend().cluster, RequestPermits(1).line(), 30_000, meter, broken)
+    assert writer.place(shop.PlaceOrder(CART_KEY, ()))[0].order == CART
+    assert not meter.waiting_since()

@@ -209,3 +209,34 @@ def test_a_group_without_a_leader_is_logged_as_that(caplog: pytest.LogCaptureFix
             connections.heartbeat("catalog", replica, leading=False, epoch=1)
     logged = [(each.getMessage(), vars(each)["fields"]) for each in caplog.records]
     assert ("no leader", {"of": "catalog"}) in logged
+
+
+@pytest.mark.parametrize("step_ms", [-3_600_000, -8_000, 60_000, 3_600_000])
+def test_statistics_go_on_after_a_clock_step(step_ms: int) -> None:
+    """The step happens during a purchase, and is no downtime. A later outage is."""
+    world = World(0, 1)
+    first, clock = world.frontends[0], world.clock
+
+    def sell(per_tick: int) -> None:
+        for _ in range(32):
+            for frontend in [*world.frontends.values()] * per_tick:
+                with frontend.meter.purchase():
+                    frontend.meter.read()
+            world.run(REPORT_MS)
+
+    sell(1)
+    world.lead(1, 2)
+    sell(1)
+    with first.meter.purchase():
+        clock.set_stamp(clock.stamp_ms() + step_ms)
+    sell(2)
+    assert first.observer.sales.figures()["purchases_per_second"] == 16
+    assert not any(first.observer.gap_seconds().values())
+    changes, late = first.changes(), world.start(2)
+    with first.meter.purchase():
+        world.run(2_000)
+        assert late.observer.stopped_since() == clock.stamp_ms() - 2_000
+    assert late.changes()[:-1] == changes
+    part = late.observer.part(0)
+    times = [each.at for each in (*part.known, *part.changes, *part.seconds)]
+    assert max(part.began, *times) <= clock.stamp_ms()

@@ -89,3 +89,11 @@ def test_an_error_has_only_the_digest_of_a_key() -> None:
         raise OutcomeUnknown(KEY)
     assert KEY not in span.to_json()
     assert loggable({}, KEY, 0) in span.to_json()
+
+
+def test_an_error_in_a_trace_fails_no_request(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The SDK contains its own errors."""
+    monkeypatch.setattr("emporium.http._web.request_spans.quote", None)
+    monkeypatch.setattr("emporium.ops.telemetry.tracing.without_keys", None)
+    span = span_of("POST", "/v1/orders", "503 Service Unavailable", "/v1/orders")
+    assert span.name == "POST /v1/orders"

@@ -165,3 +165,12 @@ def test_what_is_remembered_is_bounded(bench: Bench, monkeypatch: pytest.MonkeyP
         bench.step(Request(Waits(CONTEXT), purchase, 0.0))
     known = [bench.traced.context_for(SimpleNamespace(request_id=f"request-{n}")) for n in range(5)]
     assert [bool(each) for each in known] == [False, False, False, True, True]
+
+
+@pytest.mark.parametrize("broken", ["_keep", "_end"])
+def test_an_error_in_a_trace_loses_no_reply(broken: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It would stop the replica."""
+    monkeypatch.setattr(traced_node, broken, None)
+    bench, waits = Bench(), Waits(CONTEXT)
+    bench.node.effects = effects = Effects(replies=[Reply(waits, "sold")])
+    assert bench.step(Request(waits, PURCHASE, 0.0)) is effects

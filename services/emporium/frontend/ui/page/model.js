@@ -27,8 +27,21 @@ let ahead = 0; // ms by which the store's clock is ahead of the browser's
 /** Now, by the store's clock, in ms since 1970. */
 export const storeNow = () => Date.now() + ahead;
 
+const STEP_MS = 5000; // more than a response is delayed
+const timeOf = ({ at }) => (typeof at === "number" ? at : Date.parse(at));
+
+/** After the store's clock has stepped back, nothing may be dated in the future. */
+function rewind(now) {
+  model.from &&= Math.min(model.from, now);
+  model.changes = model.changes.map((change) => ({ ...change, at: Math.min(change.at, now) }));
+  model.seconds = model.seconds.filter(({ at }) => at < now);
+  model.gaps = model.gaps.filter(({ to }) => to < now);
+}
+
 export function takeCluster(cluster) {
-  ahead = (typeof cluster.at === "number" ? cluster.at : Date.parse(cluster.at)) - Date.now();
+  const now = timeOf(cluster);
+  if (model.cluster && now < timeOf(model.cluster) - STEP_MS) rewind(now);
+  ahead = now - Date.now();
   model.cluster = cluster;
   emit("cluster", cluster);
 }
