@@ -1,4 +1,4 @@
-"""`emporium reset-clock` with real processes."""
+"""Clock resets with real processes."""
 
 import contextlib
 import json
@@ -14,6 +14,7 @@ from emporium.local.folder import StoreFolder
 from tests.support.archived_shop import Shop
 from tests.support.level_3 import call, sender
 from tests.support.up_process import Up, config_text
+from tests.support.waiting import eventually
 
 YEAR_S = 365 * 86_400
 
@@ -50,7 +51,7 @@ def test_a_store_that_is_a_year_ahead_is_repaired_for_good(tmp_path, run):
     shop.sell(hold_seconds=3_600)
     with open_target(str(old)) as objects:
         assert shop.archiver(objects).sync()
-    with restored(old, "--archive", archive):
+    with restored(old, "--archive", archive, "--clock-reset", "manual"):
         assert "upgrade finalize" in run("reset-clock", "--yes", code=1).err
         run("upgrade", "finalize")
         run("reset-clock", code=2)
@@ -64,3 +65,22 @@ def test_a_store_that_is_a_year_ahead_is_repaired_for_good(tmp_path, run):
     for source in (archive, tmp_path / "backup"):
         with restored(source):
             run("buy", "ticket")
+
+
+@pytest.mark.acceptance
+def test_a_store_repairs_its_time_by_default(tmp_path, run):
+    """It starts a year ahead, with a hold of an hour."""
+    data, archive, config = (tmp_path / name for name in ("data", "archive", "config"))
+    config.write_text(config_text({"frontend": 1, "catalog": 1, "order": 1}))
+    shop = Shop(now=1000 * int(time.time() + YEAR_S))
+    shop.sell(hold_seconds=3_600)
+    with open_target(str(archive)) as objects:
+        assert shop.archiver(objects).sync()
+    run("restore", archive, "--yes", data=data)
+    up = Up("--data", str(data), "--config", str(config))
+    try:
+        up.ready()
+        hold = partial(call, sender(LocalCluster.running(StoreFolder(data))), "GET /v1/orders/1")
+        eventually(lambda: 3_400 < ahead_s(hold()["expires_at"]) < 3_610, "the reset")
+    finally:
+        up.close([])

@@ -138,7 +138,11 @@ class Replica:
             machine = CatalogState(self.journal.table)
             tiny = TINY_TABLE if plan.small_limits and plan.level == levels.NEWEST else {}
             service = CatalogService(
-                machine, restock=plan.automatic, brief_refusal_ms=BRIEF_MS, **tiny
+                machine,
+                restock=plan.automatic,
+                brief_refusal_ms=BRIEF_MS,
+                follow_clocks=True,
+                **tiny,
             )
         else:
             machine = OrderState(self.journal.table)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from emporium.contracts import shop_limits
 from emporium.contracts._extended import attributes_of
@@ -11,7 +12,7 @@ from emporium.contracts.events import EXPIRED, ItemBatch
 from emporium.contracts.limits import LINEARIZABLE
 from emporium.contracts.shop_requests import ListOrders, ReadFeed
 from emporium.lab.checkers import shop
-from emporium.lab.checkers.shop_history import SeenOrder
+from emporium.lab.checkers.shop_history import Event, Page, SeenOrder
 from emporium.lab.checkers.shop_model import ShopModel
 from tests.simulation.plan import ITEMS
 from tests.simulation.shop_recorder import events_of
@@ -31,13 +32,17 @@ def check_shop(store):
     catalogs = [each.machine for each in store.replicas["catalog"] if each.alive]
     catalog = max(catalogs, key=lambda machine: machine.ledger.length)
     events = [each for entry in entries for each in events_of(entry, _key(store, catalog, entry))]
+    calls = store.recorder.calls()
+    if catalog.ledger.shifts.last_row:
+        rows = [entry.position for entry in entries for _ in events_of(entry)]
+        calls, events = _in_log_time(catalog.ledger, rows, calls, events)
     baseline = len(ITEMS) + len(old_sales(catalog.ledger))
     legacy = 0 if store.plan.starts_with_events else baseline
     model = ShopModel(
         legacy=legacy, max_holds=shop_limits.MAX_OPEN_HOLDS, level_5=store.plan.level == 5
     )
     finding = shop.check(
-        store.recorder.calls(),
+        calls,
         events,
         model=model,
         complete_after=baseline,
@@ -50,6 +55,32 @@ def check_shop(store):
     notable = list(_notable(model))
     store.world.counts.update(notable)
     store.world.counts["level_5_after_upgrade"] += bool(notable and store.plan.finalize_ms)
+
+
+def _in_log_time(ledger, rows, calls, events):
+    """Undo the clock resets, because the model has one time scale. A response may show a deadline
+    with any shift since its order. Sale windows cannot be converted."""
+    converted, deadlines = [], {}
+    for row, event in zip(rows, events, strict=True):
+        shift, subject = ledger.shifts.at(row), event.subject
+        if isinstance(subject, SeenOrder) and subject.expires_at:
+            subject = replace(subject, expires_at=(end := subject.expires_at - shift))
+            for later in set(map(ledger.shifts.at, range(row, ledger.length + 1))):
+                deadlines[subject.number, end + later] = end
+        converted.append(replace(event, at=event.at and event.at - shift, subject=subject))
+    by_event = dict(zip(events, converted, strict=True))
+
+    def convert(seen):
+        match seen:
+            case Page():
+                return replace(seen, values=tuple(map(convert, seen.values)))
+            case Event():
+                return by_event.get(seen, seen)
+            case SeenOrder(number=number, expires_at=end):
+                return replace(seen, expires_at=deadlines.get((number, end), end))
+        return seen
+
+    return [replace(call, response=convert(call.response)) for call in calls], converted
 
 
 def _notable(model: ShopModel) -> Iterator[str]:

@@ -126,7 +126,7 @@ def _overdue_holds(store: Store) -> str:
     leader = store.leader("catalog")
     if leader is None or not leader.machine.has_events:
         return ""
-    now = _node(leader).core.heartbeat().stamp
+    now = _node(leader).core.heartbeat().stamp + leader.machine.clock_shift
     orders = _all_orders(leader.machine.ledger)
     overdue = [each.number for each in orders if each.state == HELD and each.expires_at < now]
     return f"the holds {overdue} have not expired" if overdue else ""
