@@ -6,8 +6,10 @@ repeatedly and concurrently.
 
 import logging
 import os
+import re
 import sys
 from collections.abc import Callable, Iterable, Iterator
+from urllib.parse import urlencode
 
 import click
 import stripe
@@ -129,8 +131,8 @@ def hold_key(reference: str) -> str:
 
 def check_key_secret() -> None:
     """Exit if the page's first order has another secret. Its payment could not be settled."""
-    after = os.environ.get("KEY_SECRET_AFTER", "0")
-    for order in store.get(f"/v1/orders?after={after}")["orders"]:  # only the first page
+    query = urlencode({"after": os.environ.get("KEY_SECRET_AFTER", "0")})
+    for order in store.get(f"/v1/orders?{query}")["orders"]:  # only the first page
         if (key := order["request_id"]).startswith(PAGE_PREFIX):
             if key == hold_key(key.rpartition(".")[0]):
                 return
@@ -138,6 +140,13 @@ def check_key_secret() -> None:
                 f"order {order['number']} was placed with another KEY_SECRET. Restore it, or,"
                 " after its last refund, set KEY_SECRET_AFTER to the number of its last order."
             )
+
+
+def read_session(session_id: str) -> Session:
+    """The session with an id from outside. Stripe's library would leave "" or ".." in its path."""
+    if not re.fullmatch(r"cs_\w{1,250}", session_id, re.ASCII):
+        raise stripe.InvalidRequestError(f"{session_id!r} is not a session id (cs_...)", "id")
+    return payments.checkout.sessions.retrieve(session_id)
 
 
 def is_for(session: Session, order: Order) -> bool:

@@ -16,6 +16,7 @@ from billing import (
     is_ours,
     order_of,
     payments,
+    read_session,
     refund_totals,
     release,
     replace,
@@ -44,7 +45,7 @@ def plain_errors() -> Iterator[None]:
 @plain_errors()
 def refund(session_id: str, keep: tuple[tuple[str, int], ...]) -> None:
     """Refund all tickets of a payment except those to keep. It is safe to repeat."""
-    session, kept = payments.checkout.sessions.retrieve(session_id), Counter()
+    session, kept = read_session(session_id), Counter()
     for item, quantity in keep:
         kept[item] += quantity
     if not is_ours(session) or session.payment_status != "paid":

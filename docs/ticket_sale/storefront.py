@@ -2,7 +2,6 @@
 
 import gzip
 import random
-import re
 import sqlite3
 from base64 import b64encode
 from contextlib import nullcontext, suppress
@@ -30,7 +29,7 @@ from stripe.checkout import Session
 from emporium import Line, Refused, StoreError
 
 from admission import customer, hold_slot, passes_challenge, sign_in
-from billing import fulfil, is_ours, order_of, payments
+from billing import fulfil, is_ours, order_of, read_session
 from carts import Cart
 from common import SHOP_URL, money, store, timestamp
 from offers import MAX_QUANTITY, Offers
@@ -229,10 +228,9 @@ def pay() -> ResponseReturnValue:
 
 def find_session(session_id: str) -> Session | None:
     """This shop's session with an id that a visitor has sent."""
-    if re.fullmatch(r"cs_\w{1,250}", session_id, re.ASCII):
-        with suppress(stripe.InvalidRequestError):
-            session = payments.checkout.sessions.retrieve(session_id)
-            return session if is_ours(session) else None
+    with suppress(stripe.InvalidRequestError):
+        session = read_session(session_id)
+        return session if is_ours(session) else None
     return None
 
 

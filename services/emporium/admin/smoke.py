@@ -15,9 +15,9 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any, Final
-from urllib.parse import quote
 
 from emporium.admin._public_ports import PublicPorts
+from emporium.client._paths import path_to
 from emporium.client._tls import trusting
 from emporium.client.addresses import direct_request
 from emporium.client.shops import shop_of
@@ -58,8 +58,8 @@ def find_problems(get: Get, outside: IsOutside = never_outside) -> list[str]:
         if not items:
             return [*problems, "the store has no items"]
         item = str(items[0]["item"])
-        get(f"/v1/items/{quote(item)}?read=linearizable")
-        path = f"{item_route(cluster.get('edition', ''))}{quote(item)}"
+        get(path_to("/v1/items/{}", item, read="linearizable"))
+        path = path_to(item_route(cluster.get("edition", "")) + "{}", item)
         if "error" in get(path):  # the toy stores of the course designs put errors into a 200
             problems.append(f"{path} did not return the item")
     except (OSError, ValueError, KeyError, TypeError) as error:

@@ -24,6 +24,7 @@ from typing import Final
 import requests
 
 from emporium.admin._public_ports import PLAIN, PublicPorts
+from emporium.client._paths import path_to
 from emporium.contracts.roles import GROUPS
 from emporium.ops.config import settings
 from emporium.ops.errors import SettingsError
@@ -74,7 +75,7 @@ class Group:
                 answer = self.ports.request(
                     "PUT" if voter else "DELETE",
                     address,
-                    f"/v1/voters/{replica}",
+                    path_to("/v1/voters/{}", replica),
                     headers={"Authorization": f"Bearer {self.token}"},
                     timeout=ANSWER_S,
                 )

@@ -11,6 +11,7 @@ from itertools import islice
 from typing import Final, NamedTuple
 
 from emporium.cli._order_search import Progress, scan
+from emporium.client._paths import path_to
 from emporium.client.http_client import Client, Line, OrderOutcome, Refused, StoreError, Unknown
 from emporium.client.orders import BUY, Order, order_from
 from emporium.contracts.events import CANCELLED, CONFIRMED, HELD
@@ -80,7 +81,7 @@ class ItemCancellation:
         """Every refund of the items, whoever caused it, oldest first."""
         found, own = [], {each.order for each in self.removed}
         for order, amount in self._reductions():
-            response = self._store.get(f"/v1/orders/{order.number}/history")
+            response = self._store.get(path_to("/v1/orders/{}/history", order.number))
             if "history" not in response:
                 raise StoreError(f"order {order.number}: {response.get('detail')}")
             times = {each["state"]: each["at"] for each in response["history"]}

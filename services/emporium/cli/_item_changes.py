@@ -18,6 +18,7 @@ from emporium.admin._importing.earlier_sales import (
 from emporium.admin._importing.rule_changes import retitled
 from emporium.cli._selection.advice import complete
 from emporium.cli.console import Console
+from emporium.client._paths import path_to
 from emporium.client.catalog import ReadItem, item_from
 from emporium.client.http_client import Client, RejectedError, StoreError
 from emporium.contracts._attributes import OCCUPANCY_LEVEL
@@ -35,7 +36,7 @@ def edit(store: Client, name: str, fields: Mapping[str, Any], *, deduct: bool) -
     """Set the `fields` that are not None. Raises StoreError."""
     uses = fields["uses"] or {}
     effect = forecast(store, {} if fields["uses"] is None else {name: uses})
-    found = (store.get(f"/v1/items/{each}") for each in effect.rooms)
+    found = (store.get(path_to("/v1/items/{}", each)) for each in effect.rooms)
     rooms = {each["item"]: each for each in found if "stock" in each}  # a recovery can lose a room
     flags = {each: {"item": each, DEDUCT: True} for each in uses if deduct}
     notices = [effect.notice(room | flags.get(each, {})) for each, room in rooms.items()]

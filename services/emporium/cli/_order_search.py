@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
-from urllib.parse import urlencode
 
 from emporium.cli._item_users import listed, users_of
+from emporium.client._paths import path_to
 from emporium.client.http_client import Client, StoreError
 
 Progress = Callable[[str], None]
@@ -23,7 +23,7 @@ def scan(
     route, cursor = ("/v1/ledger", "before") if newest_first else ("/v1/orders", "after")
     given = {name: value for name, value in query.items() if value}
     while True:
-        page = store.get(f"{route}?{urlencode(given)}")
+        page = store.get(path_to(route, **given))
         if "orders" not in page:
             raise StoreError(f"cannot list the orders: {page.get('detail')}")
         yield from page["orders"]

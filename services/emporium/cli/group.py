@@ -22,6 +22,7 @@ from emporium.cli.options import Commands, add_json, folder_of
 from emporium.cli.shop import operate
 from emporium.cli.store_client import token_hint
 from emporium.client import _tls
+from emporium.client._paths import path_to
 from emporium.client.addresses import base_url
 from emporium.contracts.roles import GROUPS
 from emporium.local.errors import CommandLineError, LocalError
@@ -95,7 +96,7 @@ def register(commands: Commands) -> None:
 
 def run_switchover(arguments: argparse.Namespace, console: Console) -> int:
     """Have another replica lead."""
-    path = f"/v1/cluster/leaders/{arguments.role}"
+    path = path_to("/v1/cluster/leaders/{}", arguments.role)
     led = operate(arguments, "PUT", path, {"id": arguments.to})
     text = f"{led['role']}-{led['id']} is the leader in epoch {led['epoch']}"
     console.line(json.dumps(led) if arguments.json else text)

@@ -225,6 +225,8 @@ class Call:
     async def _attempt(
         self, method: str, path: str, request_id: str, body: Mapping[str, Any] | None
     ) -> tuple[HttpAnswer | None, str]:
+        if path[:1] not in ("", "/", "?"):  # it would become part of the host
+            raise ValueError(f"the path must start with /, not {path[0]!r}")
         headers = {KEY_HEADER: request_id} if request_id else {}
         frontend = self._shared.urls[self.current]
         try:

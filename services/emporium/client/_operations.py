@@ -8,13 +8,13 @@ from collections.abc import Callable, Coroutine, Iterable, Mapping
 from functools import partial, update_wrapper
 from http import HTTPStatus
 from typing import Any, Concatenate, Literal, ParamSpec, TypeVar, Unpack, cast
-from urllib.parse import quote, urlencode
 
 import msgspec
 
 from emporium.client import outcomes, responses
 from emporium.client._attribute_fields import keywords, sent
 from emporium.client._calls import Call
+from emporium.client._paths import path_to
 from emporium.client._redaction import without_keys
 from emporium.client._types import CartKeywords, EditKeywords, ItemKeywords, Reason
 from emporium.client.catalog import Availability, ReadItem, item_from, request_item
@@ -147,7 +147,7 @@ class Operations(Call):
         deadline_s: float | None,
         **body: object,
     ) -> OrderOutcome:
-        path = f"/v1/orders/{number}/{action}{_naming(request_id)}"
+        path = path_to("/v1/orders/{}/{}", number, action, **_naming(request_id))
         judge = partial(outcomes.of_transition, number, state)
         return await self._decide("POST", path, _given(**body), judge, request_id, deadline_s)
 
@@ -201,15 +201,12 @@ class Operations(Call):
         the store knows no decision yet, so a request in flight may still succeed. Raises
         StoreError."""
         self.limit(deadline_s)
-        unroutable = "/" in request_id or not request_id
-        found = (
-            await self._answer_to(f"/v1/purchases/{quote(request_id)}", any_route=unroutable)
-        ).body
+        found = (await self._answer_to(path_to("/v1/purchases/{}", request_id))).body
         if found.get("state") == "refused":
             return Refused(request_id, cast("Reason", str(found.get("reason"))))
         if found.get("state") != "recorded":
             return Unknown(request_id, str(found.get("detail", "no decision is known")))
-        order, _ = await self.read(f"/v1/orders/{found['number']}{_naming(request_id)}")
+        order, _ = await self.read(path_to("/v1/orders/{}", found["number"], **_naming(request_id)))
         if order.get("request_id") != request_id:
             raise StoreError(f"order {order['number']} does not belong to {request_id}")
         return outcomes.recorded(order, repeated=True)
@@ -222,14 +219,15 @@ class Operations(Call):
         """Read one item. `read` is the read level: `linearizable`, `primary` or `local`. Raises
         ItemNotFoundError and other StoreErrors."""
         self.limit(deadline_s)
-        fields, cached = await self.read(f"/v1/items/{quote(item)}?read={read}", ItemNotFoundError)
+        path = path_to("/v1/items/{}", item, read=read)
+        fields, cached = await self.read(path, ItemNotFoundError)
         return item_from(fields, cached=cached)
 
     async def revision(self, item: str, deadline_s: float | None = None) -> str:
         """The item's revision, for `change(if_revision=...)`. Read it before the values that the
         change depends on. It needs a token. Raises ItemNotFoundError and other StoreErrors."""
         self.limit(deadline_s)
-        sales, _ = await self.read(f"/v1/sales?items={quote(item)}", ItemNotFoundError)
+        sales, _ = await self.read(path_to("/v1/sales", items=item), ItemNotFoundError)
         try:
             revisions = {each["item"]["item"]: each.get("revision") for each in sales["items"]}
         except (KeyError, TypeError) as error:
@@ -250,8 +248,8 @@ class Operations(Call):
         found: dict[str, object] = {}
         self.limit(deadline_s)
         for first in range(0, len(names), _MAX_NAMED_ITEMS):
-            named = quote(",".join(names[first : first + _MAX_NAMED_ITEMS]), safe=",")
-            page, _ = await self.read(f"/v1/availability?items={named}", ItemNotFoundError)
+            named = ",".join(names[first : first + _MAX_NAMED_ITEMS])
+            page, _ = await self.read(path_to("/v1/availability", items=named), ItemNotFoundError)
             found |= {each["item"]: each for each in page["items"]}
         try:
             return msgspec.convert([found[name] for name in names], list[Availability])
@@ -287,7 +285,7 @@ class Operations(Call):
     async def _items(self, query: dict[str, Any], limit: int | None = None) -> list[ReadItem]:
         found: list[ReadItem] = []
         while limit is None or len(found) < limit:
-            page, cached = await self.read(f"/v1/items?{urlencode(query)}")
+            page, cached = await self.read(path_to("/v1/items", **query))
             found += (item_from(each, cached=cached) for each in page["items"])
             if not page["next"]:
                 break
@@ -302,7 +300,7 @@ class Operations(Call):
         """Read an order, or return None if it does not exist. A private order needs its
         `request_id` or a token. Raises StoreError."""
         self.limit(deadline_s)
-        answer = await self._answer_to(f"/v1/orders/{number}{_naming(request_id)}")
+        answer = await self._answer_to(path_to("/v1/orders/{}", number, **_naming(request_id)))
         if answer.status == HTTPStatus.OK:
             return order_from(answer.body)
         if responses.problem_of(answer) == "not-found" or answer.body.get("field") == "number":
@@ -326,7 +324,7 @@ class Operations(Call):
         found: list[Order] = []
         self.limit(deadline_s)
         while True:
-            page, _ = await self.read(f"/v1/orders?{urlencode({'after': after} | filters)}")
+            page, _ = await self.read(path_to("/v1/orders", after=after, **filters))
             found += map(order_from, page["orders"])
             # Earlier releases have no `next`; their list ends with an empty page.
             following = page.get("next", found[-1].number if page["orders"] else None)
@@ -345,13 +343,13 @@ class Operations(Call):
         query, answer = _given(after=after or None), None
         self.limit(deadline_s)
         if wait_s:
-            path = f"/v1/events?{urlencode(query | {'wait': wait_s})}"
+            path = path_to("/v1/events", **query, wait=wait_s)
             answer = await self.long_poll(path, wait_s)
             if answer is None or _is_transient(answer) or not responses.is_about(answer, path):
                 await self.next_frontend(answer)
                 answer = None
         # Retries do not wait again, which could exceed the deadline in a healthy store.
-        answer = answer or await self._answer_to(f"/v1/events?{urlencode(query)}")
+        answer = answer or await self._answer_to(path_to("/v1/events", **query))
         if answer.status == HTTPStatus.GONE:
             raise CursorInvalidError(responses.detail_of(answer))
         if answer.status != HTTPStatus.OK:
@@ -360,7 +358,8 @@ class Operations(Call):
 
     async def get(self, path: str, deadline_s: float | None = None) -> dict[str, Any]:
         """The JSON object at a route, or the store's 4xx error document about it, with retries
-        after 5xx. Raises StoreError for any other response."""
+        after 5xx. Raises StoreError for any other response. `path` is sent as it is, so never build
+        it from unchecked input."""
         self.limit(deadline_s)
         return (await self._answer_to(path, any_route=True)).body
 
@@ -472,7 +471,7 @@ class Operations(Call):
         fields = _given(price=price, restock=restock, stock=stock, title=title, topic=topic)
         named = {**attributes, "on_sale": on_sale, "limit_per_customer": limit_per_customer}
         body = request_item(fields | keywords(named, EDIT_ATTRIBUTES))
-        path = f"/v1/items/{quote(item)}"
+        path = path_to("/v1/items/{}", item)
         return await self._write("PATCH", path, body, f"item {item}", request_id, deadline_s)
 
     async def _write_batch(
@@ -587,9 +586,9 @@ def _is_transient(answer: HttpAnswer) -> bool:
     return answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR or answer.status in busy
 
 
-def _naming(request_id: str) -> str:
+def _naming(request_id: str) -> dict[str, str]:
     """The query that names an order by its key. HTTP strips a key that is sent as a header."""
-    return f"?request_id={quote(request_id.strip())}" if request_id else ""
+    return {"request_id": request_id.strip()} if request_id else {}
 
 
 def _given(**fields: object) -> dict[str, Any]:

@@ -9,6 +9,7 @@ from http import HTTPStatus
 from typing import Any, Final, NoReturn, cast
 
 from emporium.client import responses
+from emporium.client._paths import path_to
 from emporium.client._types import OrderState, Reason, RefusedState
 from emporium.client._unwrap import Placed, mark_as_requested
 from emporium.client.errors import NoAnswerError, RejectedError
@@ -108,7 +109,7 @@ def of_cart(request: Mapping[str, Any], answer: HttpAnswer, key: str) -> Order |
 
 def of_transition(number: int, state: str, answer: HttpAnswer, key: str) -> Order | Refused | None:
     """The outcome of a request to move an order to `state`."""
-    if not responses.is_about(answer, f"/v1/orders/{number}"):
+    if not responses.is_about(answer, path_to("/v1/orders/{}", number)):
         return None
     if answer.status == HTTPStatus.OK:
         if answer.body.get("state") != state:

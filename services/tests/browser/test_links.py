@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import Any
-from urllib.parse import quote, urlsplit
+from urllib.parse import quote, unquote, urlsplit
 
 from tests.browser.browsing import Browser, reaches, says
 from tests.browser.staff import NOTICE, agree, figures_are, inspect, press
@@ -73,3 +74,13 @@ def test_linked_purchases_are_only_read(browser: Browser, fake: FakeFrontend, ad
         page.locator(f'[data-key="{KEY}"] [name="retry"]').click()
         page.wait_for_selector(f'[data-key="{KEY}"] .state.order')
         assert sent == [("/v1/orders", KEY)]
+
+
+def test_a_linked_id_stays_in_its_route(browser: Browser, address: str) -> None:
+    """A browser resolves dots, and the server decodes a slash before it routes."""
+    with browser.visit(f"{address}?view=item&id=1", shows=".tiles dd") as page:
+        for text in ("1/history", "..", ".", ""):
+            with page.expect_request(re.compile(r"/v1/(orders|$)")) as sent:
+                page.goto(f"{address}?view=order&id={text}")
+            assert re.fullmatch(r"/v1/orders/[^/]+", unquote(urlsplit(sent.value.url).path))
+            page.wait_for_selector('.problem[data-state="rejected"]')

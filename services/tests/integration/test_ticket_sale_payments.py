@@ -295,3 +295,11 @@ def test_another_key_secret_stops_the_start(shop):
     shop.deploy(KEY_SECRET="new", KEY_SECRET_AFTER="1").cart("web:bob")
     with pytest.raises(SystemExit, match="WEBHOOK_SECRET"):
         shop.deploy(WEBHOOK_SECRET="")
+
+
+def test_only_a_session_id_is_sent_to_stripe(shop):
+    """Stripe's library leaves an empty id and dots in the path."""
+    with mock.patch.object(shop.billing.payments.checkout.sessions, "retrieve") as retrieve:
+        for text in ("", ".", "..", "cs_1/line_items"):
+            assert shop.staff("refund", text) == 1
+    retrieve.assert_not_called()

@@ -20,7 +20,7 @@ def forward(shop: Frontend, prefix: str = "") -> Step:
     """Pass the request on, without the prefix of its path."""
 
     def step(request: Request) -> Response:
-        environ = request.environ | {"PATH_INFO": request.path.removeprefix(prefix)}
+        environ = request.environ | {"PATH_INFO": request.environ["PATH_INFO"].removeprefix(prefix)}
         return Response.from_app(shop.client.application, environ, buffered=True)
 
     return step

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import Any, Final
 
+from emporium.client._paths import path_to
 from emporium.client.http_client import Client, ReadItem, StoreError
 from emporium.contracts._attributes import OCCUPANCY_LEVEL
 
@@ -133,7 +134,7 @@ def sales_of(client: Client, names: list[str]) -> Iterator[dict[str, Any]]:
     """The entries of /v1/sales for these items. Raises StoreError."""
     for start in range(0, len(names), _PAGE_ITEMS):
         page = names[start : start + _PAGE_ITEMS]
-        report = client.get(f"/v1/sales?items={','.join(page)}")
+        report = client.get(path_to("/v1/sales", items=",".join(page)))
         if report.get("status") == HTTPStatus.CONFLICT:  # below feature level 5, nothing is used
             return
         if "items" not in report:

@@ -5,15 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterator
 from http import HTTPStatus
 
+from emporium.client._paths import path_to
 from emporium.client.http_client import Client, StoreError
 from emporium.local.errors import LocalError
 
 
 def exported_pages(client: Client) -> Iterator[tuple[str, int]]:
     """The parts of the file, each with its number of items. Raises StoreError and LocalError."""
-    query = ""
+    after = None
     while True:
-        page = client.get(f"/v1/item-export{query}")
+        page = client.get(path_to("/v1/item-export", after=after))
         if page.get("status") in {HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT}:
             raise LocalError(
                 f"the store cannot export its items: {page.get('detail')}",
@@ -24,6 +25,6 @@ def exported_pages(client: Client) -> Iterator[tuple[str, int]]:
         yield page["csv"], page["count"]
         if not page["next"]:
             return
-        former, query = query, f"?after={page['next']}"
-        if query == former:
+        former, after = after, page["next"]
+        if after == former:
             raise StoreError("/v1/item-export: received the same page twice")

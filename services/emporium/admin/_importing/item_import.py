@@ -19,6 +19,7 @@ from emporium.admin._importing.earlier_sales import deducted, forecast, sales_of
 from emporium.admin._importing.edited_cells import Version, version_of
 from emporium.admin._importing.import_plan import ImportPlan, ItemWrite, plan_import
 from emporium.admin._importing.write_order import Step, steps_of
+from emporium.client._paths import path_to
 from emporium.client.catalog import item_from
 from emporium.client.http_client import Client, ReadItem, RejectedError, StoreError
 from emporium.editions.item_files.drafts import ItemFile
@@ -86,11 +87,12 @@ class ItemImport:
         return units
 
     def _audited(self) -> Iterator[dict[str, Any]]:
-        query = "limit=1000"
-        while query:
-            page = self._client.get(f"/v1/audit?{query}", _AUDIT_S)
+        after = None
+        while True:
+            page = self._client.get(path_to("/v1/audit", limit=1000, after=after), _AUDIT_S)
             yield from page.get("items", ())
-            query = f"limit=1000&after={page['next']}" if page.get("next") else ""
+            if not (after := page.get("next")):
+                return
 
     def _versions(self, names: list[str]) -> dict[str, Version]:
         found = {}

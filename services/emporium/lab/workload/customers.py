@@ -17,9 +17,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Any
-from urllib.parse import quote
 
 from emporium.client import responses
+from emporium.client._paths import path_to
 from emporium.client.http_client import Client, HttpAnswer, StoreError
 from emporium.client.orders import BUY, SELL
 from emporium.client.shops import read_answer, shop_of
@@ -129,7 +129,7 @@ class _Customer:
     def look_up(self) -> None:
         """Look up a random item, and trade it with probability p."""
         name = self._chance.choice(self._visit.items)
-        status, found = self._ask(LOOKUP, "GET", f"{self._shop.items}{quote(name)}")
+        status, found = self._ask(LOOKUP, "GET", path_to(self._shop.items + "{}", name))
         shown = str(found.get("quantity"))
         if status and (found.get("name") != name or not shown.isdecimal()):
             self._visit.mismatches.append(f"expected item {name}, got {found or status}")
@@ -151,7 +151,7 @@ class _Customer:
             self._visit.engine.record(orders=1)
 
     def _check(self, request_id: str, order: dict[str, Any]) -> None:
-        path = f"{self._shop.orders}/{order['number']}"
+        path = path_to(self._shop.orders + "/{}", order["number"])
         status, found = self._ask(ORDER, "GET", path, request_id)
         if all(str(found.get(key)).lower() == str(order[key]).lower() for key in order):
             self._visit.engine.record(verified=1)

@@ -10,7 +10,6 @@ import threading
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
-from urllib.parse import quote
 
 import msgspec
 import requests
@@ -18,6 +17,7 @@ import requests
 from emporium.client import connection_errors, responses
 from emporium.client._calls import Call
 from emporium.client._operations import Operations, run
+from emporium.client._paths import path_to
 from emporium.client.http_client import (
     DEADLINE_S,
     Client,
@@ -105,7 +105,7 @@ class Store(Client):
             return Refused(request_id, "out_of_stock") if result == "Failed" else None
 
         invoked = history.now_ns()
-        path = f"/buy?item_number={quote(item)}"
+        path = path_to("/buy", item_number=item)
         outcome = run(self._new_call().buy_at("GET", path, None, judge, request_id, deadline_s))
         self._record_purchase(outcome, invoked, item, 1, BUY)
         return outcome
@@ -132,7 +132,7 @@ class Store(Client):
         """Read an item through the bookstore's `/lookup`. Raises as `lookup`."""
         call = self._new_call()
         call.limit(deadline_s)
-        body, cached = run(call.read(f"/lookup?item_number={quote(item)}"))
+        body, cached = run(call.read(path_to("/lookup", item_number=item)))
         try:
             book = body["result"]
             number, title, topic = (str(book[name]) for name in ("item_number", "title", "type"))

@@ -70,6 +70,13 @@ export function newKey() {
   return `${time}7${random.slice(1, 4)}8${random.slice(5)}`;
 }
 
+const ROUTING = /^\.*$|[/\\?#%;\x00-\x1f\p{Cs}]/gu;
+
+/** A template tag for a path in which each value stays one segment. Text that could change the route
+ * despite quoting becomes U+FFFD, so the store rejects the id; see client/_paths.py. */
+export const pathTo = (parts, ...values) =>
+  String.raw(parts, ...values.map((value) => encodeURIComponent(String(value ?? "").replace(ROUTING, "\ufffd"))));
+
 /** A path with those of the query parameters that have a value. */
 export function withQuery(path, parameters) {
   const query = String(new URLSearchParams(Object.entries(parameters).filter(([, value]) => value)));

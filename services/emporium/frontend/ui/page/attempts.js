@@ -2,7 +2,7 @@
 // purchase, and throws RequestError if the outcome is still unknown.
 
 import { mayOrder, withToken } from "./access.js";
-import { call, isProblem, rejectsKey, request } from "./api.js";
+import { call, isProblem, pathTo, rejectsKey, request } from "./api.js";
 import { emit } from "./model.js";
 
 const PERMANENT = [400, 401, 403, 405, 413, 415, 431]; // the same request would fail again
@@ -72,7 +72,7 @@ export async function send(purchase) {
 
 /** Asks for the outcome without buying. */
 export async function lookUp({ key }) {
-  const found = await call(`v1/purchases/${key}`, (data) => data.request_id === key && data.state);
+  const found = await call(pathTo`v1/purchases/${key}`, (data) => data.request_id === key && data.state);
   const { number, reason } = found;
   if (found.state === "recorded" && Number.isInteger(number)) return { state: "order", number };
   if (found.state === "refused") return { state: "refused", rejection: { reason } };

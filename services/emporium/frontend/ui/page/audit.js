@@ -1,7 +1,7 @@
 // The audit: for each item, first stock + restocked − bought + sold back = stock; and the replicas' digests.
 
 import { callAs, mayReadOrders, settingsKnown } from "./access.js";
-import { having } from "./api.js";
+import { having, withQuery } from "./api.js";
 import { clockTime, count, itemRows, make, report, set, write } from "./dom.js";
 import { model, on } from "./model.js";
 import { addView } from "./panel.js";
@@ -71,7 +71,7 @@ export function startAudit() {
     more.hidden = true;
     try {
       const timeoutMs = AUDIT_MS + (model.cluster?.request_timeout_ms ?? 0);
-      const path = `v1/audit?limit=${PAGE_ITEMS}${after ? `&after=${encodeURIComponent(after)}` : ""}`;
+      const path = withQuery("v1/audit", { limit: PAGE_ITEMS, after });
       const audit = await callAs("read", path, having("items", "replicas", "good"), { timeoutMs });
       next = audit.next;
       more.hidden = !next;

@@ -1,7 +1,7 @@
 // Break it: what can be done to the process that was chosen on the map, and the load.
 
 import { hasScope } from "./access.js";
-import { having } from "./api.js";
+import { having, pathTo } from "./api.js";
 import { confirmOrders } from "./confirm.js";
 import { announce, byId, choices, count, make, report, set, write } from "./dom.js";
 import { leaderWord, model, nameOf, on } from "./model.js";
@@ -37,7 +37,7 @@ function close(back = true) {
 
 function ask(action, { role, id }, more) {
   if (action === "lead") {
-    return operate(`v1/cluster/leaders/${role}`, having("epoch"), { method: "PUT", body: { id } });
+    return operate(pathTo`v1/cluster/leaders/${role}`, having("epoch"), { method: "PUT", body: { id } });
   }
   const body = { action, target: `${role}-${id}`, ...more };
   return operate("v1/cluster/faults", (data) => data.action === action, { method: "POST", body });

@@ -7,7 +7,7 @@
 // only the visitor can repeat.
 
 import { cartsEnabled, hasScope, withToken } from "./access.js";
-import { call, isProblem } from "./api.js";
+import { call, isProblem, pathTo, withQuery } from "./api.js";
 import { orderFields } from "./attempts.js";
 import { announce, pause } from "./dom.js";
 import { model, on } from "./model.js";
@@ -47,7 +47,7 @@ const isOrder = ({ key, number }) => (order) => order.number === number && order
 async function read(purchase) {
   const { key, number } = purchase;
   try {
-    return orderFields(await call(`v1/orders/${number}`, isOrder(purchase), { key }));
+    return orderFields(await call(pathTo`v1/orders/${number}`, isOrder(purchase), { key }));
   } catch (error) {
     if (isProblem(error, "not-found")) return MISSING;
     throw error;
@@ -74,7 +74,7 @@ export async function refreshOrders() {
 async function attempt(purchase) {
   const { key, number, intent, lines } = purchase;
   // The parameter protects another customer's order that has this number since a restore.
-  const path = `v1/orders/${number}/${intent}?request_id=${encodeURIComponent(key)}`;
+  const path = withQuery(pathTo`v1/orders/${number}/${intent}`, { request_id: key });
   const post = (token) => call(path, isOrder(purchase), { method: "POST", token });
   const byKey = () => lines && !model.private;
   const done = { intent: null, trouble: null };

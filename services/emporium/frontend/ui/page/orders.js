@@ -1,7 +1,7 @@
 // Orders: the ledger from its newest entry, and a search by number or key.
 
 import { callAs, mayReadOrders, settingsKnown } from "./access.js";
-import { call, having, noSuchOrder } from "./api.js";
+import { call, having, noSuchOrder, pathTo, withQuery } from "./api.js";
 import { arrange, capitalized, count, dateTime, make, pause, report } from "./dom.js";
 import { on } from "./model.js";
 import { money, totalOf } from "./money.js";
@@ -56,7 +56,7 @@ function rowsIn(body) {
 /** An order by its number, or what became of a key: a page of one. */
 async function find(text) {
   const only = async (number, key) => {
-    const order = await callAs("read", `v1/orders/${number}`, having("number", "committed_at"), { key });
+    const order = await callAs("read", pathTo`v1/orders/${number}`, having("number", "committed_at"), { key });
     return { orders: [order], next: null };
   };
   if (/^\d{1,15}$/.test(text)) {
@@ -67,7 +67,7 @@ async function find(text) {
   }
   if (!/^[\w.:-]{16,128}$/.test(text)) throw new Error("Enter an order number or an idempotency key.");
   const isOwn = (data) => data.request_id === text && data.state;
-  const found = await call(`v1/purchases/${encodeURIComponent(text)}`, isOwn);
+  const found = await call(pathTo`v1/purchases/${text}`, isOwn);
   if (found.state === "recorded") return only(found.number, text);
   if (found.state === "unknown") throw new Error("No purchase with this key was found.");
   const state = found.state === "refused" ? "was rejected" : `is ${found.state}`;
@@ -106,7 +106,7 @@ export async function startOrders() {
   };
   const page = () => {
     if (!mayReadOrders()) return { orders: [], next: null };
-    const path = `v1/ledger?limit=${PAGE}${before ? `&before=${before}` : ""}`;
+    const path = withQuery("v1/ledger", { limit: PAGE, before });
     return callAs("read", path, having("orders", "next"));
   };
   const turn = (to) => {

@@ -1,6 +1,6 @@
 // Scenarios: each can be played against this store; its captions are shown on the map.
 
-import { call, having } from "./api.js";
+import { call, having, pathTo } from "./api.js";
 import { confirmOrders } from "./confirm.js";
 import { announce, byId, make, set, write } from "./dom.js";
 import { model, on } from "./model.js";
@@ -35,7 +35,7 @@ export function startScenarios() {
   const place = make("div", {}, said); // the token's form comes here, too
   const play = async (number) => {
     if (!(await confirmOrders(`Run scenario ${number}?`))) return;
-    const start = () => operate(`v1/scenarios/${number}`, having("number"), { method: "POST" });
+    const start = () => operate(pathTo`v1/scenarios/${number}`, having("number"), { method: "POST" });
     await asOperator(place, said, start);
   };
   const row = ({ number, name: id, teaches, playable }) => {

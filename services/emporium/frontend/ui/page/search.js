@@ -1,13 +1,13 @@
 // Reads the catalog one bounded page at a time, optionally filtered by a search.
 
 import { cartsEnabled } from "./access.js";
-import { call, having, isProblem, withQuery } from "./api.js";
+import { call, having, isProblem, pathTo, withQuery } from "./api.js";
 
 const PAGE_ITEMS = 20;
 
 const list = (parameters) => call(withQuery("v1/items", parameters), having("items", "next", "commit_index"));
 
-export const readItem = (item) => call(`v1/items/${encodeURIComponent(item)}`, (data) => data.item === item);
+export const readItem = (item) => call(pathTo`v1/items/${item}`, (data) => data.item === item);
 
 const PLAIN = { ß: "ss", ø: "o", ł: "l", đ: "d", ð: "d", ħ: "h", ı: "i", æ: "ae", œ: "oe", þ: "th", ς: "σ", ё: "е" };
 const ACCENTS = /([\p{sc=Latin}\p{sc=Greek}])[\u0300-\u036f]+/gu;

@@ -1,5 +1,6 @@
 // Creates, edits, restocks and resizes items, and opens and closes their sales. Each asks first.
 
+import { pathTo } from "../api.js";
 import { count, dateTime, make, plural, set } from "../dom.js";
 import { money } from "../money.js";
 import { REAL_SIZE, capacityOf, hasCapacity, isChecked, seatless, shortfall, suggestedCapacity } from "./capacity.js";
@@ -43,7 +44,7 @@ const editOf = (entry, fields) => ({ item: entry.item.item, ...fields, ...(isChe
 /** A plan's `change`. A single edit has its own route, which works at every feature level. */
 function editing(edits, doing, done) {
   const { item, ...body } = edits[0];
-  const request = edits.length > 1 ? { path: "v1/items", body: { items: edits } } : { path: `v1/items/${encodeURIComponent(item)}`, body };
+  const request = edits.length > 1 ? { path: "v1/items", body: { items: edits } } : { path: pathTo`v1/items/${item}`, body };
   return () => ({ scope: "manage", method: "PATCH", ...request, doing, done });
 }
 

@@ -2,6 +2,7 @@
 // a restore reuses numbers.
 
 import { capacitiesEnabled } from "../access.js";
+import { pathTo } from "../api.js";
 import { count, plural } from "../dom.js";
 import { money, totalOf } from "../money.js";
 import { notify } from "./changes.js";
@@ -28,7 +29,7 @@ function decideAbout(order, states, plan, description) {
 
 function settling({ number, request_id: orderKey }, action, body, doing, done) {
   const texts = { doing: `${doing} order ${number}`, done: `${done} order ${number}.` };
-  return () => ({ scope: "sell", method: "POST", path: `v1/orders/${number}/${action}`, body, orderKey, ...texts });
+  return () => ({ scope: "sell", method: "POST", path: pathTo`v1/orders/${number}/${action}`, body, orderKey, ...texts });
 }
 
 export function confirmOrder(order) {

@@ -1,7 +1,7 @@
 // The page of one order: its lines, its customer and its history.
 
 import { callAs, hasScope } from "../access.js";
-import { having, isProblem } from "../api.js";
+import { having, isProblem, pathTo } from "../api.js";
 import { capitalized, count, dateTime, make, patch } from "../dom.js";
 import { money } from "../money.js";
 import { readItem } from "../search.js";
@@ -17,7 +17,7 @@ const COLUMNS = [["Item", "main"], ["Quantity", "number"], ["Price", "number"], 
 
 /** Until its upgrade is finalized, a store does not tell when a state changed. */
 const readHistory = ({ number, committed_at: at }) =>
-  callAs("read", `v1/orders/${number}/history`, having("history")).then(
+  callAs("read", pathTo`v1/orders/${number}/history`, having("history")).then(
     ({ history }) => history,
     (error) => (isProblem(error, "feature-not-enabled") ? [{ state: "placed", at }] : Promise.reject(error)),
   );

@@ -2,7 +2,7 @@
 // by itself, because rows would move away under the pointer during a sale.
 
 import { callAs } from "../access.js";
-import { having, isProblem, noSuchOrder, withQuery } from "../api.js";
+import { having, isProblem, noSuchOrder, pathTo, withQuery } from "../api.js";
 import { capitalized, count, dateTime, make, patch } from "../dom.js";
 import { money, totalOf } from "../money.js";
 import { orderExport } from "./export.js";
@@ -16,7 +16,7 @@ const FIRST_LINES = 2;
 const STATES = ["held", "confirmed", "cancelled", "expired"];
 const COLUMNS = [["Order", "main"], ["Status", "status"], ["Placed", "wide"], ["Customer", "wide"], ["Items", "wide"], ["Total", "number"]];
 
-export const readOrder = (number) => callAs("read", `v1/orders/${encodeURIComponent(number)}`, having("number", "lines")).catch(noSuchOrder(number));
+export const readOrder = (number) => callAs("read", pathTo`v1/orders/${number}`, having("number", "lines")).catch(noSuchOrder(number));
 export const customerLink = (customer) => (customer ? linkTo("orders", { q: customer }, customer) : "–");
 
 export function orderBadge({ side, state = "placed", replaced_by: successor }) {

@@ -1,0 +1,34 @@
+"""Builds the paths of requests, so that no value can change a route.
+
+Quoting is not enough for a segment: HTTP libraries resolve `%2E%2E` like `..`, and the store and
+proxies decode `%2F` before they route. No valid id has such text, so it is replaced with U+FFFD.
+The intended route then rejects the id, and the caller gets its usual result for an invalid id.
+`pathTo` in the web UI's api.js has the same rule.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+from urllib.parse import quote
+
+_ROUTING: Final = re.compile(r"^\.*$|[/\\?#%;\x00-\x1f\ud800-\udfff]")
+
+
+def path_to(route: str, /, *segments: object, **query: object) -> str:
+    """A constant `route` with a segment for each `{}`, and the parameters that are not None."""
+    path = route.format(*(quote(_ROUTING.sub("\ufffd", _text(each))) for each in segments))
+    pairs = [
+        f"{name}={quote(_text(value), safe=',')}"
+        for name, value in query.items()
+        if value is not None
+    ]
+    return f"{path}?{'&'.join(pairs)}" if pairs else path
+
+
+def _text(value: object) -> str:
+    if isinstance(value, str):  # formatting would give the name of an enum's member
+        return value
+    if isinstance(value, bytes):  # such as a cursor that was kept in Redis
+        return value.decode(errors="replace")
+    return "" if value is None else f"{value}"
