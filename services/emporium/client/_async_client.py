@@ -63,6 +63,9 @@ class AsyncClient(BaseClient["AsyncTransport"]):
         and the client stays usable."""
         await self._transport.close()
 
+    def _new_call(self) -> Operations:
+        return Operations(self._shared, self._transport, switch=self.next_frontend)
+
     def _new_transport(self, ca_file: str) -> AsyncTransport:
         try:
             from emporium.client._async_transport import AsyncTransport  # noqa: PLC0415 (optional)

@@ -10,7 +10,6 @@ from typing import Generic, TypeVar
 
 from emporium.client import _start_frontend, _tls, addresses
 from emporium.client._calls import DEADLINE_S, Shared, Transport
-from emporium.client._operations import Operations
 
 T = TypeVar("T", bound=Transport)
 
@@ -70,9 +69,6 @@ class BaseClient(Generic[T]):
             trusted,
         )
         self._transport = self._new_transport(trusted)
-
-    def _new_call(self) -> Operations:
-        return Operations(self._shared, self._transport)
 
     def _new_transport(self, ca_file: str) -> T:
         raise NotImplementedError

@@ -10,6 +10,7 @@ import contextlib
 import math
 import time
 from collections.abc import Awaitable, Callable, Container, Mapping, Sequence
+from contextvars import ContextVar
 from dataclasses import dataclass, field
 from datetime import UTC
 from email.utils import parsedate_to_datetime
@@ -40,6 +41,8 @@ MAX_REDIRECTS = 5
 KEEP_METHOD = (HTTPStatus.TEMPORARY_REDIRECT, HTTPStatus.PERMANENT_REDIRECT)
 
 Taken = TypeVar("Taken")
+_FAILING: ContextVar[Call] = ContextVar("failing")
+"""The call on whose behalf a client's `next_frontend` runs."""
 
 
 class Pending(Protocol):
@@ -93,8 +96,11 @@ class Call:
         shared: Shared,
         transport: Transport,
         fetch: Callable[..., Awaitable[HttpAnswer]] | None = None,
+        switch: Callable[[HttpAnswer | None], object] | None = None,
     ) -> None:
-        """`fetch` replaces `Call.fetch` in each attempt."""
+        """`fetch` replaces `Call.fetch` in each attempt. `switch` is the client's `next_frontend`,
+        which a subclass may have overridden."""
+        self._switch = switch
         self._shared, self._transport, self._fetch = shared, transport, fetch or Call.fetch
         self.current, self.frontend_count = shared.current, len(shared.urls)
         self.had_no_effect = False  # whether that is certain of the latest attempt
@@ -123,9 +129,28 @@ class Call:
 
     async def next_frontend(self, answer: HttpAnswer | None) -> None:
         """Switch to the next frontend after a failed `attempt`. It pauses after trying all
-        frontends, or if the response has `Retry-After`, but never beyond the deadline."""
+        frontends, or if the response has `Retry-After`, but never beyond the deadline. The
+        client calls it at each failover, so a subclass can extend it."""
+        failing = _FAILING.get(self)
+        await (failing if failing.belongs_to(self._shared) else self).move_on(answer)
+
+    def belongs_to(self, shared: Shared) -> bool:
+        """Whether this is a call of that client."""
+        return self._shared is shared
+
+    async def fail_over(self, answer: HttpAnswer | None) -> None:
+        """Run the client's `next_frontend` with this call's frontend and deadline."""
         if self._is_queued:  # no frontend has failed
             return
+        token = _FAILING.set(self)
+        try:
+            if isinstance(result := (self._switch or self.move_on)(answer), Awaitable):
+                await result
+        finally:
+            _FAILING.reset(token)
+
+    async def move_on(self, answer: HttpAnswer | None) -> None:
+        """The work of `next_frontend`."""
         self._advance()
         if self._asks_too_much(answer):
             return
@@ -185,7 +210,7 @@ class Call:
                 given_up.add(self.current)
             elif answer is not None or self._left_s() or not failure:
                 failure = reason  # an attempt that the deadline cut short explains nothing
-            await self.next_frontend(answer)
+            await self.fail_over(answer)
             if self._single_attempt:
                 break
         failure = "; ".join(filter(None, (failure, *list(unverified.values())[:1])))

@@ -346,7 +346,7 @@ class Operations(Call):
             path = path_to("/v1/events", **query, wait=wait_s)
             answer = await self.long_poll(path, wait_s)
             if answer is None or _is_transient(answer) or not responses.is_about(answer, path):
-                await self.next_frontend(answer)
+                await self.fail_over(answer)
                 answer = None
         # Retries do not wait again, which could exceed the deadline in a healthy store.
         answer = answer or await self._answer_to(path_to("/v1/events", **query))

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from emporium.client._attribute_fields import received, sent, with_fields
+from emporium.client._pickling import loads_old_pickles
 from emporium.client._types import Unavailability
 from emporium.client.errors import StoreError
 from emporium.contracts._attributes import (
@@ -16,6 +17,7 @@ from emporium.contracts._attributes import (
 )
 
 
+@loads_old_pickles
 @dataclass(frozen=True, slots=True)
 @with_fields(LATER_SHOWN_ITEM_ATTRIBUTES, hash=False)
 class ReadItem:
@@ -44,6 +46,7 @@ class ReadItem:
         occupied: int | None = None
 
 
+@loads_old_pickles
 @dataclass(frozen=True, slots=True)
 class Availability:
     """The units that an order of only this item could get, ignoring purchase limits. A 0 has the

@@ -7,6 +7,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mappin
 from dataclasses import dataclass
 from typing import Any, Generic, NamedTuple, TypeVar
 
+from emporium.client._pickling import loads_old_pickles
 from emporium.client._types import EventType, OrderState
 from emporium.client.catalog import ReadItem, item_from
 from emporium.client.orders import Order, order_from
@@ -15,6 +16,7 @@ FOLLOW_WAIT_S = 10
 _Page = TypeVar("_Page")
 
 
+@loads_old_pickles
 @dataclass(frozen=True, slots=True)
 class Event:
     """A change, with the resulting `order` or `item`. `type` is `order.held`, `order.confirmed`,

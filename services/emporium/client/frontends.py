@@ -52,5 +52,8 @@ class FrontendPool(BaseClient[BlockingTransport]):
         usable."""
         self._transport.close()
 
+    def _new_call(self) -> Operations:
+        return Operations(self._shared, self._transport, switch=self.next_frontend)
+
     def _new_transport(self, ca_file: str) -> BlockingTransport:
         return BlockingTransport(ca_file)

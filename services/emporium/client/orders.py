@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from emporium.client._attribute_fields import received, with_fields
+from emporium.client._pickling import loads_old_pickles
 from emporium.client._types import OrderState
 from emporium.client._unwrap import Placed
 from emporium.contracts._attributes import LATER_ORDER_ATTRIBUTES
@@ -29,6 +30,7 @@ Cart = Mapping[str, int] | Iterable[Line | tuple[str, int] | Mapping[str, Any]]
 """Quantities by item id, or lines."""
 
 
+@loads_old_pickles
 @dataclass(frozen=True, slots=True)
 @with_fields(LATER_ORDER_ATTRIBUTES, compare=False)
 class Order(Placed):

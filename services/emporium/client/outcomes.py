@@ -10,6 +10,7 @@ from typing import Any, Final, NoReturn, cast
 
 from emporium.client import responses
 from emporium.client._paths import path_to
+from emporium.client._pickling import loads_old_pickles
 from emporium.client._types import OrderState, Reason, RefusedState
 from emporium.client._unwrap import Placed, mark_as_requested
 from emporium.client.errors import NoAnswerError, RejectedError
@@ -20,6 +21,7 @@ MALFORMED: Final = "malformed"
 REASONS = {404: "unknown_item", 409: "out_of_stock", 422: "conflict"}
 
 
+@loads_old_pickles
 @dataclass(frozen=True, slots=True)
 class Recorded(Placed):
     """A successful `buy`. It is like an `Order` without lines. `repeated` is true if an earlier
@@ -35,6 +37,7 @@ class Recorded(Placed):
     state: OrderState = field(default=CONFIRMED, compare=False)  # a retry can find it cancelled
 
 
+@loads_old_pickles
 @dataclass(frozen=True, slots=True)
 class Refused:
     """A rejected write, which changed nothing. There is one exception: if `confirm` finds the order
@@ -72,6 +75,7 @@ class Refused:
         raise RejectedError(self.detail or self.reason, self.reason, self.item)
 
 
+@loads_old_pickles
 @dataclass(frozen=True, slots=True)
 class Unknown:
     """A write that may have succeeded. To find out, repeat the call with this `request_id`.

@@ -168,7 +168,7 @@ class Store(Client):
             raise StoreError(f"{url}: {connection_errors.describe(error)}") from error
 
     def _new_call(self) -> Operations:
-        return Operations(self._shared, self._transport, self._fetch)
+        return Operations(self._shared, self._transport, self._fetch, self.next_frontend)
 
     async def _fetch(
         self,

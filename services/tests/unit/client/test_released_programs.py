@@ -1,0 +1,81 @@
+"""Subclasses and pickles that were made for earlier releases of the client."""
+
+import asyncio
+import dataclasses
+import pickle
+import subprocess
+import sys
+
+import pytest
+from werkzeug import Response
+
+import emporium
+from emporium.client._blocking_transport import BlockingTransport
+from emporium_tools.releases import checkout
+from tests.support.gateway import forward, gateway, respond
+from tests.support.sampling import sampled
+
+PICKLER = """
+import dataclasses, os, pickle, sys
+from emporium.client import http_client
+assert http_client.__file__.startswith(os.getcwd())
+classes = filter(dataclasses.is_dataclass, vars(http_client).values())
+names = {each: [field.name for field in dataclasses.fields(each)] for each in classes}
+pickle.dump([(each(*fields), fields) for each, fields in names.items()], sys.stdout.buffer)
+"""
+
+
+@pytest.mark.parametrize(
+    "release", sampled(["a25a3e3a", "5ca4d97d", "b93e8d8", "5968580d", "92a41824"], 3)
+)
+def test_a_pickled_record_gets_the_defaults_of_later_fields(release):
+    """Each value is the name of its field, so a field that has moved is noticed too."""
+    source = checkout(release) / "services"
+    pickled = subprocess.check_output([sys.executable, "-c", PICKLER], cwd=source)
+    records = pickle.loads(pickled)  # noqa: S301
+    assert records
+    for record, names in records:
+        expected = type(record)(**{name: name for name in names})
+        assert dataclasses.asdict(record) == dataclasses.asdict(expected)
+
+
+class Watching(emporium.Client):
+    """Records the status that causes each failover."""
+
+    statuses = ()
+
+    def next_frontend(self, answer):
+        self.statuses += (answer.status,)
+        super().next_frontend(answer)
+
+
+def test_a_subclass_sees_each_failover(shop):
+    """Its call of the inherited method moves the request on."""
+
+    class AsyncWatching(emporium.AsyncClient):
+        async def next_frontend(self, answer):
+            self.status = answer.status
+            await super().next_frontend(answer)
+
+    async def read(frontends):
+        async with AsyncWatching(frontends, first=0) as client:
+            return (await client.lookup("1")).item, client.status
+
+    with gateway(respond(502)) as bad, gateway(forward(shop)) as good:
+        with Watching([bad, good], first=0) as client:
+            assert (client.lookup("1").item, client.statuses) == ("1", (502,))
+        with Watching([bad, good], first=0) as client, pytest.raises(emporium.StoreError):
+            client.read_events(wait_s=1)  # it has no token
+        assert client.statuses == (502,)
+        assert asyncio.run(read([bad, good])) == ("1", 502)
+
+
+def test_an_overridden_failover_keeps_the_deadline_of_its_call(monkeypatch):
+    """It does not pause for a `Retry-After` beyond that deadline."""
+    monkeypatch.delattr(BlockingTransport, "sleep")
+    with (
+        gateway(lambda _: Response("", 503, {"Retry-After": "99"})) as busy,
+        Watching(busy) as client,
+    ):
+        assert isinstance(client.buy("1", deadline_s=30), emporium.Unknown)
+        assert client.statuses == (503,)
