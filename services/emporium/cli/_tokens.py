@@ -52,7 +52,7 @@ def register(commands: Commands) -> None:
     )
     revoke.add_argument("name", metavar="NAME", help="name of the token")
     for parser, run in ((add, _add), (listing, _list), (revoke, _revoke)):
-        declare(parser, Use(writes=parser is not listing, unless="file"), "data", *KUBERNETES)
+        declare(parser, Use(writes=parser is not listing, unless=("file",)), "data", *KUBERNETES)
         parser.add_argument(
             "--file", metavar="FILE", type=Path, help="tokens file (default: that of the store)"
         )

@@ -10,8 +10,10 @@ from pathlib import Path
 from emporium.admin._archive.restore import add_options
 from emporium.admin._backup import store_backup
 from emporium.admin._backup.unfinished import restoring
+from emporium.admin._backup.verify import verify_backup
 from emporium.admin._inspect.findings import Finding
 from emporium.admin._inspect.orders_files import compare_files, compare_orders_files
+from emporium.admin._inspect.placed import is_placed
 from emporium.admin._inspect.rules import broken_rules
 from emporium.admin._inspect.standalone import (
     StandaloneFolder,
@@ -19,9 +21,7 @@ from emporium.admin._inspect.standalone import (
 from emporium.admin._inspect.survey import history_findings
 from emporium.admin._inspect.tables import export
 from emporium.admin._inspect.verify import (
-    check_journals,
-    compare_groups,
-    compare_journals,
+    check_files,
     compare_running,
     fetching_rows,
     members_of,
@@ -49,8 +49,15 @@ from emporium.ops.terminal import plural
 
 def register(commands: Commands) -> None:
     """Add the parsers."""
-    verify = commands.add_parser("verify", help="check journals and replicas, or an archive")
-    declare(verify, Use(unless="archive"), "data")
+    verify = commands.add_parser("verify", help="check a store, a backup file or an archive")
+    declare(verify, Use(unless=("archive", "file")), "data")
+    verify.add_argument(
+        "file",
+        nargs="?",
+        metavar="FILE",
+        help="backup file to check by restoring it to a temporary directory (default: check the"
+        " store)",
+    )
     verify.add_argument(
         "--all",
         action="store_true",
@@ -126,22 +133,27 @@ def _check_store(
         Finding(f"{name} skipped", passed=True, detail=how_far)
         for name, how_far in fetching.items()
     ]
-    findings += [found for role in GROUPS for found in check_journals(logs[role])]
     walked = "entry and sale" if arguments.all else "entry"
     if launcher and all(launcher.state(each.name) == "up" for each in replicas):
         console.line(
             f"Checking every {walked} in each journal, and the state of the running replicas."
         )
+        findings += check_files(folder, logs, console.progress, compare=False)
         findings += compare_running(launcher, fetching)
         running = True
     else:
         reason = "some replicas are not running" if launcher else "the store is stopped"
-        console.line(f"Checking every {walked} in each journal, and the replayed state ({reason}).")
-        findings += [found for role in GROUPS for found in compare_journals(role, logs[role])]
-        findings += compare_groups(logs)
+        console.line(
+            "Checking every row and the state of each restored replica (the store has not started)."
+            if all(is_placed(folder, logs[role]) for role in GROUPS)
+            else f"Checking every {walked} in each journal, and the replayed state ({reason})."
+        )
+        findings += check_files(folder, logs, console.progress, compare=True)
         running = False
     findings += history_findings(folder, logs)
     file = _edition(store["edition"]).orders_table.file
+    if is_placed(folder, logs["order"]):  # any CSV files are those of the old group
+        return findings
     return findings + compare_orders_files(folder, names["order"], file, running=running)
 
 
@@ -152,31 +164,44 @@ def _check_standalone(
     names = {role: folder.names(role) for role in GROUPS}
     logs = read_groups(folder, names, console.progress, every_row=arguments.all)
     walked = "entry and sale" if arguments.all else "entry"
-    findings = [found for role in GROUPS for found in check_journals(logs[role])]
     if folder.single:
         console.line(f"Checking every {walked} in one journal. Replicas are not compared.")
-        return findings
+        return check_files(folder, logs, console.progress, compare=False)
     console.line(
         f"Checking every {walked} in each journal in {folder.root}, and the replayed state."
     )
     if not all(exists(path) for path in folder.directories.values()):
         console.line("If some replicas are stored elsewhere, check each separately with --data.")
-    findings += [found for role in GROUPS for found in compare_journals(role, logs[role])]
-    findings += compare_groups(logs) + history_findings(folder, logs)
+    findings = check_files(folder, logs, console.progress, compare=True)
+    findings += history_findings(folder, logs)
     file = _edition(folder.edition).orders_table.file
     paths = {name: folder.csv_file(name, file) for name in names["order"]}
     written = {name: path for name, path in paths.items() if path.parent.is_dir()}
     return findings + compare_files(written, file, running=folder.all_running())
 
 
+def _check_backup(file: str, console: Console) -> list[Finding]:
+    if not file or is_url(file) or os.path.isdir(file):  # noqa: PTH112 - it never raises
+        raise CommandLineError(
+            f"{file!r} is not a backup file", "use --data for a store, or --archive for an archive"
+        )
+    console.line(f"Restoring {file} to a temporary directory, and checking its rows and state.")
+    return verify_backup(Path(file), console.progress)
+
+
 def _check(arguments: argparse.Namespace, console: Console) -> tuple[str, list[Finding]]:
     """What was checked, and the findings."""
-    if (target := getattr(arguments, "archive", None)) is not None:
+    file, target = getattr(arguments, "file", None), getattr(arguments, "archive", None)
+    if file is not None and (arguments.data or target is not None):
+        raise CommandLineError("FILE cannot be combined with --data or --archive")
+    if target is not None:
         if arguments.data:
             raise CommandLineError("--archive and --data cannot be combined")
         return f"The archive in {target}.", _archive.findings(arguments, console)
     if _chooses_in_archive(arguments):
         raise CommandLineError("--until and --history need --archive")
+    if file is not None:
+        return f"The backup in {file}.", _check_backup(file, console)
     folder = data_of(arguments)
     if isinstance(folder, StandaloneFolder):
         findings = _check_standalone(folder, arguments, console)

@@ -447,7 +447,7 @@ def test_until_names_the_orders_whose_payment_it_undoes(tmp_path, run):
         shop.sell_and_archive(objects)
     printed = run("restore", objects.url, "--until=2027-01-15T08:00:03Z", "--data", data)
     assert re.search(r"confirmed.*: 1, 3\.", printed) and re.search(r"cancelled.*: 2\.", printed)
-    assert "emporium up" in run("verify", "--data", data, code=1)
+    run("verify", "--data", data)
 
 
 def test_an_emptied_history_is_not_overlooked(tmp_path, run):

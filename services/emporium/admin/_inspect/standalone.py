@@ -8,6 +8,7 @@ whose journal cannot.
 
 from __future__ import annotations
 
+import contextlib
 import fcntl
 import json
 import os
@@ -31,7 +32,9 @@ from emporium.ops.config.csv_directory import csv_directory, output_directory
 from emporium.ops.config.settings import ReplicaSettings
 from emporium.ops.errors import JournalError
 from emporium.ops.files import JOURNAL, RESTORE, replace_file
+from emporium.replication.wire import Unsupported
 from emporium.storage._decimals_file import DECIMALS_FILE, stored_decimals
+from emporium.storage.restore import placed_backup
 
 DEFAULT_ROOT: Final = Path("data")
 SERVICE_FILE: Final = "service.json"
@@ -202,6 +205,14 @@ def find_standalone(root: Path) -> StandaloneFolder | None:
     return StandaloneFolder(root, directories, edition, like, decimals, chosen, dialect)
 
 
+def _placed_voters(data: Path, role: str) -> list[str]:
+    """The replicas that a restored group needs to form."""
+    with contextlib.suppress(JournalError, Unsupported, OSError):  # `verify` reports it
+        if backup := placed_backup(data, role):
+            return [f"{role}-{number}" for number in backup.voters]
+    return []
+
+
 def _identify(data: Path) -> tuple[ServiceRecord, list[str]]:
     """The replica's record, corrected by its journal, and the names of its group's voters."""
     record = _record(data)
@@ -211,7 +222,7 @@ def _identify(data: Path) -> tuple[ServiceRecord, list[str]]:
         evidence, _ = find_evidence(StandaloneFolder(data, {log.name: data}, "", ""), [log])
         log = next((each for each in evidence if each.report.group), log)
     if log.contents is None or log.contents.bootstrap is None:
-        return record, []
+        return record, _placed_voters(data, record.name.partition("-")[0])
     group = json.loads(log.contents.bootstrap.command)
     voters = {incarnation: f"{group['role']}-{n}" for n, incarnation in voters_at_end(log)}
     record.name = voters.get(log.report.incarnation, record.name)

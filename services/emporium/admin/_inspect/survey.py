@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Container, Mapping
 from dataclasses import dataclass, replace
 
@@ -18,12 +17,12 @@ from emporium.admin._inspect.histories import (
     overruled,
     replayable,
 )
+from emporium.admin._inspect.placed import is_placed
 from emporium.admin._inspect.replay import ReplicaLog, UnsupportedState, choose_log
 from emporium.admin._inspect.salvage import salvage
 from emporium.admin._inspect.standalone import StandaloneFolder
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_json
-from emporium.ops.files import RESTORE
 
 NO_CONFLICT, COMPLETE = "no conflicting histories", "the store has every committed order"
 PULLED = "pulled"
@@ -84,8 +83,8 @@ def remedy(folder: StoreFolder) -> str:
 def history_findings(folder: StoreFolder, logs: Mapping[str, list[ReplicaLog]]) -> list[Finding]:
     """Findings for conflicts, for committed rows that the catalog lacks, and for each quarantined
     journal that could not be checked."""
-    if all(os.path.lexists(folder.replica(log.name) / RESTORE) for log in logs["catalog"]):
-        return []  # a new catalog waits for its first start
+    if is_placed(folder, logs["catalog"]):
+        return []
     try:
         catalog, order = (survey_group(folder, role, logs[role]) for role in ("catalog", "order"))
         problems = _problems(catalog, order, remedy(folder))

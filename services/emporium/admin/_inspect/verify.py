@@ -7,9 +7,12 @@ runs, otherwise by replaying the journals.
 
 from __future__ import annotations
 
+import contextlib
+import tempfile
 import time
-from collections.abc import Container, Iterable, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 from emporium.admin._inspect.digests import (
@@ -20,8 +23,10 @@ from emporium.admin._inspect.digests import (
     fetch_summary,
 )
 from emporium.admin._inspect.findings import Finding
+from emporium.admin._inspect.placed import check_placed, is_placed
 from emporium.admin._inspect.replay import (
     FailedEntry,
+    ReplayedState,
     ReplicaLog,
     UnsupportedState,
     choose_log,
@@ -228,6 +233,26 @@ def _findings(states: ComparedStates[Any], errors: set[str], compared: str) -> l
 # --- by the journals ---
 
 
+def check_files(
+    folder: StoreFolder, logs: dict[str, list[ReplicaLog]], progress: Progress, *, compare: bool
+) -> list[Finding]:
+    """Check each replica's journal, or the placed state of a group that has not formed yet. With
+    `compare`, also compare the journals of each group, and the two groups."""
+    findings, compared, placed = [], [], {}
+    with contextlib.ExitStack() as stack:
+        for role in GROUPS:
+            if is_placed(folder, logs[role]):
+                scratch = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="emporium-")))
+                found, placed[role] = check_placed(folder, role, logs[role], scratch, progress)
+                findings += found
+            else:
+                findings += check_journals(logs[role])
+                compared += compare_journals(role, logs[role]) if compare else []
+        if compare and all(placed.values()):
+            compared += compare_groups(logs, placed)
+    return findings + compared
+
+
 def compare_journals(role: str, logs: list[ReplicaLog]) -> list[Finding]:
     """A finding: the whole journals, replayed up to their last common entry, give the same state. A
     journal whose snapshot is after that entry must have the same sales up to there."""
@@ -274,12 +299,18 @@ def _tail(log: ReplicaLog, common: int) -> Finding:
     return Finding(f"journal of {log.name} is ahead", passed=True, detail=detail)
 
 
-def compare_groups(logs: dict[str, list[ReplicaLog]]) -> list[Finding]:
+def compare_groups(
+    logs: dict[str, list[ReplicaLog]], placed: Mapping[str, ReplayedState | None] | None = None
+) -> list[Finding]:
     """Findings: the orders are a prefix of the catalog's ledger, and the stock of each item is
-    conserved. Each group is replayed from the log that a new leader would choose."""
+    conserved. A group that is not `placed` is replayed from the log that a new leader would
+    choose."""
     name = "orders are in the ledger"
     try:
-        states = {role: replay(role, choose_log(role, logs[role])) for role in GROUPS}
+        states = {
+            role: (placed or {}).get(role) or replay(role, choose_log(role, logs[role]))
+            for role in GROUPS
+        }
         catalog, order = states["catalog"], states["order"]
         orders, sales = order.sales, catalog.sales
         holds = catalog.has_sales(orders.length, orders.chain)

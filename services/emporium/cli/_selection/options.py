@@ -44,7 +44,7 @@ class Use:
     role: str = ""  # of the weakest sufficient token; empty if the command needs none
     writes: bool = True
     replaces_data: bool = False
-    unless: str = ""  # an option with which the command uses no store
+    unless: tuple[str, ...] = ()  # arguments with which the command uses no store
 
 
 def declare(parser: argparse.ArgumentParser, use: Use, *names: str, **own: dict[str, Any]) -> None:
@@ -173,8 +173,8 @@ def is_remote(arguments: argparse.Namespace) -> bool:
 def apply_variable(arguments: argparse.Namespace) -> None:
     """Take `--data` from the environment if no option chooses a store. Raises CommandLineError."""
     given, use, directory = vars(arguments), use_of(arguments), os.environ.get(STORE_VARIABLE)
-    chosen = is_remote(arguments) or given.get("data") != "" or given.get(use.unless) is not None
-    if chosen or not directory:
+    chosen = is_remote(arguments) or given.get("data") != ""
+    if chosen or not directory or any(given.get(name) is not None for name in use.unless):
         return
     for name in ("data", "url"):
         if given.get(name) == "" and given[name] is not _NOT_GIVEN:
