@@ -133,7 +133,9 @@ def test_only_an_old_backup_leaves_the_options_unknown(up, data, monkeypatch, ve
     part = SimpleNamespace(version=version)
     sizes = {"catalog": 3, "order": 3}
     backup = store_backup.StoreBackup("shop", "2026-01-02", sizes, part, part, recorded({}), list)
-    monkeypatch.setattr(store_backup, "_replace_groups", lambda *_: (data / "restoring").touch())
+    monkeypatch.setattr(
+        store_backup, "_replace_groups", lambda *_, **__: (data / "restoring").touch()
+    )
     store_backup.restore(StoreFolder(data), backup, {}, print)
     (data / "replicas/catalog-0/journal").mkdir(parents=True)
     text = up().text
