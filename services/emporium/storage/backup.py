@@ -155,8 +155,9 @@ def read_rows(lines: Iterator[str], count: int) -> Iterator[str]:
 
 
 def read_lines(path: Path) -> Iterator[str]:
-    """The lines of a backup's file. Raises OSError and Corrupt."""
-    with path.open(encoding="utf-8", newline="\n") as file:
+    """The lines of a backup's file, also after a copy has changed their endings or added a byte
+    order mark. Raises OSError and Corrupt."""
+    with path.open(encoding="utf-8-sig") as file:
         try:
             while line := file.readline(LONGEST_LINE):
                 yield line

@@ -140,3 +140,12 @@ def test_a_file_is_the_only_subject(made, run, monkeypatch):
         run("verify", made / "backup-2", option, code=2)
     for name in ("", made / "store-3", "s3://bucket/shop"):
         run("verify", name, code=2)
+
+
+@pytest.mark.parametrize("fixture", ["c35b047-plain", "5ca4d97d-deducted"])
+def test_a_backup_survives_windows(fixture, tmp_path, run):
+    """A byte order mark and other line endings change no content, in either layout."""
+    unpack(fixture, tmp_path)
+    expected = run("verify", path := tmp_path / "backup").out
+    path.write_text(path.read_text("utf-8"), "utf-8-sig", newline="\r\n")
+    assert run("verify", path).out == expected

@@ -467,7 +467,7 @@ def _head(path: Path) -> dict[str, Any]:
         if not stat.S_ISREG(path.stat().st_mode):
             raise LocalError(f"{path}: not a regular file")
         first = next(read_lines(path), "")
-        document = json.loads(path.read_text("utf-8") if backups.is_document(first) else first)
+        document = json.loads(path.read_text("utf-8-sig") if backups.is_document(first) else first)
     except OSError as error:
         raise LocalError(f"{path}: {error.strerror}") from None
     except (ValueError, RecursionError, JournalError):
