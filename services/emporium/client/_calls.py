@@ -364,9 +364,14 @@ def _retry_after_s(answer: HttpAnswer | None) -> float | None:
     with contextlib.suppress(ValueError):
         return seconds if math.isfinite(seconds := float(text)) else None
     with contextlib.suppress(ValueError, OverflowError):
-        date = parsedate_to_datetime(text)
-        return date.replace(tzinfo=date.tzinfo or UTC).timestamp() - SYSTEM.stamp_ms() / 1000
+        sent = answer and answer.headers.get("Date")  # the local clock may be wrong
+        return _seconds_of(text) - (_seconds_of(sent) if sent else SYSTEM.stamp_ms() / 1000)
     return None
+
+
+def _seconds_of(http_date: str) -> float:
+    date = parsedate_to_datetime(http_date)
+    return date.replace(tzinfo=date.tzinfo or UTC).timestamp()
 
 
 def _pause_s(answer: HttpAnswer | None) -> float:

@@ -6,7 +6,7 @@ import pytest
 from werkzeug import Response
 
 from emporium import Client, NoAnswerError, Recorded, Unknown
-from emporium.client import _start_frontend
+from emporium.client import _calls, _start_frontend
 from emporium.ops.clock import ManualClock
 from tests.support.frontend import TOKEN
 from tests.support.gateway import forward, gateway, respond
@@ -71,6 +71,15 @@ def test_an_invalid_retry_after_is_ignored(shop, retry_after):
     """The call goes on."""
     with gateway(Busy(retry_after), forward(shop)) as address, Client(address) as client:
         assert isinstance(client.buy("1"), Recorded)
+
+
+def test_a_retry_date_is_measured_by_the_clock_of_its_sender():
+    """The client's clock may be far behind."""
+    dates = {
+        "Date": "Fri, 31 Dec 2100 23:59:58 GMT",
+        "Retry-After": "Fri, 31 Dec 2100 23:59:59 GMT",
+    }
+    assert _calls._retry_after_s(Response("", 503, dates)) == 1
 
 
 def test_new_clients_avoid_a_frontend_that_did_not_respond(shop):
