@@ -16,6 +16,7 @@ from __future__ import annotations
 
 from emporium.replication import events as ev
 from emporium.replication import messages as m
+from emporium.replication._halting import conflict
 from emporium.replication.effects import VotedFor
 from emporium.replication.log import chain_hash
 from emporium.replication.outbox import Outbox
@@ -51,7 +52,7 @@ class LogSync:
         return None
 
     def on_log_entries(self, peer: PeerState, part: m.LogEntries) -> ev.Happened:
-        """A part of the source's log is here."""
+        """A part of the source's log is here. Raises Halt."""
         replica = self.replica
         if replica.state is not State.SYNCING or peer.id != self._source:
             return None
@@ -62,6 +63,9 @@ class LogSync:
             return ev.SourceCompacted()
         if part.after < expected:
             return None  # a part that came twice
+        if not self._entries and part.last_index <= replica.commit:
+            # A more up-to-date log would continue the committed entries.
+            raise conflict(f"entry {replica.commit}")
         self._entries.extend(part.entries)
         reached = self._entries[-1].index if self._entries else part.after
         if reached < part.last_index:
