@@ -23,6 +23,7 @@ from emporium.catalog._archive_feed import ArchiveFeed
 from emporium.catalog._clock_reset import ClockFollower, reset_clock
 from emporium.catalog._figures import figures_of
 from emporium.catalog._queued_order import QueuedOrder
+from emporium.catalog._sales_stop import SalesStop
 from emporium.catalog.cache_keys import merged
 from emporium.catalog.expirer import Expirer
 from emporium.catalog.fingerprints import KeyedRequest
@@ -39,6 +40,7 @@ from emporium.contracts._clock import ResetClock
 from emporium.contracts._extended import released_type
 from emporium.contracts._housekeeping import LimitRejections
 from emporium.contracts._ledger_rows import ROWS_LEVEL, RowTaken
+from emporium.contracts._missing_orders import ResumeSales
 from emporium.contracts._offers import ReadOffers, offers_of
 from emporium.contracts._plain_purchases import as_cart
 from emporium.contracts._reports import FindCurrentSales, ReadFigures, ReadOccupancy
@@ -91,6 +93,7 @@ from emporium.node.pending_requests import (
 )
 from emporium.replication import effects as fx
 from emporium.replication import wire
+from emporium.replication._proofs import RowProof
 from emporium.replication.effects import Answer, CallReply, Event, Pushed, Request, Seen
 
 OPEN_LIMIT = 4_096  # requests that wait for the log, the state or the leader
@@ -149,6 +152,7 @@ class CatalogService:
         self._orders_seen = 0
         self._pending = PendingRequests(OPEN_LIMIT, self._shares)
         self._batcher = OrderBatcher(self._pending, self._propose)
+        self._stop = SalesStop(state, self._pending)
         self._feed = LedgerFeed()
         self._push_clock = 0  # the group's time, computed once for all messages of a push
         self._under_way: dict[str, int] = {}  # units in undecided orders, by item
@@ -166,6 +170,8 @@ class CatalogService:
             ForwardChange: self._forwarded_change,
             RegisterOrders: self._register,
             ResetClock: self._reset_clock,
+            RowProof: self._stop.take_proof,
+            ResumeSales: self._stop.resume,
             shop.CreateItems: self._write_or_forward,
             shop.EditItems: self._write_or_forward,
             shop.ForwardItems: self._forwarded_write,
@@ -218,6 +224,7 @@ class CatalogService:
     def tick(self, context: Context) -> None:
         """Propose what is due, time out requests, and stream the newly visible ledger rows."""
         state, leading = self.state, context.leading
+        self._stop.tick(context)
         if self._restocker is not None:
             self._restocker.tick(context)
         self._expirer.tick(context)
@@ -258,6 +265,7 @@ class CatalogService:
             "ledger_rows": ledger.length,
             "items": len(self.state.inventory),
             "overfull_items": len(self.state.inventory.overfull),
+            "missing_orders": self._stop.best_source,
             "unlinked": not self._feed.followed,
             "open_holds": len(self.state.holds),
             "holds_confirmed": self._settled[CONFIRMED],
@@ -461,16 +469,21 @@ class CatalogService:
             (change.item,),
         )
 
-    def _reset_clock(self, context: Context, request: Request) -> Steps:
+    def _reset_clock(self, context: Context, request: Request) -> HeldReply | Steps:
         reset: ResetClock = request.payload
         if _has_other_leader(context) and not reset.forwarded:
             return self._forward(context, ResetClock(reset.dry_run, forwarded=True), "")
+        if context.leading and self._pending.rejection and not reset.dry_run:
+            return HeldReply(self._pending.rejection)
         return reset_clock(self.state, context, reset)
 
-    def _register(self, context: Context, request: Request) -> HeldReply | Steps:
+    def _register(self, context: Context, request: Request) -> Steps:
         if not context.leading:
             return not_leader(context)
-        return self._commit(context, Register(request.payload, self._stamp(context)), "")
+        command = Register(request.payload, self._stamp(context))
+        reply = yield from self._commit(context, command, "")
+        self._stop.registered(request.payload, reply.payload)
+        return reply
 
     def _known(self, context: Context, asked: KeyedRequest) -> HeldReply | None:
         """The reply that needs no entry: this replica doesn't lead, or the request id has an
@@ -503,7 +516,8 @@ class CatalogService:
         # Behind an unapplied change of `topic` or `uses`, only apply knows the keys (PROTOCOL 6.6).
         known = items if self._applied >= self._keys_changed else ()
         early = merged(chain.from_iterable(map(self.state.copies_of, known)))
-        answer: Answer = yield CommitCommand(text, early)
+        # A registration adds no ledger row, and the order group needs it to serve reads.
+        answer: Answer = yield CommitCommand(text, early, exempt=type(command) is Register)
         if answer.status == fx.DONE:
             self._applied = serial
         return answer
@@ -516,6 +530,8 @@ class CatalogService:
                 return not_leader(context)
             case fx.OVERLOADED:
                 return HeldReply(Overloaded())
+            case fx.UNAVAILABLE if answer.fact is not None:
+                return HeldReply(answer.fact)
             case fx.TOO_LARGE:
                 return HeldReply(
                     Malformed("command", "the command exceeds the log entry size limit of 1 MiB")

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from emporium.admin._archive import program
 from emporium.admin._archive.bases import Retention
 from emporium.admin._archive.presence import has_lost_store
+from emporium.admin._archive.proofs import place_proofs
 from emporium.admin._archive.restore import read_archive
 from emporium.admin._archive.source import CatalogLeader
 from emporium.admin._archive.verify import verify_archive
@@ -18,9 +19,13 @@ from emporium.admin._backup.scratch import remove_abandoned, scratch_in
 from emporium.admin._backup.store_backup import StoreBackup, portable_settings
 from emporium.admin._backup.unfinished import mark_if_empty, unmark
 from emporium.admin._inspect.findings import Finding
+from emporium.admin._inspect.survey import NOT_ROLLED_BACK, history_findings
+from emporium.admin._inspect.verify import members_of, read_groups
+from emporium.cli._last_run import is_copy_without
 from emporium.cli.console import Console
-from emporium.cli.options import Commands
+from emporium.cli.options import Commands, store_in
 from emporium.local import processes
+from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import KILL_WAIT_S, Launcher
 from emporium.ops.config.settings import SETTINGS, Address
@@ -81,10 +86,32 @@ def while_up(launcher: Launcher, like: str, console: Console) -> Iterator[None]:
         processes.wait_gone(frontends, KILL_WAIT_S)
 
 
+def place_archive_end(target: str, folder: StoreFolder, console: Console) -> bool:
+    """`place_proofs` for a stopped store."""
+    replicas = sorted(folder.root.glob("replicas/catalog-[0-9]"))
+    return place_proofs(target, replicas, lambda line: console.line(line, "yellow"))
+
+
+def _expect_current_data(target: str, folder: StoreFolder, console: Console) -> None:
+    """Raise LocalError if a stopped store is older than its archive."""
+    members = members_of(folder, store_in(folder))
+    if members.launcher or is_copy_without(folder, target):
+        return
+    if not place_archive_end(target, folder, console):
+        console.line(f"No history of this store was read from {target}.")
+        return
+    logs = read_groups(folder, members.names, console.progress, every_row=False)
+    for finding in history_findings(folder, logs, target):
+        if finding.name == NOT_ROLLED_BACK:
+            problem, _, advice = finding.detail.partition("; ")
+            raise LocalError(f"{folder.root} was rolled back: {problem}", advice)
+
+
 def needs_restore(arguments: argparse.Namespace, folder: StoreFolder, console: Console) -> bool:
     """The decision of `restore --if-exists`. Raises LocalError."""
     with open_target(arguments.file, patient=True) as objects:
         if not mark_if_empty(folder):
+            _expect_current_data(objects.url, folder, console)
             console.line(f"Not restoring: {folder.root} already has a store.")
             return False
         if has_lost_store(objects, console.line) or arguments.until or arguments.history:

@@ -79,6 +79,15 @@ def next_run(
     return run, (_changes(before, now) if last else []) + _warnings(before, now)
 
 
+def is_copy_without(folder: StoreFolder, archive: str) -> bool:
+    """Whether the directory is a copy that has not taken over this archive from its original."""
+    if (last := _read(folder)) is None:
+        return False
+    if last.place and may_be_copy(folder, last.place) and is_occupied(last.place):
+        return True
+    return last.was_copied and last.settings.get(_ARCHIVE) != archive
+
+
 def _read(folder: StoreFolder) -> Run | None:
     try:
         return msgspec.convert((read_json(folder.settings_file) or {}).get(_KEY), Run)

@@ -30,6 +30,7 @@ GROUPS: Final[dict[str, dict[str, tuple[str, ...]]]] = {
         "pods": ("pods",),
         "upgrade": ("upgrade",),
         "_reset_clock": ("reset-clock",),
+        "_resume_sales": ("resume-sales",),
     },
     "Inject faults": {
         "replicas": ("kill", "pause", "resume"),

@@ -90,15 +90,17 @@ def register(commands: Commands) -> None:
     declare(restore, Use(replaces_data=True), "data")
     restore.add_argument(
         "file",
+        nargs="?",
         metavar="FILE",
-        help="file written by `emporium backup`, or an archive's s3:// URL or directory",
+        help="file written by `emporium backup`, or an archive's s3:// URL or directory (default:"
+        " with --history, the store's own archive)",
     )
     add_options(restore)
     restore.add_argument(
         "--if-exists",
         action="store_true",
-        help="do nothing if the data directory has a store or the archive is new, and fail if a"
-        " store still writes to the archive (default: always restore)",
+        help="do nothing if the data directory has a store or the archive is new, and fail if the"
+        " data is older than the archive, or a store still writes to it (default: always restore)",
     )
     add_mode(restore, "the mode in the backup")
     restore.add_argument(
@@ -291,6 +293,13 @@ def backup_store(arguments: argparse.Namespace, console: Console) -> int:
 def restore_store(arguments: argparse.Namespace, console: Console) -> int:
     """Put a backup in place; `up` starts the store from it."""
     folder = folder_of(arguments)
+    if arguments.file is None:
+        arguments.file = arguments.history and _archive_of(folder)
+        if not arguments.file:
+            raise CommandLineError(
+                "restore needs a backup file, or an archive's s3:// URL or directory",
+                "it can be omitted only with --history, for a store that last ran with --archive",
+            )
     source = str(arguments.file)
     if getattr(arguments, "if_exists", False):
         if os.path.isfile(source):  # noqa: PTH113 - it never raises

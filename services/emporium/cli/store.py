@@ -38,7 +38,7 @@ from emporium.local.errors import LocalError
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.local.launcher import GRACE_S, KILL_WAIT_S, Launcher
 from emporium.local.modes import add_mode
-from emporium.local.readiness import status_of, wait_until_answers
+from emporium.local.readiness import lacks_orders, status_of, wait_until_answers
 from emporium.ops.config.arguments import whole_number
 from emporium.ops.config.settings import SETTINGS, Address
 from emporium.ops.deprecated_names import with_aliases
@@ -159,6 +159,8 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
             for line in record_settings(folder, requested.remembered, requested.run):
                 console.line(line)
             output.enter_context(lossy_output(console))
+            if target := dict(launcher.plan.settings).get("ARCHIVE"):
+                _archive.place_archive_end(target, folder, console)
             _start(launcher, console, requested)
             archiving.enter_context(_archive.while_up(launcher, requested.design, console))
             console.line(f"Ctrl-C or {folder.command('down')} stops the store.")
@@ -189,6 +191,14 @@ def _start(launcher: Launcher, console: Console, requested: RequestedStore) -> N
         reopening=requested.existing is not None,
     )
     create_missing_table(requested)
+    if lacks_orders(launcher):
+        console.line("The store has started, but serves only reads.", "red")
+        reports = status.read_reports(launcher)
+        problems = status_health.assess(reports, launcher.folder.command).problems
+        for each in problems[:1]:
+            console.line(f"  - {each.severity}: {each.text}")
+            console.line(f"    {each.remedy}", "bold")
+        return
     console.line(f"The store is ready after {time.monotonic() - started:.1f} s.", "green")
     for name, how_far in absent.items():
         if how_far:

@@ -42,6 +42,7 @@ class ReadRows(Struct, frozen=True):
     verified: int = 0  # log time of the archiver's last successful check; 0: none yet
     failures: int = 0  # of this archiver since its start, including objects that it has repaired
     counted: int = 0  # the `failures` that a leader has already received; set by `CatalogLeader`
+    proof: str = ""  # an encoded `RowProof`; releases before 0.6.0 lack this field
 
 
 class RowPage(Struct, frozen=True):

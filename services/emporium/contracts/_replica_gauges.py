@@ -79,14 +79,20 @@ class ReplicaCondition(Record, frozen=True):
     copying_peers: tuple[Int64, ...] = ()
 
 
+class CatalogCondition(ReplicaCondition, frozen=True):
+    """Replaces ReplicaCondition at a catalog replica, from `PROOFS_VERSION` on."""
+
+    missing_orders: str = ""
+
+
 _ARCHIVE_FIELDS: Final = [
     name for name in VerifiedArchiveGauges.__struct_fields__ if name.startswith("archive_")
 ]
 
 
 def condition_fields(status: Mapping[str, Any]) -> dict[str, Any]:
-    """The fields of `ReplicaCondition` that a status has."""
-    names = ReplicaCondition.__struct_fields__
+    """The fields of `CatalogCondition` that a status has."""
+    names = CatalogCondition.__struct_fields__
     return {name: status[name] for name in names if status.get(name) is not None}
 
 

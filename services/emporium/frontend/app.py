@@ -9,6 +9,7 @@ from emporium.frontend.api import (
     _clock,
     _item_export,
     _order_reports,
+    _resume_sales,
     _sales,
     openapi,
     routes_books,
@@ -42,6 +43,7 @@ def create_app(dependencies: FrontendDependencies) -> Flask:
         _order_reports,
         _availability,
         _clock,
+        _resume_sales,
         routes_page,
     ):
         app.register_blueprint(part.blueprint(dependencies))

@@ -39,6 +39,8 @@ FETCHES_S = 5.0
 """A store that answers waits so long for replicas that fetch their rows: of a small one they are
 there by then."""
 REPORT_S = 10.0
+_STOP_S = 20.0
+"""Time to elect a leader, which stops sales if it lacks the rows of a halted replica."""
 _RECOVER = "group force-new catalog"
 _DISK_FAULTS = tuple(
     text for kind in (JournalError, DiskFull, Corrupt) for text in (kind.title, kind.__name__)
@@ -154,6 +156,20 @@ def _check_halted(launcher: Launcher, name: str, *kinds: str) -> None:
     )
 
 
+def lacks_orders(launcher: Launcher) -> bool:
+    """Whether the store has stopped its sales because orders are missing."""
+    return any(
+        (status_of(each) or {}).get("missing_orders") for each in launcher.plan.of("catalog")
+    )
+
+
+def _check_conflicts(launcher: Launcher, names: Collection[str]) -> None:
+    """Raise LocalError for a conflicting history, unless the store only serves reads."""
+    if names and not lacks_orders(launcher):
+        for name in names:
+            _check_halted(launcher, name, CONFLICTING_HISTORY)
+
+
 def _is_minority(launcher: Launcher, names: Collection[str]) -> bool:
     """Whether these processes are all replicas, and fewer than half of each group."""
     roles = [launcher.plan.endpoint(name).role for name in names]
@@ -174,10 +190,9 @@ def _check_exits(launcher: Launcher, *, reopening: bool) -> None:
 
 def _unready_minority(launcher: Launcher) -> dict[str, str]:
     """The replicas without which the store is ready, each with the result of `fetches`. Empty if it
-    needs one of them. Raises LocalError for a conflicting history."""
+    needs one of them."""
     absent: dict[str, str] = {}
     while found := first_not_ready(launcher, absent):
-        _check_halted(launcher, found.name, CONFLICTING_HISTORY)
         if found.name in absent or not _is_minority(launcher, [*absent, found.name]):
             return {}
         absent[found.name] = fetches(status_of(launcher.plan.endpoint(found.name)))
@@ -198,6 +213,7 @@ def wait_until_answers(
     `reopening` means that `up` is starting an existing store. The result then also has the faulty
     replicas that the store can sell without, each with an empty text."""
     deadline = time.monotonic() + seconds
+    stopped_by = time.monotonic() + _STOP_S * reopening
     last, answers_since = None, math.inf
     progress: dict[str, str] = {}
     while True:
@@ -209,9 +225,10 @@ def wait_until_answers(
             record_formed(launcher.folder)
             answers_since = min(answers_since, now)
             if not (absent or fetching) or now - answers_since >= FETCHES_S:
+                _check_conflicts(launcher, absent)
                 return absent or fetching
-        else:
-            _check_halted(launcher, found.name, CONFLICTING_HISTORY)
+        elif now >= stopped_by:
+            _check_conflicts(launcher, [found.name])
         reason = found or NotReady(min(fetching), "is copying data from a peer")
         if fetching != progress:  # a migration may take longer than `seconds`
             deadline, progress = now + seconds, fetching

@@ -32,6 +32,7 @@ from emporium.ops.telemetry import logs
 from emporium.replication import levels
 from emporium.replication.messages import Heartbeat
 from emporium.replication.vital_signs import VITALS_VERSION, Vitals
+from emporium.replication.wire import Record
 
 CALLS_IN_FLIGHT = 4_096
 FRONTEND_DELAY_MS = 2_000.0
@@ -176,6 +177,8 @@ class ConnectionManager:
             call.end(Unreachable(f"Not connected to {role}-{replica}.", sent=False))
         elif stream.version < levels.FORMATS[required := levels.required_by(payload)].messages:
             call.end(None, LevelTooLow(required))  # an unknown record would close the stream
+        elif isinstance(payload, Record) and stream.version < payload.min_version:
+            call.end(Unreachable(f"{stream.peer} runs an older release.", sent=False))
         elif not stream.send(Ask(call.id, timeout_ms, self.trace_of(payload), payload)):
             call.end(Unreachable(f"Cannot send to {stream.peer}.", sent=False))
         return call

@@ -33,7 +33,6 @@ from emporium.net.internal_server import InternalServer
 from emporium.net.streams import Stream
 from emporium.ops.clock import Clock
 from emporium.ops.telemetry import logs
-from emporium.replication._halting import CHECK_MATCH_VERSION, CheckMatch
 from emporium.replication.effects import (
     Connected,
     FromLeaseHolder,
@@ -59,6 +58,7 @@ from emporium.replication.messages import (
     ReturnLease,
 )
 from emporium.replication.vital_signs import VITALS_VERSION, Name, Vitals
+from emporium.replication.wire import Record
 
 _log = logs.logger("transport")
 
@@ -209,7 +209,8 @@ class StreamTransport:
 
     def send(self, replica: int, message: object) -> None:
         """Send to a replica of the group, in an envelope."""
-        if type(message) is CheckMatch and self._version_of(replica) < CHECK_MATCH_VERSION:
+        needed = message.min_version if isinstance(message, Record) else 0
+        if needed and self._version_of(replica) < needed:
             return  # an unknown record would close the stream
         envelope = self._identity.wrap(message)
         stream = self._unlisted.get(replica)

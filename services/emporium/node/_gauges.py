@@ -14,6 +14,7 @@ from emporium.contracts._replica_gauges import (
     GAUGES_VERSION,
     ArchiveGauges,
     CapacityGauges,
+    CatalogCondition,
     LedgerCopy,
     ReplicaCondition,
     ReplicaConfiguration,
@@ -28,6 +29,7 @@ from emporium.node.row_copying import PATIENCE_MS
 from emporium.ops import _watched_files
 from emporium.ops.clock import SYSTEM
 from emporium.ops.files import JOURNAL
+from emporium.replication._proofs import PROOFS_VERSION
 from emporium.replication.state import ReplicaState
 from emporium.replication.wire import NEWEST_MESSAGE_VERSION, Record
 
@@ -105,15 +107,21 @@ def _records(status: Mapping[str, Any], streams: Sequence[Stream], version: int)
         if "voters" in status:
             records.append(_configuration(status, streams))
     if version >= CONDITION_VERSION:
-        records.append(_condition(status, streams))
+        records.append(_condition(status, streams, version))
     return records
 
 
-def _condition(status: Mapping[str, Any], streams: Sequence[Stream]) -> ReplicaCondition:
+def _condition(
+    status: Mapping[str, Any], streams: Sequence[Stream], version: int
+) -> ReplicaCondition:
     fields, recently = condition_fields(status), SYSTEM.now_ms() - PATIENCE_MS
     if not status.get("leading"):  # the report may still be in use after an election
         fields["can_commit"] = None
     peers = tuple(each.peer.replica for each in streams if each.rows_requested_at > recently)
+    if "missing_orders" in fields and version >= PROOFS_VERSION:
+        return CatalogCondition(**fields, copying_peers=peers)
+    if fields.pop("missing_orders", "") and status.get("leading"):
+        fields["can_commit"] = False  # an older frontend then reports that it cannot sell
     return ReplicaCondition(**fields, copying_peers=peers)
 
 

@@ -1,7 +1,8 @@
 """A replica that may not use its journal, and may not give it up yet (PROTOCOL 1.6, 1.17).
 
 It has no core, so it neither votes nor sends heartbeats. Its process stays alive to report the
-reason, which a crash loop would hide, and to listen for a leader.
+reason, which a crash loop would hide, and to listen for a leader. After a conflict, it tells the
+catalog its last committed row, which stops sales if the store lacks that row (PROTOCOL 1.18).
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from emporium.ops.clock import SYSTEM
 from emporium.ops.config.settings import ReplicaSettings
 from emporium.ops.telemetry import logs
 from emporium.replication._halting import UNTRUSTED_JOURNAL, Halt
+from emporium.replication._proofs import ABANDONED, RowProof
 from emporium.replication.effects import Received, Request, Seen
 from emporium.replication.messages import Envelope, Heartbeat
 from emporium.storage.data_folder import DataFolder, set_aside
@@ -26,6 +28,7 @@ from emporium.storage.data_folder import DataFolder, set_aside
 Reopen = Callable[[Callable[[], None]], None]
 """In another thread, makes a change to the data directory and starts the replica again."""
 
+_CALL_MS = 1_000.0
 _log = logs.logger("driver")
 
 
@@ -39,10 +42,16 @@ class HaltedReplica:
         faults: FaultTable,
         folder: DataFolder,
         reopen: Reopen,
+        read_proof: Callable[[], RowProof | None],
     ) -> None:
         """Raises FatalError if the port cannot be opened."""
         self.kind, self.reason, self.folder = halt.kind, str(halt), folder
         self._reopen, self._replaced = reopen, threading.Lock()
+        self._proof: RowProof | None = None
+        try:
+            self._proof = None if self.kind == UNTRUSTED_JOURNAL else read_proof()
+        except Exception:  # noqa: BLE001 - the process must stay alive to report the conflict
+            _log.exception("cannot read its last committed row, so it cannot stop sales")
         self.transport = StreamTransport(
             Identity(Peer(settings.role, settings.replica), "", str),
             (settings.host, settings.internal_port),
@@ -51,6 +60,7 @@ class HaltedReplica:
             self._deliver,
         )
         _log.error("%s", self)
+        self.transport.connections.on_connect(self._send_proof)
         self.transport.start()
 
     def __str__(self) -> str:
@@ -73,14 +83,28 @@ class HaltedReplica:
     def _deliver(self, event: object) -> bool:
         match event:
             # Only order replicas see the other group, and the catalog's ledger has every order.
-            case Received(Envelope(message=Heartbeat(leading=True))) | Seen(
-                Heartbeat(leading=True)
+            case Received(Envelope(message=Heartbeat(leading=True) as leader)) | Seen(
+                Heartbeat(leading=True) as leader
             ):
-                if self.kind == UNTRUSTED_JOURNAL and self._replaced.acquire(blocking=False):
-                    self._reopen(self._quarantine)
+                if self.kind == UNTRUSTED_JOURNAL:
+                    self._rejoin()
+                else:
+                    self._send_proof(leader.role, leader.replica)
             case Request(StreamCorrelationId() as caller):
                 caller.answer(NotLeader(NO_REPLICA, 0), ())
         return True
+
+    def _send_proof(self, role: str, replica: int) -> None:
+        if self._proof and role == "catalog":
+            self.transport.call(role, replica, self._proof, _CALL_MS, self._answered)
+
+    def _answered(self, response: object, _timings: object) -> None:
+        if isinstance(response, RowProof) and response.state == ABANDONED:
+            self._rejoin()
+
+    def _rejoin(self) -> None:
+        if self._replaced.acquire(blocking=False):
+            self._reopen(self._quarantine)
 
     def _quarantine(self) -> None:
         place = set_aside(self.folder.folder)

@@ -44,6 +44,7 @@ from emporium.ops.errors import FatalError
 from emporium.ops.telemetry import logs
 from emporium.replication import unsupported
 from emporium.replication._halting import Halt
+from emporium.replication._proofs import RowProof
 from emporium.replication.effects import (
     Call,
     CallReply,
@@ -159,12 +160,13 @@ class Driver:
         check_storage: Callable[[], None] = lambda: None,
         mark_committed: Callable[[tuple[int, str]], None] = lambda _: None,
         on_halt: Callable[[Halt], None] | None = None,
+        store_proofs: Callable[[tuple[RowProof, ...]], None] = lambda _: None,
     ) -> None:
         """`on_fatal(sentence, exit code)` ends the process; in tests it only records.
         `check_storage` raises FatalError, so that an idle replica also notices a lost journal.
         `on_halt` is called instead of `on_fatal` if the process can outlive the replica."""
         self._mark_committed, self._on_halt = mark_committed, on_halt
-        self._check_storage = check_storage
+        self._check_storage, self._store_proofs = check_storage, store_proofs
         self._storage_checked_at = clock.now_ms()
         self._node = node
         self._journal = journal
@@ -455,6 +457,8 @@ class Driver:
             self._publisher.publish(effects.vitals)
         if effects.persist is not None:
             self._write(effects.persist)
+        if effects.proofs is not None:
+            self._store_proofs(effects.proofs)
         for replica, message in effects.send:
             transport.send(replica, message)
         if effects.committed is not None:

@@ -17,6 +17,7 @@ from emporium.contracts.failures import LevelTooLow
 from emporium.node._stalls import Stalls
 from emporium.replication import effects as fx
 from emporium.replication import levels
+from emporium.replication._proofs import HasProofs
 from emporium.replication.core import Core
 from emporium.replication.events import SteppedDown
 from emporium.replication.messages import ChangeVoters, ChooseLeader
@@ -157,7 +158,7 @@ class HeldMessage:
     message: object
 
 
-class Node(Timed, GroupMember):
+class Node(Timed, GroupMember, HasProofs):
     """Core and service together, which a driver or a simulation steps. It is the `Context` of the
     service. A new one is made at every start of the process."""
 
@@ -168,7 +169,7 @@ class Node(Timed, GroupMember):
     ) -> None:
         """`stopwatch` returns ms. It decides only how work is spread over steps (`_shares.py`)."""
         self.core, self.service, self.stopwatch = core, service, stopwatch
-        self.now = core.replica.now
+        self.now, self.proofs = core.replica.now, core.proofs
         self._prefetching = service if isinstance(service, Prefetching) else None
         # Heap of (index, order, reply or message). Each entry belongs to a request whose client
         # waits, and the services refuse more requests than they can hold: that bounds it.

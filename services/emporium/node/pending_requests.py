@@ -61,6 +61,7 @@ class CommitCommand:
 
     command: str
     keys: tuple[str, ...] = ()
+    exempt: bool = False  # from `PendingRequests.rejection`
 
 
 @dataclass(frozen=True, slots=True)
@@ -145,6 +146,7 @@ class PendingRequests:
         self._for_step: list[tuple[_Work, float]] = []
         self._deadlines: list[tuple[float, int, CorrelationId]] = []
         self._number = 0
+        self.rejection: object = None  # while set, commands get UNAVAILABLE with this fact
         self.changed = True  # by the running handler; always true between handlers
 
     @property
@@ -248,6 +250,9 @@ class PendingRequests:
             case JoinWaiters():
                 need.waiters.append(correlation_id)
                 self._joined += 1
+            case CommitCommand() if self.rejection is not None and not need.exempt:
+                rejected = Answer(correlation_id, UNAVAILABLE, fact=self.rejection)
+                self.resume(context, correlation_id, rejected)
             case CommitCommand():
                 context.propose(correlation_id, need.command, need.keys)
             case ReadState():

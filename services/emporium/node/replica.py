@@ -35,6 +35,7 @@ from emporium.node import _gauges
 from emporium.node._bugs import is_bug
 from emporium.node._failed_entries import announce
 from emporium.node._halted import HaltedReplica, Reopen
+from emporium.node._witness import last_committed_row
 from emporium.node.disk_delay import DelayedJournal
 from emporium.node.driver import DrivenNode, Driver, DriverSettings
 from emporium.node.node import Node, Service
@@ -70,6 +71,7 @@ from emporium.replication.wire import Unsupported
 from emporium.storage._decimals_file import keep_decimals
 from emporium.storage._poisoned import repair
 from emporium.storage._private_file import keep_private
+from emporium.storage._proofs_file import read_proofs, write_proofs
 from emporium.storage.data_folder import AMNESIAC, DataFolder, Opened
 from emporium.storage.failing_journal import failing_journal
 from emporium.storage.journal import Journal
@@ -449,7 +451,8 @@ def build_replica(
                 settings, machine, service, data, faults, metrics, activity, folder, reopen
             )
         except Halt as halt:
-            return HaltedReplica(halt, settings, faults, folder, reopen)
+            read_proof = partial(last_committed_row, settings, machine)
+            return HaltedReplica(halt, settings, faults, folder, reopen, read_proof)
 
     handle = ReplicaHandle(settings, faults, metrics, activity, assemble, lifecycle=lifecycle)
     metrics.show(handle.status)
@@ -504,7 +507,8 @@ def _assemble(
     machine = make_machine(opened.journal.table)
     try:
         own = _core_settings(settings, folder, opened, data)
-        core = Core(own, machine, opened.durable, SYSTEM.now_ms(), LeaseManager)
+        durable = replace(opened.durable, proofs=read_proofs(folder.folder))
+        core = Core(own, machine, durable, SYSTEM.now_ms(), LeaseManager)
         has_group = opened.durable.bootstrap is not None
         keep_decimals(folder.folder, settings.price_decimals, has_group=has_group)
         keep_private(folder.folder, private=settings.private)
@@ -541,6 +545,7 @@ def _assemble(
         check_storage=folder.check_files,
         mark_committed=folder.mark_committed,
         on_halt=lambda halt: reopen(partial(folder.record, halt.with_traceback(None))),
+        store_proofs=partial(write_proofs, folder.folder),
     )
     identity = Identity(
         Peer(settings.role, settings.replica),

@@ -21,6 +21,7 @@ from msgspec import Struct, field
 
 from emporium.contracts import shop_limits
 from emporium.contracts._bugs import REQUEST_FAILED
+from emporium.contracts._missing_orders import ORDERS_MISSING
 from emporium.contracts._plain_purchases import relayed
 from emporium.contracts._retries import may_hide_success
 from emporium.contracts.catalog_requests import (
@@ -70,6 +71,8 @@ MAX_LINES_IN_FLIGHT: Final = 10 * shop_limits.MAX_LINES
 """Of the large orders that wait for their turn."""
 _MAX_OPEN: Final = 1_024
 _MAX_QUEUED: Final = 64  # behind one request with the same key
+
+_FINAL: Final = (REQUEST_FAILED, ORDERS_MISSING)  # another attempt would fail in the same way
 
 _Write = Purchase | PlaceOrder | SettleOrder
 
@@ -179,7 +182,7 @@ class Submissions:
                 self._decide(context, submission, PurchaseConflict())
             case Overloaded() if self._only_attempt(submission):
                 self._decide(context, submission, outcome)
-            case Unavailable() if outcome == REQUEST_FAILED and self._only_attempt(submission):
+            case Unavailable() if outcome in _FINAL and self._only_attempt(submission):
                 self._decide(context, submission, outcome)
             case TakeFenced(reason=reason) if reason == EPOCH:
                 self._decide(context, submission, OutcomeUnknown(decided.request_id))

@@ -11,8 +11,6 @@ UNTRUSTED_JOURNAL: Final = "untrusted_journal"
 """The journal may lack a vote or an acknowledged entry. A leader can replace it."""
 CONFLICTING_HISTORY: Final = "conflicting_history"
 """The journal has committed entries that the group lacks. Only an operator can replace it."""
-CHECK_MATCH_VERSION: Final = 11
-"""The first message version that knows `CheckMatch`. It can be sent at any feature level."""
 
 
 class Halt(InvariantError):
@@ -31,6 +29,8 @@ def conflict(what: str) -> Halt:
 class CheckMatch(Record, frozen=True):
     """The leader of `epoch` doubts the acknowledgement of entry `index` by `incarnation`. The
     leader's log ends at `last_index`, and has `chain` at `index` (empty: it has no such entry)."""
+
+    min_version = 11
 
     epoch: Int64
     incarnation: str

@@ -42,6 +42,7 @@ from emporium.replication import events as ev
 from emporium.replication import messages as m
 from emporium.replication import status
 from emporium.replication._halting import CONFLICTING_HISTORY, CheckMatch, Halt
+from emporium.replication._proofs import KnownProofs, Proofs
 from emporium.replication.applier import Applier
 from emporium.replication.bootstrap import OtherGroupError, other_group
 from emporium.replication.election import Election
@@ -129,6 +130,7 @@ class Core:
         self.fitness = Fitness(replica, outbox)
         self.leases = leases(replica, outbox, rounds)
         self.time = StampedTime(replica, machine)
+        self.proofs, self._stored_proofs = Proofs(durable.proofs), durable.proofs
         self._writer, self._tracker, self._next_heartbeat = writer, tracker, now
         self._inputs, self._messages = self._input_handlers(), self._message_handlers()
         self._consequences = self._event_handlers()
@@ -171,6 +173,7 @@ class Core:
             m.EntriesDeleted: self._on_append,
             m.Appended: self.replicator.on_appended,
             CheckMatch: self.follower.on_check_match,
+            KnownProofs: lambda _, message: self.proofs.merge(message.proofs),
             m.AskReadIndex: self.reads.on_ask,
             m.ReadIndex: self.reads.on_read_index,
             m.TimeoutNow: self.transfer.on_timeout_now,
@@ -236,6 +239,8 @@ class Core:
     def end(self) -> fx.Effects:
         """Close the step: its effects."""
         self.check_invariants()
+        if self.proofs.known or self._stored_proofs:
+            self._share_proofs(self.outbox.effects)
         return self.outbox.effects
 
     def step(self, events: Sequence[object], now: float, clock: int) -> fx.Effects:
@@ -596,6 +601,15 @@ class Core:
         self.outbox.effects.heartbeat = self.heartbeat()
         self.fitness.tick()
         self.transfer.review()
+
+    def _share_proofs(self, effects: fx.Effects) -> None:
+        """Proofs precede each vote, so a new leader has those of its voters (PROTOCOL 1.18)."""
+        known = self.proofs.known
+        if known != self._stored_proofs:
+            effects.proofs = self._stored_proofs = known
+        votes = any(type(message) is m.Vote for _, message in effects.send)
+        if known and (effects.proofs or effects.heartbeat or votes):
+            effects.send[:0] = [(peer, KnownProofs(known)) for peer in self.replica.peers]
 
     def _heartbeat_early(self, intervals: float) -> None:
         """Send the next heartbeat in this step if it is due within so many intervals."""

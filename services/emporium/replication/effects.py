@@ -10,6 +10,7 @@ import math
 from dataclasses import dataclass, field
 from typing import Any
 
+from emporium.replication._proofs import RowProof
 from emporium.replication.messages import Entry, Envelope, Heartbeat, Snapshot
 from emporium.replication.rows import INDEXED, Row
 from emporium.replication.vital_signs import Vitals
@@ -36,6 +37,7 @@ class Durable:
     entries: tuple[Entry, ...] = ()  # those after the snapshot that are kept, in order
     fence: int = 1  # the feature level of the journal's format
     committed: tuple[int, str] | None = None  # the last `Effects.committed`, or an earlier one
+    proofs: tuple[RowProof, ...] = ()  # the last `Effects.proofs`
 
 
 @dataclass(slots=True)
@@ -290,3 +292,4 @@ class Effects:
     vitals: Vitals | None = None  # out of order: before 3, so that a slow disk does not delay them
     committed: tuple[int, str] | None = None  # after 4: the index and chain hash of the last
     #                                          applied entry, for the durability marker; no sync
+    proofs: tuple[RowProof, ...] | None = None  # with 3: they replace the stored proofs

@@ -11,7 +11,7 @@ from typing import Annotated, Any, ClassVar
 
 import msgspec
 
-NEWEST_MESSAGE_VERSION = 11
+NEWEST_MESSAGE_VERSION = 12
 """Raised when records are added. Existing records never change, and a new record is sent only to
 peers that know it. Two processes agree on the newest version that both know (`net/frames.py`)."""
 OLDEST_MESSAGE_VERSION = 3
@@ -40,6 +40,8 @@ class Record(msgspec.Struct, frozen=True, array_like=True, tag=True, forbid_unkn
 
     min_level: ClassVar[int] = 1
     """The feature level below which this record is rejected as a request."""
+    min_version: ClassVar[int] = 0
+    """The first message version that knows a request or group message that needs no new level."""
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)

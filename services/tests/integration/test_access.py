@@ -111,6 +111,7 @@ ROUTES = {
         GET /v1/cluster/upgrade
         POST /v1/cluster/finalize
         GET,POST /v1/cluster/clock
+        GET,POST /v1/cluster/resume-sales
         POST /v1/scenarios/<number>         /v1/scenarios/1
         GET /v1/digest
         GET,POST,DELETE /v1/faults

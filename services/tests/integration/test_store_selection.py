@@ -130,6 +130,7 @@ def run(run, tmp_path, monkeypatch):
         ("switchover order --to 0", "operator"),
         ("group add order 0", "operator"),
         ("reset-clock", "operator"),
+        ("resume-sales", "operator"),
     ],
 )
 def test_a_command_sends_the_weakest_token(cluster, run, line, role):

@@ -26,13 +26,15 @@ class Shop:
 
     def __init__(self, group="a", now=START, restored=None):
         self.group, self.now, self.index = group * 32, now, 1
-        self.reports = []
+        self.reports, self.proofs = [], set()
         self.state = restored or CatalogState()
         if restored is None:
             items = [InitialItem("ticket", 1_000_000, 500, "", "Ticket")]
             self.state.start(data_set(items, level=levels.NEWEST))
 
     def read(self, query: ReadRows):
+        if query.proof:
+            self.proofs.add(wire.decode(query.proof))
         if query.report:
             self.reports.append(query)
         return page_of(self.state, query, self.group, self.now, STORE)

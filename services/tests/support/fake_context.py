@@ -11,6 +11,7 @@ from typing import Any, Protocol
 
 from emporium.editions.activity import line_of
 from emporium.node.node import GroupMember, Service, Timed
+from emporium.replication._proofs import HasProofs, Proofs
 from emporium.replication.effects import (
     DONE,
     READY,
@@ -56,7 +57,7 @@ class Sent:
 
 
 @dataclass(slots=True)
-class FakeContext(Timed, GroupMember):
+class FakeContext(Timed, GroupMember, HasProofs):
     """`replication.node.Port` as plain fields and lists."""
 
     now: float = 1_000.0
@@ -70,6 +71,7 @@ class FakeContext(Timed, GroupMember):
     visible_index: int = 1_000_000
     stopwatch: Any = float
     wall_ahead_ms: int = 0  # of `clock`
+    proofs: Proofs = field(default_factory=Proofs)
     proposed: list[tuple[object, str]] = field(default_factory=list)
     early_keys: list[tuple[str, ...]] = field(default_factory=list)  # of each proposal
     reads: list[tuple[object, str]] = field(default_factory=list)
@@ -130,7 +132,7 @@ class FakeContext(Timed, GroupMember):
     def step_down(self, why: str) -> None:
         """Ignored: a test sets `leading` itself."""
 
-    def wall_clocks(self) -> tuple[int, dict[int, int]]:
+    def wall_clocks(self, **_) -> tuple[int, dict[int, int]]:
         """Those of a sole voter."""
         wall = self.clock + self.wall_ahead_ms
         return wall, {self.replica: wall}

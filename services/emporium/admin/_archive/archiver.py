@@ -18,15 +18,19 @@ from emporium.admin._archive.bases import Maintenance, Retention
 from emporium.admin._archive.choice import Survey
 from emporium.admin._archive.layout import VERSION, BadObject, Header, History, Origin, Say
 from emporium.admin._archive.markers import End, find_end, follow_end, mark
+from emporium.admin._archive.proofs import proofs_before
 from emporium.admin._archive.source import NoLeader, OtherHistory, Source, next_object, read_after
 from emporium.admin._archive.target_check import check_target
 from emporium.admin._backup.object_store import Objects, StorageError
 from emporium.contracts._archive import LATE_S, MAX_PROBLEM, ROLLED_BACK, ReadRows, RowPage
 from emporium.contracts._attribute_kinds import time_text
+from emporium.contracts._missing_orders import PROCEDURE
 from emporium.contracts.events import EVENTS_LEVEL
 from emporium.ledger.sales import orders_in
 from emporium.local.errors import LocalError
 from emporium.ops.terminal import plural
+from emporium.replication import wire
+from emporium.replication._proofs import RowProof
 
 IDLE_MARK_MS: Final = 10_000
 """How often the archive is marked as complete while nothing is sold."""
@@ -65,6 +69,7 @@ class Archiver:
         self._problems = dict.fromkeys(_DUTIES, "")
         self._announced: History | None = None
         self._compared: History | None = None
+        self._proofs: list[RowProof] = []  # of the rows that the store has lost
         self._succeeded_at = time.monotonic()
 
     def sync(self, *, is_last: bool = False, copied: Callable[[], None] = lambda: None) -> bool:
@@ -116,6 +121,8 @@ class Archiver:
         except OtherHistory as error:
             self._say(f"{error}; that history is left as it is")
             self.history = self._switch(page, self.history.branch + 1)
+            self._proofs = proofs_before(self.history)
+            self._send_proofs()  # before the new branch is written, which may be slow or fail
             return False
 
     def _switch(self, page: RowPage, branch: int) -> History:
@@ -133,6 +140,8 @@ class Archiver:
         if end.tip is None and self.was_in_use:
             history.expect_mounted()
         if not self._is_tested:
+            if end.tip:  # first, so that a target that rejects writes still reveals a rollback
+                read_after(self._source, history, end.tip.last, end.tip.chain)
             self._note(_TARGET, check_target(self._objects))
             self._is_tested = True
         header = tip = self._continuation(end, page)
@@ -211,6 +220,7 @@ class Archiver:
         started empty, also report the orders that it should have been restored with."""
         self._compared = history
         with self._doing(_BRANCHES):
+            self._proofs = proofs_before(history)
             names = ", ".join(
                 each.name
                 for each in History.all(self._objects)
@@ -219,7 +229,7 @@ class Archiver:
             self._note(
                 _BRANCHES,
                 names and f"{ROLLED_BACK}, because it lacks changes of history {names}",
-                'keep buyers away, and follow "A rolled-back store" in docs/operating/histories.md',
+                PROCEDURE,
             )
 
     def _lacks_rows_of(self, other: History, own: History) -> bool:
@@ -265,7 +275,13 @@ class Archiver:
         rows = plural(length - tip.last, "ledger row")
         return f"lacks {rows} with {plural(orders - tip.orders, 'order')}, and is {since}"
 
+    def _send_proofs(self) -> None:
+        """They are repeated, because the leader may be of an older release, or be rolled back."""
+        for proof in self._proofs:
+            self._source(ReadRows(proof=wire.encode(proof)))
+
     def _report(self) -> None:
+        self._send_proofs()
         report = ReadRows(
             self._tip.last if self._tip else 0,
             report=True,

@@ -74,6 +74,17 @@ class Survey:
             if not (tip.last < reset_row and self._includes(name, other))
         ]
 
+    def continuation(self, name: str) -> str:
+        """The newest history of a store that was restored with all changes of this history, or
+        else `name`."""
+        restored = [
+            other
+            for other, tip in self.tips.items()
+            if name in self.tips and tip.origin.inherited >= self.tips[name].last
+            if not tip.is_partial and self._includes(other, name)
+        ]
+        return restored[-1] if restored else name
+
     def describe(self, name: str) -> str:
         """One line that tells the history from the others."""
         facts = []

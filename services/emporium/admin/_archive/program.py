@@ -139,7 +139,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     tokens.add_argument(
         "--archive-token-file",
         metavar="FILE",
-        help="file with the archive token, which can only read the ledger (default: none)",
+        help="file with the archive token, which cannot change any data (default: none)",
     )
     add_ca_file(parser, f"{ADJACENT} beside the token file")
     offset = SETTINGS["https_offset"]

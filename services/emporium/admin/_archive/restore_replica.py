@@ -1,7 +1,8 @@
 """The init container that restores one catalog replica from an archive.
 
 Each replica restores for itself. The group forms only if all of them have the same state (PROTOCOL
-1.8), and the order group then copies its ledger. Once the group exists, this program does nothing.
+1.8), and the order group then copies its ledger. Once the group exists, `--if-exists` only gives
+the replica the end of its archive, because one volume cannot tell a rollback from its own lag.
 
 Nothing is archived before the group forms, which needs every replica. With `--if-exists`, a late
 replica of a first installation therefore finds the same empty archive as the others.
@@ -23,6 +24,7 @@ from typing import Final
 from emporium.admin._archive.choice import Survey
 from emporium.admin._archive.layout import Header
 from emporium.admin._archive.presence import has_lost_store
+from emporium.admin._archive.proofs import place_proofs
 from emporium.admin._archive.restore import Restored, add_options, read_archive, settings_of
 from emporium.admin._backup.object_store import Objects, StorageError, open_target
 from emporium.admin._backup.scratch import remove_abandoned, scratch_in
@@ -168,6 +170,8 @@ def _restore(given: argparse.Namespace) -> str:
     remove_abandoned(data)
     if _is_in_use(data):
         (data / _PENDING).unlink(missing_ok=True)
+        if given.if_exists:
+            place_proofs(given.archive or given.source, [data], print)
         return "Not restoring: this volume already has a store."
     (data / _PENDING).touch()
     if _rejoins(given):

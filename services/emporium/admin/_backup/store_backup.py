@@ -45,7 +45,7 @@ from emporium.contracts._price_decimals import DEFAULT_DECIMALS, decimals_in, de
 from emporium.contracts.edition import COURSE
 from emporium.contracts.roles import GROUPS
 from emporium.editions import EditionError, find_edition
-from emporium.ledger.sales import keys_of_rows
+from emporium.ledger.sales import decode_row, keys_of_rows
 from emporium.local import modes
 from emporium.local._private_format import PRIVATE, fenced, is_private
 from emporium.local.errors import LocalError
@@ -77,6 +77,7 @@ from emporium.storage.backup import (
     read_rows,
 )
 from emporium.storage.restore import retire, staged_rows
+from emporium.storage.row_table import RowsOfFile
 
 FORMAT, VERSION = "emporium-store-backup", 3
 ROLES = ("order", "catalog")
@@ -507,6 +508,8 @@ def dropped_by(folder: StoreFolder, backup: StoreBackup) -> str:
         state = replay("catalog", choose_log("catalog", logs))
         length = backup.catalog.ledger_length
         has_sales = state.has_sales(length, backup.catalog.ledger_chain)
+        if not has_sales and _extends_every_disk(backup, folder, store):
+            return ""
     except Exception:  # noqa: BLE001 (nothing in the old journals may prevent a restore)
         return "the store's sales cannot be read; any made after the backup will be discarded"
     total = state.sales.orders
@@ -521,6 +524,19 @@ def dropped_by(folder: StoreFolder, backup: StoreBackup) -> str:
     if json.loads(state.machine.head())["items"] != json.loads(backup.catalog.head)["items"]:
         return "item changes made after the backup will be discarded"
     return ""
+
+
+def _extends_every_disk(backup: StoreBackup, folder: StoreFolder, store: dict[str, Any]) -> bool:
+    """Whether an archive's ledger includes that of each journal, as it does after a rollback."""
+    if backup.table is None:
+        return False
+    rows = RowsOfFile(backup.table)
+    groups = [_survey(folder, role, int(store[role]), set()) for role in ROLES]
+    ends = [each for group in groups for each in group.histories if each.rows]
+    return bool(ends) and all(
+        each.rows <= rows.last and decode_row(rows.text(each.rows) or "").chain == each.chain
+        for each in ends
+    )
 
 
 def check_stopped(folder: StoreFolder) -> None:

@@ -17,14 +17,17 @@ from emporium.admin._inspect.histories import (
     overruled,
     replayable,
 )
+from emporium.admin._inspect.missing_rows import lacking_source, recovery_from
 from emporium.admin._inspect.placed import is_placed
 from emporium.admin._inspect.replay import ReplicaLog, UnsupportedState, choose_log
 from emporium.admin._inspect.salvage import salvage
 from emporium.admin._inspect.standalone import StandaloneFolder
+from emporium.contracts._missing_orders import source_text
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_json
 
 NO_CONFLICT, COMPLETE = "no conflicting histories", "the store has every committed order"
+NOT_ROLLED_BACK = "no orders are known to be missing"
 PULLED = "pulled"
 """In the store.json of journals from Kubernetes, whose old votes must never start a store."""
 
@@ -80,14 +83,16 @@ def remedy(folder: StoreFolder) -> str:
     return f"delete nothing; run {folder.command('down')}, {force} and {folder.command('up')}"
 
 
-def history_findings(folder: StoreFolder, logs: Mapping[str, list[ReplicaLog]]) -> list[Finding]:
+def history_findings(
+    folder: StoreFolder, logs: Mapping[str, list[ReplicaLog]], archive: str = ""
+) -> list[Finding]:
     """Findings for conflicts, for committed rows that the catalog lacks, and for each quarantined
-    journal that could not be checked."""
+    journal that could not be checked. The advice names the `archive`, if one is given."""
     if is_placed(folder, logs["catalog"]):
         return []
     try:
         catalog, order = (survey_group(folder, role, logs[role]) for role in ("catalog", "order"))
-        problems = _problems(catalog, order, remedy(folder))
+        problems = _problems(folder, logs["catalog"], catalog, order, archive)
     except LocalError as error:
         return [Finding(COMPLETE, passed=False, detail=f"not checked: {error}")]
     return [
@@ -100,7 +105,13 @@ def history_findings(folder: StoreFolder, logs: Mapping[str, list[ReplicaLog]]) 
     ]
 
 
-def _problems(catalog: GroupSurvey, order: GroupSurvey, advice: str) -> dict[str, str]:
+def _problems(
+    folder: StoreFolder,
+    logs: list[ReplicaLog],
+    catalog: GroupSurvey,
+    order: GroupSurvey,
+    archive: str,
+) -> dict[str, str]:
     histories, problems = [*catalog.histories, *order.histories], {}
     if not histories:
         return {}
@@ -113,6 +124,11 @@ def _problems(catalog: GroupSurvey, order: GroupSurvey, advice: str) -> dict[str
         problems[COMPLETE] = f"the catalog has no majority; the best journal is {listed([best])}"
     elif not best.is_in(catalog.histories[0].state):
         problems[COMPLETE] = f"{listed(catalog.histories[:1])} lacks rows of {listed([best])}"
-    if not catalog.no_majority and best.is_quarantined:
+    if source := lacking_source(folder, logs, histories[0].state):
+        problems[NOT_ROLLED_BACK] = f"the store lacks committed changes of {source_text(source)}"
+    advice = remedy(folder)
+    if source and all(lacking_source(folder, logs, each.state) for each in histories):
+        advice = recovery_from(folder, source, archive)
+    elif not catalog.no_majority and best.is_quarantined:
         advice += f"; or, {KEEP_CURRENT}"
     return {name: f"{detail}; {advice}" for name, detail in problems.items()}

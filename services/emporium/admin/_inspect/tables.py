@@ -33,7 +33,7 @@ from emporium.ledger._item_export import BOM, RECORD_COLUMN, page_text
 from emporium.ledger.tables import order_lines
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
-from emporium.ops.files import sync_file
+from emporium.ops.files import CONFLICT, sync_file
 
 Progress = Callable[[str], None]
 TEXT_COLUMNS = ("title", "topic")
@@ -152,6 +152,14 @@ def write_orders(path: Path, history: OrderHistory, numbers: Container[int], dec
     write_file(path, chain([header], lines), private=True)
 
 
+def _export_keys(state: ReplayedState, path: Path, progress: Progress, decimals: int) -> str:
+    """The store reuses the order numbers of a conflicting history, so only keys identify them."""
+    with _reading(state.name, progress):
+        numbers = range(1, state.sales.orders + 1)
+        write_orders(path, OrderHistory(state.sales, progress), numbers, decimals)
+    return f"{path}  sha256 {sha256_of(path)}"
+
+
 @contextlib.contextmanager
 def _reading(name: str, progress: Progress) -> Iterator[None]:
     try:
@@ -189,6 +197,8 @@ def export(
                 copy = _Copy(name, position, target / place, sha256_of(target / place))
                 copies[copy.path.name].append(copy)
                 yield f"{copy.path}  sha256 {copy.sha256}"
+            if os.path.lexists(folder.replica(name) / CONFLICT):
+                yield _export_keys(state, earlier.with_name("order_keys.csv"), progress, decimals)
             if state.name != name:
                 yield f"{name}: exported from {state.name}, which is more complete than its journal"
             if state.failure:

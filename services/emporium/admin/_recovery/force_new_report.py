@@ -6,11 +6,13 @@ from collections.abc import Iterator
 from typing import cast
 
 from emporium.admin._inspect.histories import KEEP_CURRENT
+from emporium.admin._inspect.missing_rows import lacking_source, recovery_from
 from emporium.admin._inspect.rules import broken_rules, cut_batch
 from emporium.admin._inspect.superseded import outdated_text
 from emporium.admin._recovery.force_new_plan import ForceNewPlan
 from emporium.admin._recovery.survivors import defect
 from emporium.catalog.state_machine import CatalogState
+from emporium.contracts._missing_orders import source_text
 from emporium.contracts.events import EVENTS_LEVEL
 from emporium.ops.terminal import plural
 
@@ -44,6 +46,7 @@ def explain(plan: ForceNewPlan) -> list[str]:
         *(_catalog_losses(plan) if plan.role == "catalog" else ()),
         _other_group(plan),
         *_failed_entry(plan),
+        *_proven_losses(plan),
         *(
             f"WARNING: {plural(len(each.numbers), 'order')} placed or changed in the history of"
             f" {each.copy.name} cannot be merged, and would first be saved in {each.path}."
@@ -52,6 +55,14 @@ def explain(plan: ForceNewPlan) -> list[str]:
             for each in plan.unmerged
         ),
     ]
+
+
+def _proven_losses(plan: ForceNewPlan) -> Iterator[str]:
+    if plan.role == "catalog" and (source := lacking_source(plan.folder, plan.logs, plan.state)):
+        yield (
+            f"WARNING: the new catalog would sell without the changes of {source_text(source)}."
+            f" Instead, {recovery_from(plan.folder, source)}."
+        )
 
 
 def _evidence(plan: ForceNewPlan) -> Iterator[str]:

@@ -10,6 +10,7 @@ BLOCKS_ROLLOUT: Final = (CRITICAL, ERROR, PENDING)
 """The smoke test waits for these to end, and fails if they outlast its deadline."""
 
 SEVERITY: Final = {
+    "missing_orders": CRITICAL,
     "conflicting_history": CRITICAL,
     "failed_entry": CRITICAL,
     "diverged": CRITICAL,

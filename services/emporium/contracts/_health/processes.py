@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, fields
 from typing import Any, Final
 
@@ -31,6 +31,7 @@ class Process:
     unlinked: bool = False
     diverged: bool = False
     ledger_mismatch: bool = False
+    missing_orders: str = ""
     active_faults: int = 0
     disk_free_bytes: int = 0
     disk_size_bytes: int = 0
@@ -62,6 +63,14 @@ _FIELDS: Final = tuple(each.name for each in fields(Process))
 def process_of(facts: Mapping[str, Any]) -> Process:
     """Unknown and null fields are ignored."""
     return Process(**{name: facts[name] for name in _FIELDS if facts.get(name) is not None})
+
+
+def source_of_missing_orders(processes: Sequence[Process]) -> str:
+    """The replica or history that has stopped sales; empty if there is none. Followers may be out
+    of date, so they count only if no leader has reported."""
+    replicas = [each for each in processes if each.role == "catalog"]
+    leaders = [each for each in replicas if each.leading and each.voter is not None]
+    return max((each.missing_orders for each in leaders or replicas), default="")
 
 
 def current_facts(row: Mapping[str, Any], health: FrontendHealth | None) -> dict[str, Any]:

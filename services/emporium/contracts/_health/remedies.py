@@ -10,7 +10,8 @@ from collections.abc import Sequence
 from typing import Final
 
 from emporium.contracts._archive import ROLLED_BACK
-from emporium.contracts._health.processes import Process
+from emporium.contracts._health.processes import Process, source_of_missing_orders
+from emporium.contracts._missing_orders import PROCEDURE, is_history
 from emporium.contracts._replica_gauges import COPYING_LEDGER
 from emporium.contracts.roles import GROUPS
 from emporium.contracts.store_health import HealthProblem
@@ -23,10 +24,10 @@ def _manual(section: str, page: str = "recovery") -> str:
 _MATCH_VOTERS: Final = f"Run a full sync, or follow {_manual('Changing the voters', 'scaling')}."
 _LOST_MAJORITY: Final = _manual("Loss of a majority")
 _RECONCILE: Final = (
-    "Keep buyers away, and delete nothing. Restore that history to a new directory, reconcile its"
-    " orders, and then move it out of the archive:"
-    f" see {_manual('A rolled-back store', 'histories')}."
+    "Delete nothing. Restore that history to a new directory, reconcile its orders, and then move"
+    f" it out of the archive: {PROCEDURE}."
 )
+_OF_A_ROLLBACK: Final = ("missing_orders", "cannot_sell", "conflicting_history", "ledger_mismatch")
 _FIXED: Final = {
     "failed_entry": f"Keep all data, and follow {_manual('An entry that cannot be applied')}.",
     "diverged": f"Stop any rollout, and rebuild the replica: see {_manual('Diverged replicas')}.",
@@ -52,6 +53,7 @@ class Remedies:
         self, processes: Sequence[Process], problems: Sequence[HealthProblem], *, local: bool
     ) -> None:
         self._processes, self._local = processes, local
+        self._source = source_of_missing_orders(processes)
         self._kinds = {each.kind for each in problems}
         self._groups = {role: [each for each in processes if each.role == role] for role in GROUPS}
         self._leaderless = {
@@ -62,6 +64,14 @@ class Remedies:
 
     def of(self, problem: HealthProblem) -> str:
         """Empty for a kind that this release does not know."""
+        is_archived = problem.kind == "archive" and ROLLED_BACK in problem.text
+        if self._source and (is_archived or problem.kind in _OF_A_ROLLBACK):
+            return self._recover_orders()
+        if is_archived:
+            return self._match_ledger() if "ledger_mismatch" in self._kinds else _RECONCILE
+        return self._of_kind(problem)
+
+    def _of_kind(self, problem: HealthProblem) -> str:
         name = "".join(problem.processes[:1])
         match problem.kind:
             case "cannot_sell":
@@ -80,8 +90,6 @@ class Remedies:
                 remedy = self._reset_clock()
             case "replica_without_vote" if self._local:
                 remedy = f"Run `emporium group add {name.replace('-', ' ')}`."
-            case "archive" if ROLLED_BACK in problem.text:
-                remedy = _RECONCILE
             case "slow_disk":
                 remedy = self._heal() or "Move other work off the disk, or use a faster disk."
             case "link_down" | "slow_link" | "not_selling":
@@ -89,6 +97,21 @@ class Remedies:
             case _:
                 remedy = _FIXED.get(problem.kind, "")
         return remedy
+
+    def _recover_orders(self) -> str:
+        """Recover from the source with the most rows, because a new group ignores all others."""
+        if not is_history(self._source):
+            steps = self._force_new("catalog")
+        elif any(each.down for group in self._groups.values() for each in group):
+            steps = f"A stopped replica may have more orders than the archive. {self._start_all()}"
+        elif self._local:
+            steps = (
+                "To bring the orders back, run `emporium down`, then"
+                f" `emporium restore --history {self._source}`, then `emporium up`."
+            )
+        else:
+            steps = f"Keep every volume, and restore history {self._source} from the archive."
+        return f"{steps} For details, or to sell without the orders (resume-sales), {PROCEDURE}."
 
     def _resume_sales(self, reason: str) -> str:
         if self._leaderless:

@@ -9,8 +9,9 @@ from typing import Final
 
 from emporium.contracts._archive import LATE_S
 from emporium.contracts._health.kinds import NOTICE, SEVERITY
-from emporium.contracts._health.processes import Process
+from emporium.contracts._health.processes import Process, source_of_missing_orders
 from emporium.contracts._health.remedies import Remedies
+from emporium.contracts._missing_orders import source_text
 from emporium.contracts.roles import GROUPS
 from emporium.contracts.store_health import HealthProblem, mismatch_reason
 
@@ -40,6 +41,9 @@ def diagnose(
     why they cannot sell. `local` selects the remedies for a store of `emporium up`."""
     reason = "; ".join(_outages(processes)) or obstacle or _leaders_obstacle(processes)
     found = [_problem("cannot_sell", f"the store cannot sell: {reason}")] if reason else []
+    if source := source_of_missing_orders(processes):
+        text = f"the store was rolled back, and lacks committed changes of {source_text(source)}"
+        found.append(_problem("missing_orders", text, "catalog"))
     led = {each.role for each in processes if each.leading}
     for role in GROUPS:
         if sides := _different_groups(processes, role):
@@ -75,6 +79,8 @@ def _outages(processes: Sequence[Process]) -> Iterator[str]:
         if all(each.role != role for each in candidates):
             yield f"the {role} group has no leader"
     yield from (mismatch_reason(each.name) for each in candidates if each.ledger_mismatch)
+    if source_of_missing_orders(processes):
+        yield "committed orders or changes are missing"
     frontends = {each.state for each in processes if each.role == "frontend"}
     if frontends and frontends <= {"dead", "paused"}:
         yield "no frontend is running"

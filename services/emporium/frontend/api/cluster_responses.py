@@ -108,6 +108,10 @@ class Replica(Struct):
     _group_voters: (
         Annotated[int, Meta(description="The number of voters in its log")] | UnsetType
     ) = field(default=UNSET, name="group_voters")
+    _missing_orders: (
+        Annotated[str, Meta(description="The replica or history with rows that it lacks, or empty")]
+        | UnsetType
+    ) = field(default=UNSET, name="missing_orders")
 
 
 class Frontend(Struct):

@@ -3,7 +3,7 @@ store."""
 
 from __future__ import annotations
 
-from emporium.frontend.api import _clock, fields, json_schemas, responses
+from emporium.frontend.api import _clock, _resume_sales, fields, json_schemas, responses
 from emporium.frontend.api.openapi_blocks import (
     OPERATOR,
     READER,
@@ -69,6 +69,7 @@ def _operators() -> Document:
     led = answers({200: body("The new leader", "LeaderOfGroup")}, 401, 409, 415)
     level = {200: body("The feature level", "UpgradeStatus")}
     clock = answers({200: body("The effect of the reset", "ClockReset")}, 401, 409)
+    missing = answers({200: body("Where the missing orders are", "MissingOrders")}, 401)
     return {
         "/v1/cluster/upgrade": {
             "get": operation(
@@ -92,6 +93,14 @@ def _operators() -> Document:
             ),
             "post": operation(
                 "resetClock", "Reset cluster time (operator)", clock, security=OPERATOR
+            ),
+        },
+        "/v1/cluster/resume-sales": {
+            "get": operation(
+                "previewResumeSales", "Locate missing orders (operator)", missing, security=OPERATOR
+            ),
+            "post": operation(
+                "resumeSales", "Sell without missing orders (operator)", missing, security=OPERATOR
             ),
         },
         "/v1/cluster/faults": {
@@ -136,4 +145,5 @@ def schemas() -> Document:
         responses.UpgradeStatus,
         _clock.ClockReset,
         _clock.AffectedSales,
+        _resume_sales.MissingOrders,
     )

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import Protocol
 
+from emporium.contracts._missing_orders import ORDERS_MISSING
 from emporium.contracts.leaders import NO_REPLICA
 from emporium.frontend.routing.view import ObservedLeader
 from emporium.ops import errors
@@ -60,7 +61,7 @@ class Tries:
         the write."""
         if isinstance(error, errors.Misdirected):
             self._hint = error
-        elif isinstance(error, errors.Overloaded | errors.RequestError) and not self.perhaps_done:
+        elif _is_final(error) and not self.perhaps_done:
             raise error
         elif isinstance(error, errors.ServiceError | errors.RequestError):
             self.perhaps_done = self.perhaps_done or not error.definite
@@ -79,3 +80,8 @@ class Tries:
         if self.perhaps_done:
             return errors.OutcomeUnknown(request_id)
         return errors.NotServing(f"the {self._role} group is unavailable: {self._reason}")
+
+
+def _is_final(error: errors.EmporiumError) -> bool:
+    is_rejected = isinstance(error, errors.Overloaded | errors.RequestError)
+    return is_rejected or error.detail == ORDERS_MISSING.reason

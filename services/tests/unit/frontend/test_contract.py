@@ -18,6 +18,7 @@ from flask import Response
 from flask.testing import FlaskClient
 
 from emporium.contracts._clock import ClockReport, ClocksDiffer
+from emporium.contracts._missing_orders import AbandonedSources
 from emporium.contracts.catalog_requests import TakeConflict
 from emporium.contracts.order_requests import OrderMissing
 from emporium.contracts.shop_requests import CursorInvalid, Rejection
@@ -140,6 +141,8 @@ def everything_that_the_app_promises(edition: str) -> None:
     for name in ("previewClockReset", "resetClock"):
         for response in (ClockReport(1, 9_000, 0, 1, ("a",), 0, ()), ClocksDiffer(())):
             ask(finalized_frontend(response, edition).client, name)
+    for name in ("previewResumeSales", "resumeSales"):
+        ask(finalized_frontend(AbandonedSources(("order-1",)), edition).client, name)
     conflict = make_frontend(edition=edition)
     conflict.connections.rule = lambda *_: TakeConflict()
     ask(conflict.client, "changeItem")

@@ -45,6 +45,7 @@ LOOKING = {
         *("/v1/cluster", "/v1/cluster/events", "/v1/cluster/history", "/v1/openapi.json"),
         *("/page/<rest:file>", "/v1/ledger", "/v1/audit", "/v1/scenarios", "/v1/cluster/upgrade"),
         "/v1/cluster/clock",
+        "/v1/cluster/resume-sales",
         "/v1/availability",
         "/v1/item-export",
         *("/v1/events", "/v1/access", "/v1/sales", "/v1/orders.csv", "/v1/orders/<number>/history"),

@@ -39,6 +39,8 @@ FOLLOWER = {"leading": False}
 WAITING = FOLLOWER | {"stalled": True, "caught_up": False}
 EMPTY = WAITING | {"voter": False}
 OTHER_GROUP = WAITING | {"group": "other"}
+HISTORY = "0123456789abcdef-1"
+STOPPED = {"missing_orders": HISTORY}
 ARCHIVE = {"archive_lag_seconds": 0, "archive_lag_rows": 0, "archive_problem": ""}
 
 
@@ -90,7 +92,7 @@ class Store:
             fields = {field: own[field] for field in ("leading", "voter", "group")}
             self.shop.connections.heartbeat(*who, **fields)
         frontend = SimpleNamespace(
-            peer=Peer("frontend", 0), version=11, send=sent.append, rows_requested_at=-math.inf
+            peer=Peer("frontend", 0), version=12, send=sent.append, rows_requested_at=-math.inf
         )
         peers = [
             SimpleNamespace(peer=Peer(who[0], int(each[-1])), rows_requested_at=math.inf)
@@ -139,6 +141,8 @@ CASES = [  # the kinds, the fault, and the exit codes of `status` and the smoke 
     ("cannot_sell", {"order-0": {"unlinked": True}}, 1, 1),
     ("cannot_sell", {"order-0": {"copying_ledger": True}}, 1, 1),
     ("ledger_mismatch cannot_sell", {"order-0": {"ledger_mismatch": True}}, 1, 1),
+    ("missing_orders cannot_sell", {"catalog-0": STOPPED}, 1, 1),
+    ("", {"catalog-1": STOPPED}, 0, 0),  # it has not heard of `resume-sales` yet
     ("failed_entry", {"message": EntryFailed(7, "KeyError")}, 1, 1),
     ("conflicting_history", {"catalog-2": CONFLICT}, 1, 1),
     ("conflicting_history", {"catalog-2": OTHER_GROUP}, 1, 1),
@@ -222,7 +226,7 @@ def test_a_start_that_harms_or_cannot_help_is_not_the_first_remedy(store):
 def test_a_rolled_back_store_is_referred_to_its_procedure(store):
     """The usual remedy cannot help, because the archiver works."""
     code, (problem,) = store.status()
-    assert code == 1 and "histories.md" in problem["remedy"]
+    assert code == 1 and "missing-orders.md" in problem["remedy"]
 
 
 def catalog(*statuses):
@@ -231,6 +235,7 @@ def catalog(*statuses):
 
 
 NEW_CATALOG = ["down", "group force-new catalog", "up"]
+RESTORE = ["down", f"restore --history {HISTORY}", "up"]
 MISMATCH = {"order-0": {"ledger_mismatch": True}}
 
 
@@ -248,6 +253,9 @@ MISMATCH = {"order-0": {"ledger_mismatch": True}}
         (catalog(WAITING, EMPTY, EMPTY), NEW_CATALOG),
         (catalog({}, {}, CONFLICT), NEW_CATALOG),
         ({"order-2": OTHER_GROUP}, NEW_CATALOG),
+        (catalog({"missing_orders": "catalog-2"}, {}, CONFLICT), NEW_CATALOG),
+        (catalog(STOPPED, {}, CONFLICT) | MISMATCH, RESTORE),  # the archive has the most rows
+        (catalog(STOPPED | ARCHIVE | {"archive_problem": ROLLED_BACK}, {}, {}), RESTORE),
         (MISMATCH, NEW_CATALOG),
         (MISMATCH | {"catalog-2": DEAD}, ["start catalog-2"]),
         (dict.fromkeys(CATALOG + ORDER, HALTED), [*NEW_CATALOG[:2], "group force-new order", "up"]),

@@ -174,10 +174,12 @@ def test_other_exits_fail_an_existing_store_at_once(store: Store, name: str, fau
 
 
 def test_a_conflicting_history_fails_an_existing_store(store: Store) -> None:
-    """The minority has orders that the majority has lost."""
+    """The minority has orders that the majority has lost. A store without sales may run."""
     store.statuses["catalog-2"] = {"halted": "conflicting_history", "halted_reason": "entry 7"}
     with pytest.raises(LocalError, match="entry 7"):
         readiness.wait_until_answers(store, 0, reopening=True)
+    store.statuses["catalog-0"] = store.statuses["catalog-0"] | {"missing_orders": "catalog-2"}
+    assert readiness.wait_until_answers(store, 0, reopening=True) == {"catalog-2": ""}
 
 
 @pytest.mark.parametrize("names", ["catalog-1 catalog-2", "catalog-0", "order-0", "frontend-0"])

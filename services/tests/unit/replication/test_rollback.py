@@ -4,6 +4,7 @@ import pytest
 
 from emporium.replication import messages as m
 from emporium.replication._halting import CONFLICTING_HISTORY, UNTRUSTED_JOURNAL
+from emporium.replication._proofs import ABANDONED, MISSING, KnownProofs, RowProof
 from tests.support.core_script import Group
 from tests.support.sampling import sampled
 
@@ -76,6 +77,17 @@ def test_committed_entries_survive_a_majority_that_forgot_them(settings, electio
         assert entries[-1] in group.durable(replica).entries
 
 
+@pytest.mark.parametrize("lost", [1, 2, 20])
+def test_an_intact_candidate_halts_instead_of_campaigning_forever(lost):
+    """After a restart of all, it syncs from a log of a later epoch that is not longer."""
+    group = formed()
+    group.play(["copy 1", "crash 2", "run 3000"])
+    sell(group, "a", lost)
+    group.play(["crash 0 1", "rollback 1", "start 1 2", "run 3000"])
+    group.play(["crash 1 2", "start 0 1 2", "run 10000"])
+    assert group.halted == {0: CONFLICTING_HISTORY} and group.leader is not None
+
+
 def test_sparse_commits_do_not_look_like_a_standstill():
     """One review of progress meets an acknowledgement, and the next meets a new entry."""
     group = formed()
@@ -99,3 +111,34 @@ def test_a_leader_whose_entries_never_arrive_steps_down(monkeypatch):
     monkeypatch.setattr(Group, "_send", without_entries)
     assert "0 answers a unknown" in group.play(["propose 0 a", "run 3000"])
     assert group.leader is None
+
+
+@pytest.mark.parametrize("settings", ["", "mode=raft"])
+def test_a_new_leader_has_the_proofs_of_its_voters(settings, monkeypatch):
+    """Even if it was away, and every copy that accompanies a heartbeat is lost."""
+    group, proof = formed(settings), RowProof("g", "w", "catalog-1", 7, "hash", MISSING)
+    first = group.leader
+    group.play([f"crash {first}", "run 3000"])
+    group._processes[group.leader].core.proofs.merge([proof])
+    group.play(["run 100"])
+    send = Group._send
+
+    def only_with_votes(self, process, target, message):
+        votes = [each for _, each in process.core.outbox.effects.send if type(each) is m.Vote]
+        if votes or not isinstance(message, KnownProofs):
+            send(self, process, target, message)
+
+    monkeypatch.setattr(Group, "_send", only_with_votes)
+    group.play([f"start {first}", "run 500", f"choose {group.leader} {first}", "run 1000"])
+    assert group.leader == first
+    assert group._processes[first].core.proofs.known == (proof,)
+
+
+def test_a_stale_replica_does_not_revive_an_abandoned_proof():
+    """It learns of the operator's choice instead."""
+    group = formed()
+    cores = [each.core for each in group._processes]
+    for core, state in zip(cores, (ABANDONED, MISSING), strict=False):
+        core.proofs.merge([RowProof("g", "w", "catalog-1", 9 - state, "hash", state)])
+    group.play(["run 1000"])
+    assert [each.state for core in cores for each in core.proofs.known] == [ABANDONED] * 3

@@ -1,0 +1,100 @@
+"""Turns the ends of a group's histories into proofs of committed rows (PROTOCOL 1.18).
+
+A store writes to the first branch of its group that its ledger continues. An earlier branch
+therefore has rows that the store has lost. A later branch may come from a clone of the machine, and
+another group's history from a drill or a deliberate restore, so neither proves anything.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import queue
+import threading
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Final
+
+from emporium.admin._archive.choice import Survey
+from emporium.admin._archive.layout import Header, History, Say
+from emporium.admin._archive.markers import find_end
+from emporium.admin._backup.object_store import Objects, open_target
+from emporium.admin._inspect.quarantine import outline
+from emporium.local.errors import LocalError
+from emporium.ops.errors import FatalError
+from emporium.replication._proofs import Proofs, RowProof
+from emporium.storage._proofs_file import read_proofs, write_proofs
+from emporium.storage.data_folder import locked
+from emporium.storage.sqlite_access import connect_read_only
+
+WAIT_S: Final = 5.0
+"""How long the archive may delay the start of a store that has its data."""
+
+
+def proofs_before(own: History) -> list[RowProof]:
+    """The proofs of the branches that precede a store's own. Raises LocalError."""
+    earlier = [each for each in _branches(own.objects, own.name) if each.branch < own.branch]
+    return _proofs(earlier)
+
+
+def place_proofs(target: str, directories: Sequence[Path], warn: Say) -> bool:
+    """Give the end of the archive to stopped catalog replicas, so that their leader checks it
+    before the first write. A failure is only a warning, because it must not prevent sales.
+    Returns whether the archive has a history of their group."""
+    groups = {path: outline(path, connect_read_only).group for path in directories}
+    try:
+        found = {group: _read_in_time(target, group) for group in set(groups.values()) if group}
+    except LocalError as error:
+        warn(f"Warning: the data was not compared with the archive: {error}")
+        return False
+    for path, group in groups.items():
+        try:
+            if found.get(group):
+                _place(path, found[group])
+        except (FatalError, OSError) as error:
+            warn(f"Warning: {path} was not compared with the archive: {error}")
+    return any(found.values())
+
+
+def _place(directory: Path, branches: list[RowProof]) -> None:
+    with locked(directory):
+        proofs = Proofs(read_proofs(directory))
+        proofs.merge([each for each in branches if not proofs.is_abandoned(each)][:1])
+        write_proofs(directory, proofs.known)
+
+
+def _read_in_time(target: str, group: str) -> list[RowProof]:
+    """A thread does the reading, because a hung mount has no timeout. Raises LocalError."""
+    result: queue.SimpleQueue[list[RowProof] | Exception] = queue.SimpleQueue()
+
+    def read() -> None:
+        try:
+            with open_target(target) as objects:
+                result.put(_proofs(_branches(objects, group)))
+        except Exception as error:  # noqa: BLE001 - the caller reports it
+            result.put(error)
+
+    threading.Thread(target=read, name="archive-end", daemon=True).start()
+    try:
+        found = result.get(timeout=WAIT_S)
+    except queue.Empty:
+        raise LocalError(f"{target} did not respond within {WAIT_S:g} s") from None
+    if isinstance(found, Exception):
+        raise LocalError(str(found))
+    return found
+
+
+def _branches(objects: Objects, group: str) -> list[History]:
+    own = [each for each in History.all(objects) if each.belongs_to(group)]
+    return sorted(own, key=lambda each: each.branch)
+
+
+def _proofs(histories: list[History]) -> list[RowProof]:
+    return [_proof(each, tip) for each in histories if (tip := find_end(each).tip) and tip.last]
+
+
+def _proof(history: History, tip: Header) -> RowProof:
+    source = history.name
+    with contextlib.suppress(LocalError):  # another history may be unreadable
+        source = Survey(history.objects).continuation(source)
+    witness = f"{history.name}@{tip.origin.time}"  # a name is used again after a deletion
+    return RowProof(history.name.partition("-")[0], witness, source, tip.last, tip.chain)

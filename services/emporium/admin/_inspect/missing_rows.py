@@ -1,0 +1,36 @@
+"""Compares a ledger with the proofs of committed rows that the catalog's replicas have stored."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Sequence
+
+from emporium.admin._inspect.replay import ReplayedState, ReplicaLog
+from emporium.contracts._missing_orders import PROCEDURE, is_history
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
+from emporium.ops.errors import JournalError
+from emporium.replication._proofs import Proofs
+from emporium.storage._proofs_file import read_proofs
+
+
+def lacking_source(folder: StoreFolder, logs: Sequence[ReplicaLog], state: ReplayedState) -> str:
+    """The replica or history with the most rows that `state` lacks; empty if no proof names any.
+    `logs` are those of the catalog. Raises LocalError."""
+    proofs = Proofs()
+    for log in logs:
+        try:
+            stored = read_proofs(folder.replica(log.name)) if log.report.group else ()
+        except JournalError as error:
+            raise LocalError(error.detail) from None
+        proofs.merge(each for each in stored if log.report.group.startswith(each.group))
+    lacking = [each for each in proofs.outstanding() if not state.has_sales(each.row, each.chain)]
+    return max(lacking, key=lambda each: each.row).source if lacking else ""
+
+
+def recovery_from(folder: StoreFolder, source: str, archive: str = "") -> str:
+    """The advice for rows that no disk in `folder` has."""
+    if not is_history(source):
+        return f"bring back the directory of {source}; {PROCEDURE}"
+    words = ["restore", *filter(None, [archive]), "--history", source]
+    return f"with the store stopped, run {folder.command(shlex.join(words))}; {PROCEDURE}"

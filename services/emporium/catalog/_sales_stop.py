@@ -1,0 +1,146 @@
+"""Stops all writes while the ledger lacks a row that is proven to be committed (PROTOCOL 1.18).
+
+The proof comes from a halted replica, from the archive, or from the registration of the order
+leader. The last kind is not stored, because the order leader repeats it at every catalog leader.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Final
+
+from msgspec.structs import replace
+
+from emporium.catalog.state_machine import CatalogState
+from emporium.contracts._missing_orders import (
+    ORDERS_MISSING,
+    AbandonedSources,
+    is_history,
+    source_text,
+)
+from emporium.contracts.catalog_requests import (
+    LedgerMismatch,
+    OrdersBehind,
+    OrdersRegistered,
+    RegisterOrders,
+)
+from emporium.contracts.failures import Overloaded, Unavailable
+from emporium.contracts.limits import LINEARIZABLE
+from emporium.node.node import Context
+from emporium.node.pending_requests import (
+    Background,
+    HeldReply,
+    PendingRequests,
+    ReadState,
+    Steps,
+    not_leader,
+    unread,
+)
+from emporium.replication._proofs import ABANDONED, MISSING, UNCHECKED, HasProofs, Proofs, RowProof
+from emporium.replication.effects import READY, Answer, Request
+
+_CHECK_MS: Final = 1_000.0
+_NEEDS_RECOVERY: Final = Unavailable(
+    "the order group has orders that the catalog lacks, so the store cannot sell without them"
+)
+
+
+class SalesStop:
+    """Sets the `rejection` of `pending`, through which the catalog proposes every command."""
+
+    def __init__(self, state: CatalogState, pending: PendingRequests) -> None:
+        self._state, self._pending = state, pending
+        self._missing: list[RowProof] = []
+        self._checking = False
+        self._order_group = ""  # registered during this leadership
+        self._order_rows = 0  # of an order group whose orders are not in the ledger
+
+    def tick(self, context: Context) -> None:
+        """Compare the proofs with the ledger. It runs before anything is proposed."""
+        if not context.leading:
+            self._order_group, self._order_rows = "", 0
+        proofs = _proofs_of(context)
+        if not (proofs.known or self._pending.rejection or self._order_rows):
+            return
+        outstanding = self._outstanding(context)
+        missing = [each for each in outstanding if each.state == MISSING]
+        for each in missing:
+            if each not in self._missing:
+                context.report("orders_missing", f"{source_text(each.source)} has row {each.row}")
+        self._missing = missing
+        if missing or self._order_rows:
+            self._pending.rejection = ORDERS_MISSING
+        else:  # a retry may succeed after the check
+            self._pending.rejection = Overloaded() if outstanding else None
+        if outstanding != missing and context.leading and not self._checking:
+            self._pending.run(context, self._check(context, outstanding), context.now + _CHECK_MS)
+
+    @property
+    def best_source(self) -> str:
+        """The replica or history with the most missing rows. Empty if none are missing, or if the
+        order group has them, which then reports a ledger mismatch."""
+        candidates = [each for each in self._missing if each.row > self._order_rows]
+        candidates.sort(key=lambda each: (-each.row, is_history(each.source), each.source))
+        return candidates[0].source if candidates else ""
+
+    def registered(self, request: RegisterOrders, outcome: object) -> None:
+        """Take note of the outcome of an order leader's registration."""
+        if isinstance(outcome, LedgerMismatch):
+            self._order_rows = request.watermark
+        elif isinstance(outcome, OrdersRegistered | OrdersBehind):
+            self._order_group, self._order_rows = request.order_group, 0
+
+    def take_proof(self, context: Context, request: Request) -> HeldReply:
+        """Serve a `RowProof`. The response tells its witness whether the row was abandoned."""
+        proof: RowProof = replace(request.payload, state=UNCHECKED)
+        proofs = _proofs_of(context)
+        if proofs.is_abandoned(proof):
+            return HeldReply(replace(proof, state=ABANDONED))
+        # The order group records only rows that its catalog has committed.
+        is_order_replica = proof.group == self._order_group
+        proofs.merge([replace(proof, group=context.group) if is_order_replica else proof])
+        self.tick(context)
+        return HeldReply(proof)
+
+    def resume(self, context: Context, request: Request) -> Steps:
+        """Serve `ResumeSales`."""
+        answer: Answer = yield ReadState(LINEARIZABLE)
+        if answer.status != READY:
+            return unread(context, answer)
+        if not context.leading:
+            return not_leader(context)
+        if self._order_rows:
+            return HeldReply(_NEEDS_RECOVERY)
+        sources = tuple(sorted({each.source for each in self._missing}))
+        if sources and not request.payload.dry_run:
+            _proofs_of(context).merge(replace(each, state=ABANDONED) for each in self._missing)
+            context.report("sales_resumed", f"without the rows of {', '.join(sources)}")
+            self.tick(context)
+        return HeldReply(AbandonedSources(sources))
+
+    def _check(self, context: Context, received: list[RowProof]) -> Background:
+        """The read begins after the proofs were received, so it sees every row that they name,
+        unless the group has lost that row. A deposed leader's read fails."""
+        self._checking = True
+        answer: Answer = yield ReadState(LINEARIZABLE)
+        if answer.status == READY:
+            lacking = [each for each in received if not self._is_obsolete(context.group, each)]
+            _proofs_of(context).merge(replace(each, state=MISSING) for each in lacking)
+            self.tick(context)
+        self._checking = False
+
+    def _outstanding(self, context: Context) -> list[RowProof]:
+        proofs = _proofs_of(context)
+        if context.group:
+            proofs.discard(partial(self._is_obsolete, context.group))
+        return proofs.outstanding()
+
+    def _is_obsolete(self, group: str, proof: RowProof) -> bool:
+        """A restore and `force-new` form another group."""
+        if not (proof.group and group.startswith(proof.group)):
+            return True
+        return proof.state != ABANDONED and self._state.ledger.holds(proof.row, proof.chain)
+
+
+def _proofs_of(context: Context) -> Proofs:
+    return context.proofs if isinstance(context, HasProofs) else Proofs()

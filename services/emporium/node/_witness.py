@@ -1,0 +1,35 @@
+"""Reads the last committed row from the journal of a halted replica (PROTOCOL 1.18)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import closing
+from pathlib import Path
+
+from emporium.leases.manager import LeaseManager
+from emporium.ledger.sales import decode_row
+from emporium.ops.config.settings import ReplicaSettings
+from emporium.replication._proofs import RowProof
+from emporium.replication.core import Core
+from emporium.replication.rows import RowTable
+from emporium.replication.state_machine import StateMachine
+from emporium.storage.journal import Journal
+
+
+def last_committed_row(
+    settings: ReplicaSettings, make_machine: Callable[[RowTable], StateMachine]
+) -> RowProof | None:
+    """None if there is no row. The log is replayed in memory, because a replica may halt before it
+    has applied its committed entries. The caller holds the directory's lock. Raises JournalError,
+    and whatever the state machine raises."""
+    with closing(Journal(Path(settings.data_dir))) as journal:
+        durable = journal.open()
+        machine = make_machine(journal.table)
+        core = Core(settings.core(""), machine, durable, 0.0, LeaseManager)
+        while core.applier.behind:
+            core.applier.begin_step()
+            list(core.applier.apply_committed())
+        if not machine.rows.length:
+            return None
+        row = decode_row(machine.rows.text(machine.rows.length))
+    return RowProof(core.replica.group, durable.incarnation, settings.name, row.number, row.chain)

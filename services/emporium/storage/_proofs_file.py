@@ -1,0 +1,41 @@
+"""The file in which a catalog replica keeps its proofs of missing rows (PROTOCOL 1.18)."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from emporium.ops.errors import JournalError
+from emporium.ops.files import replace_file
+from emporium.replication import wire
+from emporium.replication._proofs import KnownProofs, RowProof
+
+PROOFS: Final = "missing-rows"
+
+
+def read_proofs(directory: Path) -> tuple[RowProof, ...]:
+    """Raises JournalError, because ignoring an unreadable file could resume sales."""
+    path = directory / PROOFS
+    try:
+        return msgspec.json.decode(path.read_bytes(), type=KnownProofs).proofs
+    except FileNotFoundError:
+        return ()
+    except (OSError, UnicodeError, msgspec.DecodeError) as error:
+        raise JournalError(
+            f"cannot read {path}, which may record missing orders: {error}. If it is corrupt,"
+            " delete it, and start the replica while its peers and any archive are reachable"
+        ) from None
+
+
+def write_proofs(directory: Path, proofs: tuple[RowProof, ...]) -> None:
+    """Raises JournalError."""
+    path = directory / PROOFS
+    try:
+        if proofs:
+            replace_file(path, wire.encode(KnownProofs(proofs)) + "\n")
+        else:
+            path.unlink(missing_ok=True)
+    except OSError as error:
+        raise JournalError(f"cannot write {path}: {error}") from None

@@ -1,0 +1,107 @@
+"""Which archives prove that a store has lost rows, and which never stop its sales."""
+
+import threading
+from types import SimpleNamespace
+
+import pytest
+
+from emporium.admin._archive import proofs, restore_replica
+from emporium.admin._backup.object_store import StorageError, open_target
+from emporium.storage._proofs_file import read_proofs
+from tests.support.archived_shop import HOUR, START, Shop, restored
+
+A = "a" * 16 + "-1"
+
+
+@pytest.fixture
+def objects(tmp_path):
+    """An archive with three orders of the group `a`."""
+    with open_target(str(tmp_path / "archive")) as found:
+        Shop().sell_and_archive(found, 3)
+        yield found
+
+
+@pytest.fixture
+def stopped_by(objects, tmp_path, monkeypatch):
+    """The sources that would stop a shop: from its pod's init container, and from its archiver."""
+
+    def run(shop):
+        monkeypatch.setattr(proofs, "outline", lambda *_: SimpleNamespace(group=shop.group))
+        monkeypatch.setattr(restore_replica, "_is_in_use", lambda _: True)
+        words = ["--catalog=127.0.0.1:1", "--edition=shop", "--price-decimals=2", "--if-exists"]
+        assert restore_replica.main([objects.url, f"--data={tmp_path / 'pod'}", *words]) == 0
+        shop.maintained(shop.archiver(objects))
+        return [
+            [each.source for each in found if not shop.state.ledger.holds(each.row, each.chain)]
+            for found in (read_proofs(tmp_path / "pod"), shop.proofs)
+        ]
+
+    return run
+
+
+def rolled_back(orders=1, resold=0):
+    """The group `a` with its first orders."""
+    shop = Shop()
+    shop.sell(orders)
+    shop.now += 2 * HOUR
+    shop.sell(resold)
+    return shop
+
+
+@pytest.mark.parametrize("resold", [0, 2, 5])
+def test_a_rollback_is_proven_whatever_was_sold_since(stopped_by, resold):
+    """The ledger is shorter, as long, or longer."""
+    assert stopped_by(rolled_back(resold=resold)) == [[A], [A]]
+
+
+def test_the_proof_needs_no_write_to_the_archive(stopped_by, objects, monkeypatch):
+    """Its disk may be full."""
+
+    def reject(*_):
+        raise StorageError(objects.url, "full")
+
+    for method in ("put", "create"):
+        monkeypatch.setattr(type(objects), method, reject)
+    assert stopped_by(rolled_back()) == [[A], [A]]
+
+
+def test_the_source_is_the_history_that_has_continued(stopped_by, objects, tmp_path):
+    """Restoring the group's own history would lose the orders since the last restore."""
+    successor = Shop("b", START + HOUR, restored(objects, tmp_path))
+    name = successor.sell_and_archive(objects).history.name
+    assert stopped_by(rolled_back()) == [[name], [name]]
+
+
+@pytest.mark.parametrize("writer", ["drill", "clone", "foreign"])
+def test_another_writer_does_not_stop_the_store(stopped_by, objects, tmp_path, writer):
+    """Its history has orders that the store lacks."""
+    state = restored(objects, tmp_path) if writer == "drill" else None
+    other = rolled_back() if writer == "clone" else Shop("b", START + HOUR, state)
+    other.sell_and_archive(objects, 5)
+    assert stopped_by(rolled_back(3)) == [[], []]
+
+
+@pytest.mark.parametrize(
+    "is_restored", [True, False], ids=["deliberate restore", "foreign archive"]
+)
+def test_the_history_of_another_group_stops_nothing(stopped_by, objects, tmp_path, is_restored):
+    """Although the store lacks its orders."""
+    state = restored(objects, tmp_path, until=START + 1000) if is_restored else None
+    assert stopped_by(Shop("b", START + HOUR, state)) == [[], []]
+
+
+@pytest.mark.parametrize("hangs", [False, True])
+def test_a_failing_archive_does_not_prevent_a_start(objects, tmp_path, monkeypatch, hangs):
+    """The operator learns that nothing was compared."""
+    released, warnings = threading.Event(), []
+
+    def fail(*_):
+        released.wait(None if hangs else 0)
+        raise StorageError(objects.url, "unreachable")
+
+    monkeypatch.setattr(proofs, "WAIT_S", 0.01 if hangs else 60)
+    monkeypatch.setattr(proofs, "outline", lambda *_: SimpleNamespace(group="a" * 32))
+    monkeypatch.setattr(proofs, "_branches", fail)
+    assert not proofs.place_proofs(objects.url, [tmp_path], warnings.append)
+    released.set()
+    assert warnings and not read_proofs(tmp_path)
