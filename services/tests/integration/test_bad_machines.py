@@ -14,29 +14,39 @@ from random import Random
 import pytest
 import requests
 
-from tests.support.faulty_store import REPLICAS, FaultyStore
+from tests.support.buyer import Buyer
+from tests.support.faulty_store import CATALOGS, NODES, ORDERS, REPLICAS, FaultyStore
 from tests.support.sampling import sampled
 from tests.support.waiting import eventually
 
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(600)]
 
-FIRST_SEED, LAST_SEED = map(int, os.environ.get("FAULT_SEEDS", "4 15").split())
-CATALOGS, ORDERS = REPLICAS[:3], REPLICAS[3:]
-NODES = list(zip(CATALOGS, ORDERS, strict=True))
+FIRST_SEED, LAST_SEED = map(int, os.environ.get("FAULT_SEEDS", "26 37").split())
 FAULTS = ["rollback", "syncs", "cut", "kill", "clock", "rollback"]
 HOUR, YEAR = 3_600, 365 * 86_400
 
 
 @pytest.fixture
-def store(tmp_path):
+def archived():
+    """Whether the store has an archive."""
+    return False
+
+
+@pytest.fixture
+def store(tmp_path, archived):
     """A shop with orders before and after a snapshot of its disks."""
-    with closing(FaultyStore(tmp_path)) as store:
+    with closing(FaultyStore(tmp_path, archived=archived)) as store:
         store.up()
         store.sell()
         store.snapshot()
         eventually(lambda: all(store.status(name)["serving"] for name in REPLICAS), "the restart")
         store.sell()
         yield store
+
+
+def kept_orders(store):
+    """The orders that the store has, or that a remedy has saved for reconciling."""
+    return store.orders() | store.unmerged_orders()
 
 
 def agreed_verdict(store):
@@ -56,6 +66,7 @@ def agreed_verdict(store):
     agreements = {
         "settled": "pending" not in severities or broken,
         "cluster": health["selling"] == sells == ("cannot_sell" not in kinds),
+        "archive": not sells or store.archived_orders("*-1") <= kept_orders(store),
         "faults": broken or (sells and store.running(REPLICAS) == REPLICAS),
         "status": bool(status.returncode) == failed and ("cannot sell" in status.stdout) != sells,
         "helm test": bool(smoke.returncode) == broken,
@@ -75,6 +86,8 @@ def follow_remedy(store, output):
             store.up()
         elif "force-new" in words:
             store.run(*words, "--i-accept-losing-acknowledged-purchases")
+        elif words[0] == "restore":
+            store.run(*words, "--yes")
         else:
             store.run(*words)
 
@@ -93,11 +106,12 @@ def recover(store):
     eventually(healthy, "the remedies end in a healthy store", timeout_s=240)
     committed_at = datetime.fromisoformat(eventually(store.buy, "an order")["committed_at"])
     assert abs(committed_at.timestamp() - time.time()) < HOUR / 2
-    assert store.sold <= store.orders() | store.unmerged_orders()
+    # A restore leaves the orders between a rollback and its proof in their own history.
+    assert set(store.sold) <= kept_orders(store) | store.archived_orders("*-[2-9]")
     assert store.run("verify", "--all").returncode == 0
 
 
-def inject(store, fault, random):
+def inject(store, buyer, fault, random):
     """One fault, of a replica, one or two nodes, a group or the whole machine."""
     node, other = random.sample(NODES, 2)
     names = random.choice(
@@ -117,19 +131,25 @@ def inject(store, fault, random):
     elif fault == "rollback":
         store.roll_back(*names)
     else:
+        buyer.await_traffic(7)  # which fills the frontend's statistics
         with store.stopped(*random.choice([names, []])):
-            store.set_faults(clocks=dict.fromkeys(names, random.choice([-8 * HOUR, YEAR])))
+            step = random.choice([-8 * HOUR, YEAR])  # `recover` steps the other way
+            store.set_faults(clocks=dict.fromkeys([*names, "frontend-0"], step))
 
 
-@pytest.mark.parametrize("seed", sampled(range(FIRST_SEED, LAST_SEED + 1), 3))
+@pytest.mark.parametrize(
+    ("seed", "archived"),
+    sampled([(seed, seed % 3 > 0) for seed in range(FIRST_SEED, LAST_SEED + 1)], 3),
+)
 def test_random_faults(store, seed):
     """The verdicts are true after each fault, and the remedies lose no order that a disk had."""
     random = Random(seed)
-    for fault in random.sample(FAULTS, 3):
-        inject(store, fault, random)
-        eventually(lambda: agreed_verdict(store), "all verdicts agree with an order", timeout_s=90)
-        store.sell(0)
-    recover(store)
+    with Buyer(store) as buyer:
+        for fault in random.sample(FAULTS, 3):
+            inject(store, buyer, fault, random)
+            eventually(lambda: agreed_verdict(store), "verdicts agree with an order", timeout_s=90)
+            store.sell(0)
+        recover(store)
 
 
 def test_a_bad_disk_needs_no_operator(store):
@@ -169,15 +189,10 @@ def test_untrusted_journals_wait_for_a_leader(store):
 
 def test_the_only_copy_survives_a_rolled_back_majority(store):
     """The intact node halts, and its longer history wins. The other orders are saved."""
-    store.kill(*NODES[2])
-    store.sell(10)
-    store.kill(*NODES[0])
-    store.roll_back(*NODES[1])
-    original = set(store.sold)
-    store.start(*NODES[2])
-    store.sell(1)
+    original = store.roll_back_a_majority()
     store.start(*NODES[0])
-    eventually(lambda: store.status("catalog-0").get("halted"), "the intact replica halts")
+    eventually(store.has_proof, "the intact replica stops sales")
+    assert not store.buy()
     assert eventually(lambda: agreed_verdict(store), "a verdict").returncode
     assert store.run("verify").returncode
     recover(store)

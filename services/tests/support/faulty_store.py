@@ -2,8 +2,10 @@
 
 import contextlib
 import csv
+import gzip
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -20,13 +22,18 @@ from tests.support.up_process import SERVICES, Up, config_text
 from tests.support.waiting import eventually
 
 REPLICAS = [f"{role}-{number}" for role in ("catalog", "order") for number in range(3)]
+CATALOGS, ORDERS = REPLICAS[:3], REPLICAS[3:]
+NODES = list(zip(CATALOGS, ORDERS, strict=True))
 
 
 class FaultyStore:
     """`sold` has the keys of the acknowledged orders, except those that a fault took off every
-    disk."""
+    disk. `era` changes whenever the store may forget a proof of missing orders."""
 
-    def __init__(self, root):
+    def __init__(self, root, *, archived=False, size=3):
+        self.archive = root / "archive" if archived else None
+        self.replicas = CATALOGS[:size] + ORDERS[:size]
+        self.era, self.rolled_back = 0, False
         self.root, self.folder, self.sold = root, StoreFolder(root / "data"), set()
         self.faults = {"clocks": {}, "syncs": []}
         self.set_faults()
@@ -34,16 +41,18 @@ class FaultyStore:
             "BAD_MACHINE": str(root / "faults"),
             "PYTHONPATH": f"{Path(__file__).with_name('bad_machine')}{os.pathsep}{SERVICES}",
         }
-        (root / "config").write_text(config_text({"frontend": 1, "catalog": 3, "order": 3}))
+        (root / "config").write_text(config_text({"frontend": 1, "catalog": size, "order": size}))
         (root / "items.csv").write_text("item,price,stock\ngala,1.00,100000\n")
         self.process = None
 
-    def up(self):
+    def up(self, *options):
         """Start the store, and wait until it answers."""
         words = ["--data", self.folder.root, "--config", self.root / "config", "--faults"]
-        if self.process is None:
+        words += options or (["--archive", self.archive] if self.archive else [])
+        if not self.folder.store_file.exists():
             words += ["--edition", "shop", "--items", self.root / "items.csv"]
         self.close()
+        self.era += 1
         through = ("env", *map("=".join, self.variables.items()))
         self.process = Up(*map(str, words), through=through)
         self.process.ready()
@@ -76,11 +85,18 @@ class FaultyStore:
     def call(self, method, path, **options):
         """The frontend's response."""
         url = f"http://{self.frontend.address}{path}"
-        return requests.request(method, url, timeout=30, **options)
+        response = requests.request(method, url, timeout=30, **options)
+        assert response.status_code != 500, response.text
+        return response
 
     def status(self, name):
         """A replica's status; empty if it does not respond."""
         return status_of(self.launcher.plan.endpoint(name)) or {}
+
+    def has_proof(self):
+        """Whether the catalog's leader knows of missing orders."""
+        statuses = [self.status(name) for name in CATALOGS if name in self.replicas]
+        return any(each.get("leading") and each["missing_orders"] for each in statuses)
 
     # --- orders ---
 
@@ -100,7 +116,7 @@ class FaultyStore:
         eventually(self._at_rest, "the replicas apply their logs")
 
     def _at_rest(self):
-        serving = [each for each in map(self.status, REPLICAS) if each.get("serving")]
+        serving = [each for each in map(self.status, self.replicas) if each.get("serving")]
         return all(each["applied"] == each["last_index"] for each in serving)
 
     def orders(self):
@@ -120,6 +136,12 @@ class FaultyStore:
             for path in self.folder.root.glob("output/unmerged-*/*.csv")
             for row in csv.DictReader(path.read_text("utf-8-sig").splitlines())
         }
+
+    def archived_orders(self, histories="*"):
+        """The keys of the acknowledged orders in these histories of the archive."""
+        paths = self.root.glob(f"archive/{histories}/ledger/0*.gz")
+        text = b"".join(gzip.decompress(path.read_bytes()) for path in paths).decode()
+        return set(self.sold) & set(re.findall("[0-9a-f]{32}", text))
 
     # --- faults ---
 
@@ -168,17 +190,35 @@ class FaultyStore:
 
     def snapshot(self):
         """Copy every replica's directory."""
-        with self.stopped(*REPLICAS):
+        with self.stopped(*self.replicas):
             shutil.copytree(self.folder.root / "replicas", self.root / "snapshot")
 
+    def return_to_snapshot(self, *names):
+        """Replace the directories of stopped replicas."""
+        self.era += 1
+        self.rolled_back |= any(name in CATALOGS for name in names)
+        for name in names:
+            shutil.rmtree(self.folder.replica(name))
+            shutil.copytree(self.root / "snapshot" / name, self.folder.replica(name))
+
     def roll_back(self, *names):
-        """Return the replicas to the snapshot."""
+        """Return running replicas to the snapshot."""
         with self.stopped(*names):
-            for name in names:
-                shutil.rmtree(self.folder.replica(name))
-                shutil.copytree(self.root / "snapshot" / name, self.folder.replica(name))
-            disks = b""
+            self.return_to_snapshot(*names)
+            disks, unarchived = b"", self.sold - self.archived_orders()
             for path in self.folder.root.glob("replicas/**/journal.sqlite*"):
                 with contextlib.suppress(FileNotFoundError):
                     disks += path.read_bytes()
-            self.sold = {key for key in self.sold if key.encode() in disks}
+            self.sold -= {key for key in unarchived if key.encode() not in disks}
+
+    def roll_back_a_majority(self):
+        """Node 2 misses a sale, node 1 forgets it, and both sell again while node 0 is down.
+        Returns the keys that node 0 has."""
+        self.kill(*NODES[2])
+        self.sell(10)
+        self.kill(*NODES[0])
+        self.roll_back(*NODES[1])
+        original = set(self.sold)
+        self.start(*NODES[2])
+        self.sell(1)
+        return original

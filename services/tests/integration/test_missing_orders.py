@@ -1,0 +1,138 @@
+"""A real store stops selling once it has proof that orders are missing, and only then."""
+
+import re
+import shlex
+import shutil
+import uuid
+from contextlib import closing
+
+import pytest
+
+from tests.support.faulty_store import CATALOGS, NODES, FaultyStore
+from tests.support.waiting import eventually
+
+pytestmark = pytest.mark.timeout(600)
+
+
+@pytest.fixture
+def machine(tmp_path):
+    """A stopped store of single replicas that has returned to a snapshot, beside its archive."""
+    with closing(FaultyStore(tmp_path, archived=True, size=1)) as store:
+        store.up()
+        store.sell(1)
+        store.snapshot()
+        store.sell()
+        store.close()
+        assert store.run("restore", str(store.archive), "--if-exists").returncode == 0
+        store.return_to_snapshot(*store.replicas)
+        yield store
+
+
+def assert_only_reads(store):
+    """Writes fail definitely, and `status` agrees."""
+    for path, body in (("orders", {"quantity": 1}), ("items", {"price": 1, "stock": 1})):
+
+        def is_rejected(path=path, body=body):
+            headers = {"Idempotency-Key": uuid.uuid4().hex}
+            got = store.call("POST", f"/v1/{path}", json={"item": "gala", **body}, headers=headers)
+            assert got.status_code == 503
+            return got.json()["definite"] and "missing" in got.json()["detail"]
+
+        eventually(is_rejected, "a leader rejects the write")
+    assert store.call("GET", "/v1/items/gala").ok and store.orders() < store.sold
+    status = store.run("status")
+    assert status.returncode and "cannot sell" in status.stdout
+    return status.stdout
+
+
+@pytest.mark.acceptance
+def test_the_archive_stops_a_rolled_back_machine_until_it_is_restored(machine):
+    """From its first request on, and also after a restart without the archive."""
+    machine.up()
+    assert_only_reads(machine)
+    machine.close()
+    assert machine.run("verify").returncode
+    machine.up("--archive", "")
+    assert_only_reads(machine)
+    machine.up()
+    for command in re.findall(r"`emporium ([^`]+)`", assert_only_reads(machine))[:2]:
+        assert machine.run(*shlex.split(command)).returncode == 0
+    machine.up()
+    machine.sell(1)
+    assert machine.orders() == machine.sold
+    eventually(lambda: machine.run("status").returncode == 0, "a healthy store")
+
+
+@pytest.mark.slow
+def test_restore_if_exists_names_the_newest_history(machine):
+    """After a second return to the snapshot, that is the history of the restored store."""
+    for _ in range(2):
+        machine.return_to_snapshot(*machine.replicas)
+        noticed = machine.run("restore", str(machine.archive), "--if-exists")
+        assert noticed.returncode == 1
+        command = re.search(r"`emporium (restore [^`]+)`", noticed.stderr)[1]
+        assert machine.run(*shlex.split(command)).returncode == 0
+        machine.up()
+        machine.sell(1)
+        assert machine.orders() == machine.sold
+        machine.close()
+
+
+@pytest.mark.slow
+def test_an_archive_stops_sales_only_once_it_is_reachable(machine):
+    """An operator then resumes them, which also outlasts a restart."""
+    unmounted = machine.archive.rename(machine.root / "unmounted")
+    assert machine.run("restore", str(machine.archive), "--if-exists").returncode == 0
+    machine.up()
+    machine.sell(1)
+    unmounted.rename(machine.archive)
+    eventually(machine.has_proof, "the archiver's proof")
+    assert machine.run("resume-sales").returncode == 2
+    assert_only_reads(machine)
+    assert machine.run("resume-sales", "--yes").returncode == 0
+    assert machine.buy()
+    machine.close()
+    assert machine.run("restore", str(machine.archive), "--if-exists").returncode == 0
+    machine.up()
+    machine.sell()
+    assert not machine.has_proof()
+
+
+@pytest.mark.slow
+def test_an_outdated_copy_sells(machine, tmp_path):
+    """The archive belongs to its original."""
+    (tmp_path / "copy").mkdir()
+    with closing(FaultyStore(tmp_path / "copy", size=1)) as copy:
+        shutil.copytree(machine.folder.root, copy.folder.root)
+        for _ in range(2):
+            assert copy.run("restore", str(machine.archive), "--if-exists").returncode == 0
+            copy.up("--archive", "")
+            copy.sell(1)
+            copy.close()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("witness", NODES[0])
+def test_an_intact_replica_stops_sales_until_an_operator_resumes_them(tmp_path, witness):
+    """Neither its death, a failover nor a restart does. It then rejoins, and keeps its orders."""
+    with closing(FaultyStore(tmp_path)) as store:
+        store.up()
+        store.sell(1)
+        store.snapshot()
+        lost = store.roll_back_a_majority()
+        store.start(witness)
+        eventually(store.has_proof, "the replica's proof")
+        store.kill(witness)
+        leader = next(name for name in CATALOGS if store.status(name).get("leading"))
+        with store.stopped(leader):
+            pass
+        assert_only_reads(store)
+        store.up()
+        assert_only_reads(store)
+        assert store.run("resume-sales", "--yes").returncode == 0
+        eventually(lambda: store.run("status").returncode == 0, "a healthy store")
+        store.sell()
+        quarantine = store.folder.replica(witness) / "set-aside-1"
+        store.python("emporium", "export", str(tmp_path / "lost"), "--data", str(quarantine))
+        exported = "".join(each.read_text() for each in tmp_path.glob("lost/*/order_keys.csv"))
+        assert all(key in exported for key in lost)
