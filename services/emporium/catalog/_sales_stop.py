@@ -15,7 +15,7 @@ from emporium.catalog.state_machine import CatalogState
 from emporium.contracts._missing_orders import (
     ORDERS_MISSING,
     AbandonedSources,
-    is_history,
+    best_source,
     source_text,
 )
 from emporium.contracts.catalog_requests import (
@@ -76,16 +76,14 @@ class SalesStop:
             self._pending.run(context, self._check(context, outstanding), context.now + _CHECK_MS)
 
     @property
-    def best_source(self) -> str:
+    def source(self) -> str:
         """The replica or history with the most missing rows. Empty if none are missing, or if the
         order group has them, which then reports a ledger mismatch."""
-        candidates = [each for each in self._missing if each.row > self._order_rows]
-        candidates.sort(key=lambda each: (-each.row, is_history(each.source), each.source))
-        return candidates[0].source if candidates else ""
+        return best_source(each for each in self._missing if each.row > self._order_rows)
 
     def registered(self, request: RegisterOrders, outcome: object) -> None:
         """Take note of the outcome of an order leader's registration."""
-        if isinstance(outcome, LedgerMismatch):
+        if isinstance(outcome, LedgerMismatch) and self._order_group in ("", request.order_group):
             self._order_rows = request.watermark
         elif isinstance(outcome, OrdersRegistered | OrdersBehind):
             self._order_group, self._order_rows = request.order_group, 0
@@ -130,9 +128,10 @@ class SalesStop:
         self._checking = False
 
     def _outstanding(self, context: Context) -> list[RowProof]:
+        if not context.group:
+            return []
         proofs = _proofs_of(context)
-        if context.group:
-            proofs.discard(partial(self._is_obsolete, context.group))
+        proofs.discard(partial(self._is_obsolete, context.group))
         return proofs.outstanding()
 
     def _is_obsolete(self, group: str, proof: RowProof) -> bool:

@@ -265,7 +265,7 @@ class CatalogService:
             "ledger_rows": ledger.length,
             "items": len(self.state.inventory),
             "overfull_items": len(self.state.inventory.overfull),
-            "missing_orders": self._stop.best_source,
+            "missing_orders": self._stop.source,
             "unlinked": not self._feed.followed,
             "open_holds": len(self.state.holds),
             "holds_confirmed": self._settled[CONFIRMED],
@@ -300,6 +300,8 @@ class CatalogService:
         request = submitted.request
         if problem := shop_limits.problem(request):
             return HeldReply(problem)
+        if context.leading and self._pending.rejection and isinstance(request, shop.SettleOrder):
+            return HeldReply(self._pending.rejection)  # its order may be among the missing orders
         if context.leading and self._unchanged(request):
             self._pending.run(context, self._read_order(context, attempt), attempt.deadline)
             return None

@@ -45,6 +45,7 @@ from emporium.local.modes import add_mode
 from emporium.ops._paths import exists
 from emporium.ops.config._archive_target import is_url
 from emporium.ops.terminal import plural
+from emporium.storage._proofs_file import PROOFS
 
 
 def register(commands: Commands) -> None:
@@ -93,7 +94,7 @@ def register(commands: Commands) -> None:
         nargs="?",
         metavar="FILE",
         help="file written by `emporium backup`, or an archive's s3:// URL or directory (default:"
-        " with --history, the store's own archive)",
+        " if orders are missing, the store's own archive)",
     )
     add_options(restore)
     restore.add_argument(
@@ -294,11 +295,11 @@ def restore_store(arguments: argparse.Namespace, console: Console) -> int:
     """Put a backup in place; `up` starts the store from it."""
     folder = folder_of(arguments)
     if arguments.file is None:
-        arguments.file = arguments.history and _archive_of(folder)
-        if not arguments.file:
+        arguments.file = _archive_of(folder)
+        if not (arguments.file and any(folder.root.glob(f"replicas/*/{PROOFS}"))):
             raise CommandLineError(
                 "restore needs a backup file, or an archive's s3:// URL or directory",
-                "it can be omitted only with --history, for a store that last ran with --archive",
+                "it can be omitted only if orders are missing, and the last run had --archive",
             )
     source = str(arguments.file)
     if getattr(arguments, "if_exists", False):

@@ -36,7 +36,7 @@ class RowProof(Record, frozen=True):
 
     group: str
     witness: str
-    source: Annotated[str, Meta(pattern=r"\A[0-9a-z]+-[0-9]+\Z")]  # it appears in commands
+    source: Annotated[str, Meta(pattern=r"\A[0-9a-z][0-9a-z-]*\Z")]  # it appears in commands
     row: Annotated[int, Meta(ge=1, le=2**53)]
     chain: str
     state: Int64 = UNCHECKED

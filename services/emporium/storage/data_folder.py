@@ -4,6 +4,7 @@
     high-water-mark               how far the journal has been
     poisoned                      a note: a write or an fsync failed, don't trust the journal
     conflict                      a note: the group has lost entries that are committed here
+    missing-rows                  proofs of committed rows that it lacks (see `_proofs_file`)
     restore                       a backup from which a new group is to begin (see `restore`);
                                   it is called restore.used as soon as the group has formed
     restored-7.sqlite             its rows, or those of another replica, until they become the

@@ -87,7 +87,8 @@ def follow_remedy(store, output):
         elif "force-new" in words:
             store.run(*words, "--i-accept-losing-acknowledged-purchases")
         elif words[0] == "restore":
-            store.run(*words, "--yes")
+            if choices := re.findall(r"(?m)^  (\w{16}-\d+):", store.run(*words, "--yes").stderr):
+                store.run(*words, "--yes", "--history", choices[0])
         else:
             store.run(*words)
 

@@ -39,6 +39,9 @@ def assert_only_reads(store):
             return got.json()["definite"] and "missing" in got.json()["detail"]
 
         eventually(is_rejected, "a leader rejects the write")
+    for action in ("confirm", "cancel"):  # a 404 would end a backend's retries
+        path = f"/v1/orders/999/{action}?request_id={uuid.uuid4().hex}"
+        eventually(lambda path=path: store.call("POST", path).status_code == 503, action)
     assert store.call("GET", "/v1/items/gala").ok and store.orders() < store.sold
     status = store.run("status")
     assert status.returncode and "cannot sell" in status.stdout

@@ -1,11 +1,15 @@
 """The real code of earlier releases, from git history, runs beside this code under load."""
 
+import io
 import json
 import shutil
 import signal
 
 import pytest
 
+from emporium.admin._archive.proofs import place_proofs
+from emporium.cli._archive import while_up
+from emporium.cli.console import Console
 from emporium.cli.main import main
 from emporium.lab.cluster.local import LocalCluster, temporary_plan
 from emporium.lab.report.results import ScenarioResult
@@ -50,18 +54,22 @@ def old_store(request, release, tmp_path):
     mode, cache_mode = request.param
     items = tmp_path / "items"
     items.write_text(scenario_items())
+    settings = {"SNAPSHOT_ENTRIES": "100", "CATALOG_MODE": mode, "ORDER_MODE": mode}
+    if release == "a25a3e3a":
+        settings["ARCHIVE"] = str(tmp_path / "archive")
     plan = temporary_plan(
         {"frontend": 2, "catalog": 3, "order": 3},
         cache_mode=cache_mode,
         items_file=str(items),
-        settings=(("SNAPSHOT_ENTRIES", "100"), ("CATALOG_MODE", mode), ("ORDER_MODE", mode)),
+        settings=tuple(settings.items()),
     )
     launcher = Launcher(StoreFolder(tmp_path / "data"), plan, released(release))
     try:
         launcher.prepare()
         launcher.start_all()
         wait_until_answers(launcher, WAIT_S)
-        yield LocalCluster(launcher)
+        with while_up(launcher, "", Console(io.StringIO())):
+            yield LocalCluster(launcher)
     finally:
         launcher.stop(grace_s=0)
 
@@ -84,6 +92,10 @@ class Operator:
         self.wait(lambda: self.launcher.state(name) == "dead", f"{name} has stopped")
 
     def start(self, name, program):
+        archive = dict(self.launcher.plan.settings).get("ARCHIVE")
+        if archive and name.startswith("catalog") and program == SERVE:
+            self.context.wait_for_purchases(50)  # so that the archive gets ahead of the replica
+            assert place_proofs(archive, [self.folder.replica(name)], print)  # as its pod does
         self.launcher.command = program
         self.cluster.start(name)
 

@@ -26,7 +26,7 @@ class Shop:
 
     def __init__(self, group="a", now=START, restored=None):
         self.group, self.now, self.index = group * 32, now, 1
-        self.reports, self.proofs = [], set()
+        self.reports, self.proofs = [], {}
         self.state = restored or CatalogState()
         if restored is None:
             items = [InitialItem("ticket", 1_000_000, 500, "", "Ticket")]
@@ -34,7 +34,8 @@ class Shop:
 
     def read(self, query: ReadRows):
         if query.proof:
-            self.proofs.add(wire.decode(query.proof))
+            proof = wire.decode(query.proof)
+            self.proofs.setdefault(proof.witness, proof)  # a leader keeps the first
         if query.report:
             self.reports.append(query)
         return page_of(self.state, query, self.group, self.now, STORE)

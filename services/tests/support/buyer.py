@@ -41,8 +41,8 @@ class Buyer:
                 self.seconds.add(int(time.monotonic()))
 
     def _visit(self, store):
-        if (era := store.era) != self._proof[0] and store.has_proof():
-            assert store.rolled_back, "sales have stopped without a rollback"
+        if (era := store.era) != self._proof[0] and (leader := store.has_proof()):
+            assert store.absent_from(leader, store.acknowledged), "a stop without a lost order"
             self._proof = era, set(store.sold)
         if store.buy() and self._proof[0] == store.era:
             assert self._proof[1] <= store.orders(), "an order was sold after the proof"

@@ -33,7 +33,7 @@ class FaultyStore:
     def __init__(self, root, *, archived=False, size=3):
         self.archive = root / "archive" if archived else None
         self.replicas = CATALOGS[:size] + ORDERS[:size]
-        self.era, self.rolled_back = 0, False
+        self.era, self.acknowledged = 0, set()
         self.root, self.folder, self.sold = root, StoreFolder(root / "data"), set()
         self.faults = {"clocks": {}, "syncs": []}
         self.set_faults()
@@ -94,9 +94,19 @@ class FaultyStore:
         return status_of(self.launcher.plan.endpoint(name)) or {}
 
     def has_proof(self):
-        """Whether the catalog's leader knows of missing orders."""
-        statuses = [self.status(name) for name in CATALOGS if name in self.replicas]
-        return any(each.get("leading") and each["missing_orders"] for each in statuses)
+        """The name of the catalog's leader, if it knows of missing orders."""
+        for name in set(CATALOGS) & set(self.replicas):
+            if (status := self.status(name)).get("leading") and status["missing_orders"]:
+                return name
+        return None
+
+    def absent_from(self, directories, keys):
+        """The keys that no journal in these directories of `replicas` has."""
+        keys, disks = set(keys), b""
+        for path in self.folder.root.glob(f"replicas/{directories}/journal.sqlite*"):
+            with contextlib.suppress(FileNotFoundError):
+                disks += path.read_bytes()
+        return {key for key in keys if key.encode() not in disks}
 
     # --- orders ---
 
@@ -107,6 +117,7 @@ class FaultyStore:
         if not response.ok:
             return None
         self.sold.add(key)
+        self.acknowledged.add(key)
         return response.json()
 
     def sell(self, count=3):
@@ -196,7 +207,6 @@ class FaultyStore:
     def return_to_snapshot(self, *names):
         """Replace the directories of stopped replicas."""
         self.era += 1
-        self.rolled_back |= any(name in CATALOGS for name in names)
         for name in names:
             shutil.rmtree(self.folder.replica(name))
             shutil.copytree(self.root / "snapshot" / name, self.folder.replica(name))
@@ -205,11 +215,7 @@ class FaultyStore:
         """Return running replicas to the snapshot."""
         with self.stopped(*names):
             self.return_to_snapshot(*names)
-            disks, unarchived = b"", self.sold - self.archived_orders()
-            for path in self.folder.root.glob("replicas/**/journal.sqlite*"):
-                with contextlib.suppress(FileNotFoundError):
-                    disks += path.read_bytes()
-            self.sold -= {key for key in unarchived if key.encode() not in disks}
+            self.sold -= self.absent_from("**", self.sold) - self.archived_orders()
 
     def roll_back_a_majority(self):
         """Node 2 misses a sale, node 1 forgets it, and both sell again while node 0 is down.

@@ -209,7 +209,11 @@ class Archiver:
         with self._doing(_WRITERS):
             rivals = ", ".join(Survey(self._objects).rivals(history.name, tip.origin.time))
             problem = rivals and f"another store has written to its target (history {rivals})"
-            self._note(_WRITERS, problem, "stop that store, and move its history elsewhere")
+            advice = (
+                "stop that store, and move its history elsewhere; if it has this store's later"
+                f" orders instead, {PROCEDURE}"
+            )
+            self._note(_WRITERS, problem, advice)
         with self._doing(_CHECK):
             yield from self._maintenance.run(tip)
             self._note(_CHECK, "")
@@ -218,9 +222,9 @@ class Archiver:
     def _compare_branches(self, history: History) -> None:
         """Report the rows that the store's own group has archived, but no longer has. If the store
         started empty, also report the orders that it should have been restored with."""
-        self._compared = history
         with self._doing(_BRANCHES):
             self._proofs = proofs_before(history)
+            self._compared = history
             names = ", ".join(
                 each.name
                 for each in History.all(self._objects)

@@ -75,15 +75,14 @@ class Survey:
         ]
 
     def continuation(self, name: str) -> str:
-        """The newest history of a store that was restored with all changes of this history, or
-        else `name`."""
-        restored = [
-            other
-            for other, tip in self.tips.items()
-            if name in self.tips and tip.origin.inherited >= self.tips[name].last
-            if not tip.is_partial and self._includes(other, name)
-        ]
-        return restored[-1] if restored else name
+        """Among this history and the later ones, the first that has the changes of all. Empty if
+        they conflict, or if a history is unreadable."""
+        names = list(self.tips)
+        if name not in names or self.doubts.keys() - self.tips.keys():
+            return ""
+        later = names[names.index(name) :]
+        complete = (each for each in later if all(self._includes(each, other) for other in later))
+        return next(complete, "")
 
     def describe(self, name: str) -> str:
         """One line that tells the history from the others."""

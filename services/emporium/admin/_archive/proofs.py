@@ -8,17 +8,19 @@ another group's history from a drill or a deliberate restore, so neither proves 
 from __future__ import annotations
 
 import contextlib
-import queue
 import threading
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
+from msgspec.structs import replace
+
 from emporium.admin._archive.choice import Survey
-from emporium.admin._archive.layout import Header, History, Say
+from emporium.admin._archive.layout import History, Say
 from emporium.admin._archive.markers import find_end
 from emporium.admin._backup.object_store import Objects, open_target
 from emporium.admin._inspect.quarantine import outline
+from emporium.contracts._missing_orders import ARCHIVE, PROCEDURE
 from emporium.local.errors import LocalError
 from emporium.ops.errors import FatalError
 from emporium.replication._proofs import Proofs, RowProof
@@ -33,7 +35,7 @@ WAIT_S: Final = 5.0
 def proofs_before(own: History) -> list[RowProof]:
     """The proofs of the branches that precede a store's own. Raises LocalError."""
     earlier = [each for each in _branches(own.objects, own.name) if each.branch < own.branch]
-    return _proofs(earlier)
+    return _with_source(own.objects, _proofs(earlier))
 
 
 def place_proofs(target: str, directories: Sequence[Path], warn: Say) -> bool:
@@ -52,6 +54,13 @@ def place_proofs(target: str, directories: Sequence[Path], warn: Say) -> bool:
                 _place(path, found[group])
         except (FatalError, OSError) as error:
             warn(f"Warning: {path} was not compared with the archive: {error}")
+    own = (ARCHIVE, *(proofs[0].group for proofs in found.values() if proofs))
+    for source in {proofs[0].source for proofs in found.values() if proofs}:
+        if not source.startswith(own):
+            warn(
+                f"Warning: history {source} was restored from this store, and has later changes."
+                f" Unless it was a drill, restore it before the store sells; {PROCEDURE}."
+            )
     return any(found.values())
 
 
@@ -63,24 +72,25 @@ def _place(directory: Path, branches: list[RowProof]) -> None:
 
 
 def _read_in_time(target: str, group: str) -> list[RowProof]:
-    """A thread does the reading, because a hung mount has no timeout. Raises LocalError."""
-    result: queue.SimpleQueue[list[RowProof] | Exception] = queue.SimpleQueue()
+    """A thread does the reading, because a hung mount has no timeout. The search for the source
+    uses only the time that is left. Raises LocalError."""
+    results: list[list[RowProof]] = []
+    failures = [f"{target} did not respond within {WAIT_S:g} s"]
 
     def read() -> None:
         try:
             with open_target(target) as objects:
-                result.put(_proofs(_branches(objects, group)))
+                results.append(_proofs(_branches(objects, group)))
+                results.append(_with_source(objects, results[0]))
         except Exception as error:  # noqa: BLE001 - the caller reports it
-            result.put(error)
+            failures.append(str(error))
 
-    threading.Thread(target=read, name="archive-end", daemon=True).start()
-    try:
-        found = result.get(timeout=WAIT_S)
-    except queue.Empty:
-        raise LocalError(f"{target} did not respond within {WAIT_S:g} s") from None
-    if isinstance(found, Exception):
-        raise LocalError(str(found))
-    return found
+    reader = threading.Thread(target=read, name="archive-end", daemon=True)
+    reader.start()
+    reader.join(WAIT_S)
+    if not results:
+        raise LocalError(failures[-1])
+    return results[-1]
 
 
 def _branches(objects: Objects, group: str) -> list[History]:
@@ -89,12 +99,18 @@ def _branches(objects: Objects, group: str) -> list[History]:
 
 
 def _proofs(histories: list[History]) -> list[RowProof]:
-    return [_proof(each, tip) for each in histories if (tip := find_end(each).tip) and tip.last]
+    """A witness includes the time, because a history's name is used again after a deletion."""
+    return [
+        RowProof(each.name[:16], f"{each.name}@{tip.origin.time}", ARCHIVE, tip.last, tip.chain)
+        for each in histories
+        if (tip := find_end(each).tip) and tip.last
+    ]
 
 
-def _proof(history: History, tip: Header) -> RowProof:
-    source = history.name
-    with contextlib.suppress(LocalError):  # another history may be unreadable
-        source = Survey(history.objects).continuation(source)
-    witness = f"{history.name}@{tip.origin.time}"  # a name is used again after a deletion
-    return RowProof(history.name.partition("-")[0], witness, source, tip.last, tip.chain)
+def _with_source(objects: Objects, proofs: list[RowProof]) -> list[RowProof]:
+    """Name the history to restore, unless the operator has to choose it."""
+    with contextlib.suppress(LocalError):
+        first = proofs[0].witness.partition("@")[0] if proofs else ""
+        if first and (source := Survey(objects).continuation(first)):
+            return [replace(each, source=source) for each in proofs]
+    return proofs

@@ -46,7 +46,9 @@ SUFFIX = ".backup"
 _DECIMALS = "price-decimals"  # `DECIMALS_FILE`, which older images lack
 _PRIVATE = "private"  # likewise `PRIVATE_FILE`
 _CONFLICT = "conflict"  # likewise
-COPIED = ("mark", HIGH_WATER_MARK, JOURNAL, f"{JOURNAL}-wal", POISONED, _CONFLICT, _DECIMALS)
+_PROOFS = "missing-rows"  # likewise
+_NOTES = (POISONED, _CONFLICT, _DECIMALS, _PROOFS)
+COPIED = ("mark", HIGH_WATER_MARK, JOURNAL, f"{JOURNAL}-wal", *_NOTES)
 """`mark` is the durability marker of a journal that is not migrated yet."""
 
 

@@ -6,7 +6,7 @@ import shlex
 from collections.abc import Sequence
 
 from emporium.admin._inspect.replay import ReplayedState, ReplicaLog
-from emporium.contracts._missing_orders import PROCEDURE, is_history
+from emporium.contracts._missing_orders import PROCEDURE, best_source, history_option, is_history
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.ops.errors import JournalError
@@ -25,12 +25,13 @@ def lacking_source(folder: StoreFolder, logs: Sequence[ReplicaLog], state: Repla
             raise LocalError(error.detail) from None
         proofs.merge(each for each in stored if log.report.group.startswith(each.group))
     lacking = [each for each in proofs.outstanding() if not state.has_sales(each.row, each.chain)]
-    return max(lacking, key=lambda each: each.row).source if lacking else ""
+    return best_source(lacking)
 
 
 def recovery_from(folder: StoreFolder, source: str, archive: str = "") -> str:
     """The advice for rows that no disk in `folder` has."""
     if not is_history(source):
         return f"bring back the directory of {source}; {PROCEDURE}"
-    words = ["restore", *filter(None, [archive]), "--history", source]
-    return f"with the store stopped, run {folder.command(shlex.join(words))}; {PROCEDURE}"
+    command = f"restore {shlex.quote(archive)}" if archive else "restore"
+    command = folder.command(command + history_option(source))
+    return f"with the store stopped, run {command}; {PROCEDURE}"

@@ -11,7 +11,7 @@ from typing import Final
 
 from emporium.contracts._archive import ROLLED_BACK
 from emporium.contracts._health.processes import Process, source_of_missing_orders
-from emporium.contracts._missing_orders import PROCEDURE, is_history
+from emporium.contracts._missing_orders import PROCEDURE, history_option, is_history, source_text
 from emporium.contracts._replica_gauges import COPYING_LEDGER
 from emporium.contracts.roles import GROUPS
 from emporium.contracts.store_health import HealthProblem
@@ -103,14 +103,17 @@ class Remedies:
         if not is_history(self._source):
             steps = self._force_new("catalog")
         elif any(each.down for group in self._groups.values() for each in group):
-            steps = f"A stopped replica may have more orders than the archive. {self._start_all()}"
+            steps = (
+                f"A stopped replica may have more orders than the archive. {self._start_all()}"
+                f" If its disk is lost, restore the store from {source_text(self._source)}."
+            )
         elif self._local:
             steps = (
                 "To bring the orders back, run `emporium down`, then"
-                f" `emporium restore --history {self._source}`, then `emporium up`."
+                f" `emporium restore{history_option(self._source)}`, then `emporium up`."
             )
         else:
-            steps = f"Keep every volume, and restore history {self._source} from the archive."
+            steps = f"Keep every volume, and restore the store from {source_text(self._source)}."
         return f"{steps} For details, or to sell without the orders (resume-sales), {PROCEDURE}."
 
     def _resume_sales(self, reason: str) -> str:

@@ -10,6 +10,7 @@ from flask import Blueprint
 from msgspec import UNSET, to_builtins
 
 from emporium.contracts._extended import later_of
+from emporium.contracts._missing_orders import ORDERS_MISSING
 from emporium.contracts._plain_purchases import as_order
 from emporium.contracts.catalog_requests import REASONS, SELL, UNKNOWN_ITEM, Sale
 from emporium.contracts.events import CANCELLED, CONFIRMED
@@ -332,6 +333,8 @@ async def _authorized(
         return KeyedConfirmation(
             change.request_id, number, CONFIRMED, order_key=keys.pop(), carts_only=carts_only
         )
+    if dependencies.faults.lacks_orders():  # the read could deny that a missing order exists
+        raise errors.NotServing(ORDERS_MISSING.reason)
     orders = OrderReader(dependencies.cluster, dependencies.reader)
     sale = await orders.find(number, recent=True) if viewer.keys else None
     if not may_sell and (sale is None or not viewer.owns(sale)):

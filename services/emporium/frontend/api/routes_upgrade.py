@@ -8,7 +8,6 @@ from flask import Blueprint, Response
 
 from emporium.contracts._missing_orders import ORDERS_MISSING
 from emporium.frontend.api.answer_headers import NO_STORE
-from emporium.frontend.api.cluster_document import health
 from emporium.frontend.api.responses import UpgradeStatus
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.http._web import web
@@ -35,9 +34,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     @routes.post("/v1/cluster/finalize")
     def finalize_upgrade() -> Response:
         web.no_body()
-        is_stopped = any(each.kind == "missing_orders" for each in health(dependencies).problems)
-        if is_stopped and upgrade.level() != levels.NEWEST:  # a new level can add ledger rows
-            raise UpgradeBlocked(ORDERS_MISSING.reason)
+        if dependencies.faults.lacks_orders() and upgrade.level() != levels.NEWEST:
+            raise UpgradeBlocked(ORDERS_MISSING.reason)  # a new level can add ledger rows
         upgrade.finalize()
         return show_upgrade()
 

@@ -16,6 +16,7 @@ from msgspec.structs import asdict
 from emporium.contracts._replica_gauges import (
     REFRESH_MS,
     CapacityGauges,
+    CatalogCondition,
     LedgerCopy,
     ReplicaCondition,
     ReplicaConfiguration,
@@ -139,6 +140,15 @@ class FaultWatch:
         fields = asdict(own)
         del fields["copying_peers"]
         return fields | ({"caught_up": False} if own.stalled or own.halted else {})
+
+    def lacks_orders(self) -> bool:
+        """Whether the catalog's leader has recently reported that sales have stopped."""
+        since = self._clock.now_ms() - _CONDITION_VALID_MS
+        return any(
+            report.missing_orders and report.can_commit is not None and at >= since
+            for report, at in self._conditions.copy().values()
+            if isinstance(report, CatalogCondition)
+        )
 
     @property
     def supervised(self) -> bool:

@@ -2,13 +2,16 @@
 
 import threading
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
 from emporium.admin._archive import proofs, restore_replica
 from emporium.admin._backup.object_store import StorageError, open_target
+from emporium.contracts._missing_orders import ARCHIVE
 from emporium.storage._proofs_file import read_proofs
 from tests.support.archived_shop import HOUR, START, Shop, restored
+from tests.support.waiting import eventually
 
 A = "a" * 16 + "-1"
 
@@ -33,7 +36,7 @@ def stopped_by(objects, tmp_path, monkeypatch):
         shop.maintained(shop.archiver(objects))
         return [
             [each.source for each in found if not shop.state.ledger.holds(each.row, each.chain)]
-            for found in (read_proofs(tmp_path / "pod"), shop.proofs)
+            for found in (read_proofs(tmp_path / "pod"), shop.proofs.values())
         ]
 
     return run
@@ -72,11 +75,37 @@ def test_the_source_is_the_history_that_has_continued(stopped_by, objects, tmp_p
     assert stopped_by(rolled_back()) == [[name], [name]]
 
 
-@pytest.mark.parametrize("writer", ["drill", "clone", "foreign"])
+@pytest.mark.parametrize("was_restored", [False, True], ids=["resume-sales", "restore --until"])
+def test_no_history_is_named_if_a_later_one_conflicts(stopped_by, objects, tmp_path, was_restored):
+    """The snapshot has forgotten that an operator gave up the end of the first history."""
+    state = restored(objects, tmp_path, until=START + 1000)
+    (Shop("b", START + HOUR, state) if was_restored else rolled_back()).sell_and_archive(objects, 9)
+    assert [set(each) for each in stopped_by(rolled_back())] == [{ARCHIVE}] * 2
+
+
+def test_a_proof_outlasts_errors_of_the_archive(objects, monkeypatch):
+    """It does not wait for the next maintenance."""
+    shop, error = rolled_back(), StorageError(objects.url, "busy")
+    archiver = shop.archiver(objects)
+    with monkeypatch.context() as patch:
+        patch.setattr(proofs, "_branches", Mock(side_effect=error))
+        eventually(archiver.sync, "the new branch")
+    assert archiver.sync() and shop.proofs
+
+
+def test_a_successor_is_named_before_the_start(stopped_by, objects, tmp_path, capsys):
+    """A snapshot from just before a restore looks like the original of a drill."""
+    successor = Shop("b", START + HOUR, restored(objects, tmp_path))
+    name = successor.sell_and_archive(objects).history.name
+    stopped_by(rolled_back(3))
+    assert f"Warning: history {name}" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("writer", ["drill", "outdated clone", "foreign"])
 def test_another_writer_does_not_stop_the_store(stopped_by, objects, tmp_path, writer):
     """Its history has orders that the store lacks."""
     state = restored(objects, tmp_path) if writer == "drill" else None
-    other = rolled_back() if writer == "clone" else Shop("b", START + HOUR, state)
+    other = rolled_back() if "clone" in writer else Shop("b", START + HOUR, state)
     other.sell_and_archive(objects, 5)
     assert stopped_by(rolled_back(3)) == [[], []]
 

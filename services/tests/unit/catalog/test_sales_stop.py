@@ -51,6 +51,7 @@ def test_nothing_is_written_after_a_proof(row):
         cart(("b", 9)),
         confirm(1),
         cancel(1),
+        confirm(7),
         Purchase("a", 1, BUY, key(), forwarded=False),
     ]
     assert shop.race(*writes) == [ORDERS_MISSING] * len(writes)
@@ -126,4 +127,11 @@ def test_a_ledger_mismatch_stops_item_changes_and_cannot_be_overridden():
     assert shop.operate(edit("a", price=1)) == ORDERS_MISSING
     assert isinstance(shop.operate(RESUME), Unavailable)
     shop.operate(RegisterOrders("group", 1, 0, ""))
+    assert sells(shop)
+
+
+def test_the_mismatch_of_a_replaced_order_group_stops_nothing():
+    """The registered group would have no reason to register again."""
+    shop = new_shop()
+    shop.operate(RegisterOrders("replaced", 1, 99, "hash"))
     assert sells(shop)

@@ -7,7 +7,12 @@ from unittest.mock import Mock
 
 import pytest
 
-from emporium.contracts._replica_gauges import GAUGES_VERSION, ArchiveGauges, ReplicaGauges
+from emporium.contracts._replica_gauges import (
+    GAUGES_VERSION,
+    ArchiveGauges,
+    ReplicaCondition,
+    ReplicaGauges,
+)
 from emporium.frontend.monitor.fault_watch import FaultWatch
 from emporium.net.frames import Peer
 from emporium.node import _gauges
@@ -48,6 +53,12 @@ def test_only_frontends_that_know_the_record_get_it():
     assert sent(STATUS) == [ReplicaGauges(5, 9, 1.5)]
     assert sent(STATUS, version=GAUGES_VERSION - 1) == sent(STATUS, "order") == []
     assert sent(STATUS | {"overfull_items": 1}, version=9) == sent(STATUS)
+
+
+def test_an_older_frontend_learns_that_a_stopped_store_cannot_sell():
+    """It does not know the record with the reason."""
+    status = {"leading": True, "can_commit": True, "missing_orders": "catalog-1"}
+    assert _gauges._condition(status, [], 11) == ReplicaCondition(can_commit=False)
 
 
 def test_the_cluster_document_has_the_reported_fields():
