@@ -29,7 +29,7 @@ from emporium.ops import errors
 from emporium.ops.clock import SYSTEM
 from emporium.replication.messages import Invalidate
 from tests.support.fakes import give_lease
-from tests.support.frontend import OPERATOR, Frontend, in_vain, make_frontend
+from tests.support.frontend import OPERATOR, PATIENT_MS, Frontend, in_vain, make_frontend
 from tests.unit.frontend.test_frontend_v1 import KEY, is_problem, order
 
 BODY = {"item": "1", "quantity": 1}
@@ -186,6 +186,7 @@ def test_a_sure_refusal_does_not_close_an_id_that_is_open(shop: Frontend) -> Non
     assert (second.get_json()["definite"], second.get_json()["scope"]) == (True, "this request")
     shop.connections.rule = shop.store
     shop.connections.heartbeat("order", 0, epoch=2)
+    shop.live._parts.writer._timeout_ms = PATIENT_MS  # the retry must not race the near deadline
     told = shop.client.get(f"/v1/purchases/{KEY}").get_json()
     assert (told["state"], told["number"]) == ("recorded", 1)
     assert order(shop.client, BODY).status_code == 200
