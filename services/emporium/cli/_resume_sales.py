@@ -35,7 +35,10 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
     frontends = frontends_of(arguments)
     sources = _sources(frontends, "POST" if arguments.yes else "GET")
     if sources and not arguments.yes:
-        warning = f"the store lacks orders or changes of {sources}, and would sell that stock again"
+        warning = (
+            f"the store lacks orders or changes of {sources}; it would sell their stock again, and"
+            " expire the holds that were confirmed only there"
+        )
         require_yes(console, "resume-sales", warning)
         sources = _sources(frontends, "POST")
     if sources:

@@ -87,6 +87,7 @@ def test_every_kind_is_shown_with_its_remedy(browser, fake, address):
     with browser.visit(address) as page:
         fake.health = health(*problems)
         page.click("#health.critical summary")
+        assert "0 lost" not in page.inner_text("#promises.bad")
         shown = page.locator("#health code").all_inner_texts()
         assert shown == [f"repair {kind}" for kind in SEVERITY]
         says(page, "#health", "<i>Run</i>")

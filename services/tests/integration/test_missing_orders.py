@@ -55,6 +55,7 @@ def test_the_archive_stops_a_rolled_back_machine_until_it_is_restored(machine):
     assert_only_reads(machine)
     machine.close()
     assert machine.run("verify").returncode
+    assert machine.run("backup", str(machine.root / "partial")).returncode
     machine.up("--archive", "")
     assert_only_reads(machine)
     machine.up()

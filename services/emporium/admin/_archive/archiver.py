@@ -241,11 +241,12 @@ class Archiver:
         return tip is not None and self._source(ReadRows(tip.last)).previous != tip.chain
 
     def _unrestored_tip(self, other: History) -> Header | None:
-        """The end of an earlier store's history with orders, if this store started empty."""
-        if (own := self._tip) is None or own.origin.inherited:
+        """The end of an earlier store's history with orders, if this store started empty, or from
+        the same restored rows as that store. A snapshot of an unstarted restore does the latter."""
+        if (own := self._tip) is None or (tip := find_end(other).tip) is None:
             return None
-        tip = find_end(other).tip
-        return tip if tip and tip.orders and tip.origin.time < own.origin.time else None
+        is_repeated = own.origin.inherited in (0, tip.origin.inherited)
+        return tip if is_repeated and tip.orders and tip.origin.time < own.origin.time else None
 
     @property
     def is_uploading(self) -> bool:

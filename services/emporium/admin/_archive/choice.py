@@ -59,8 +59,10 @@ class Survey:
                 "nothing was changed; choose one with --history ID (in the chart, restore.history)",
             )
         for number, other in enumerate(names):
-            if number > names.index(name) or not self._includes(name, other):
-                warn(f"not restoring history {self.describe(other)}")
+            is_included = other in self.tips and self._includes(name, other)
+            if number > names.index(name) or not is_included:
+                effect = "it has no other changes" if is_included else "reconcile its other changes"
+                warn(f"not restoring history {self.describe(other)}; {effect}")
         return name
 
     def rivals(self, name: str, began: int) -> list[str]:

@@ -30,6 +30,7 @@ from pathlib import Path
 from typing import Any
 
 from emporium.admin._inspect.histories import KEEP_CURRENT, History, listed, most_complete
+from emporium.admin._inspect.missing_rows import lacking_source
 from emporium.admin._inspect.replay import (
     DamagedState,
     ReplayedState,
@@ -41,6 +42,7 @@ from emporium.admin._inspect.replay import (
 from emporium.admin._inspect.standalone import StandaloneFolder
 from emporium.admin._inspect.survey import GroupSurvey, remedy, survey_group
 from emporium.catalog.state_machine import CatalogState
+from emporium.contracts._missing_orders import PROCEDURE, source_text
 from emporium.contracts._price_decimals import DEFAULT_DECIMALS, decimals_in, decimals_record
 from emporium.contracts.edition import COURSE
 from emporium.contracts.roles import GROUPS
@@ -167,6 +169,9 @@ def back_up(
         if not all(each.is_quarantined for each in omitted):
             raise LocalError(conflict, f"{saved}; {remedy(folder)}")
         warn(f"{conflict}; {remedy(folder)}; or, {KEEP_CURRENT}")
+    if source := lacking_source(folder, [chosen["catalog"].log], chosen["catalog"].state):
+        lack = f"the store lacks committed changes of {source_text(source)}"
+        raise LocalError(lack, f"{saved}; {PROCEDURE}")
     return backup
 
 

@@ -127,7 +127,8 @@ def _problems(
     if source := lacking_source(folder, logs, histories[0].state):
         problems[NOT_ROLLED_BACK] = f"the store lacks committed changes of {source_text(source)}"
     advice = remedy(folder)
-    if source and all(lacking_source(folder, logs, each.state) for each in histories):
+    is_elsewhere = source and all(each.log.name != source for each in histories)
+    if is_elsewhere and all(lacking_source(folder, logs, each.state) for each in histories):
         advice = recovery_from(folder, source, archive)
     elif not catalog.no_majority and best.is_quarantined:
         advice += f"; or, {KEEP_CURRENT}"

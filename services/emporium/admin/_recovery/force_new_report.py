@@ -12,7 +12,7 @@ from emporium.admin._inspect.superseded import outdated_text
 from emporium.admin._recovery.force_new_plan import ForceNewPlan
 from emporium.admin._recovery.survivors import defect
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._missing_orders import source_text
+from emporium.contracts._missing_orders import is_history, source_text
 from emporium.contracts.events import EVENTS_LEVEL
 from emporium.ops.terminal import plural
 
@@ -58,7 +58,8 @@ def explain(plan: ForceNewPlan) -> list[str]:
 
 
 def _proven_losses(plan: ForceNewPlan) -> Iterator[str]:
-    if plan.role == "catalog" and (source := lacking_source(plan.folder, plan.logs, plan.state)):
+    source = lacking_source(plan.folder, plan.logs, plan.state) if plan.role == "catalog" else ""
+    if source and (is_history(source) or not plan.conflict):  # a conflict has its own warnings
         yield (
             f"WARNING: the new catalog would sell without the changes of {source_text(source)}."
             f" Instead, {recovery_from(plan.folder, source)}."

@@ -27,14 +27,23 @@ _RECONCILE: Final = (
     "Delete nothing. Restore that history to a new directory, reconcile its orders, and then move"
     f" it out of the archive: {PROCEDURE}."
 )
-_OF_A_ROLLBACK: Final = ("missing_orders", "cannot_sell", "conflicting_history", "ledger_mismatch")
+_OF_A_ROLLBACK: Final = (
+    "missing_orders",
+    "cannot_sell",
+    "conflicting_history",
+    "ledger_mismatch",
+    "clock_offset",
+)
 _FIXED: Final = {
     "failed_entry": f"Keep all data, and follow {_manual('An entry that cannot be applied')}.",
     "diverged": f"Stop any rollout, and rebuild the replica: see {_manual('Diverged replicas')}.",
     "voter_without_address": _MATCH_VOTERS,
     "replica_without_vote": _MATCH_VOTERS,
     "reload_failed": "Correct the file before the process restarts. Its log has the cause.",
-    "archive": "Check that an archiver runs, and that it can read and write its target.",
+    "archive": (
+        "Check that an archiver runs, and that it can read and write its target. For another"
+        f" store's history, see {_manual('Problems', 'archive')}."
+    ),
     "archive_lag": "Wait. If the lag keeps growing, check the archiver's link to its target.",
     "overfull": (
         "`emporium items` shows which. Finalize any upgrade, and set each room's capacity to its"
@@ -114,6 +123,8 @@ class Remedies:
             )
         else:
             steps = f"Keep every volume, and restore the store from {source_text(self._source)}."
+        if "clock_offset" in self._kinds:
+            steps = f"First make sure that the machines' clocks are right. {steps}"
         return f"{steps} For details, or to sell without the orders (resume-sales), {PROCEDURE}."
 
     def _resume_sales(self, reason: str) -> str:

@@ -101,6 +101,15 @@ def test_a_successor_is_named_before_the_start(stopped_by, objects, tmp_path, ca
     assert f"Warning: history {name}" in capsys.readouterr().out
 
 
+def test_a_second_start_of_one_restore_is_a_problem(objects, tmp_path):
+    """It may be deliberate, so it stops nothing."""
+    (tmp_path / "second").mkdir()
+    first, second = restored(objects, tmp_path), restored(objects, tmp_path / "second")
+    name = Shop("b", START + HOUR, first).sell_and_archive(objects).history.name
+    shop = Shop("c", START + 2 * HOUR, second)
+    assert name in shop.maintained(shop.archiver(objects)).problem and not shop.proofs
+
+
 @pytest.mark.parametrize("writer", ["drill", "outdated clone", "foreign"])
 def test_another_writer_does_not_stop_the_store(stopped_by, objects, tmp_path, writer):
     """Its history has orders that the store lacks."""

@@ -35,7 +35,7 @@ function showLeader(role) {
   set(figure, "class", `figure leads ${leader ? epochClass(leader.epoch) : "bad"}`);
 }
 
-function showPromises({ checks, replicas, feature_level: level }) {
+function showPromises({ checks, replicas, health, feature_level: level }) {
   const figure = byId("promises");
   figure.hidden = !checks;
   if (!checks) return;
@@ -50,9 +50,10 @@ function showPromises({ checks, replicas, feature_level: level }) {
   const late = at && storeNow() - at > UNCHECKED_MS;
   const checked = late ? `Last checked at ${clockTime(at)}` : "Live consistency checks";
   const title = at ? checked : "Consistency checks";
-  const counts = `${lost} lost · ${double} duplicate · ${oversold} oversold`;
+  const missing = Boolean(health?.problems.some(({ kind }) => kind === "missing_orders")); // from before these checks began
+  const counts = missing ? "Orders are missing" : `${lost} lost · ${double} duplicate · ${oversold} oversold`;
   show("promises", at ? counts : "not checked yet", equal === false ? "Replicas have diverged" : title);
-  figure.classList.toggle("bad", lost > 0 || double > 0 || oversold > 0 || equal === false);
+  figure.classList.toggle("bad", missing || lost > 0 || double > 0 || oversold > 0 || equal === false);
   figure.classList.toggle("unsure", !at || late);
 }
 
