@@ -201,6 +201,17 @@ def test_the_only_copy_survives_a_rolled_back_majority(store):
 
 
 @pytest.mark.long
+def test_the_only_copy_survives_if_the_majority_halts(store):
+    """The intact node has the later epochs. Nothing sells until the remedy."""
+    original = store.roll_back_a_majority(later_epochs=False)
+    store.start(*NODES[0])
+    eventually(lambda: all(store.status(name).get("halted") for name in CATALOGS[1:]), "a halt")
+    assert not store.buy()
+    recover(store)
+    assert original <= store.orders()
+
+
+@pytest.mark.long
 def test_a_store_reopens_without_a_faulty_follower(tmp_path):
     """`up` restarts it until its disk works again."""
     with closing(FaultyStore(tmp_path)) as store:

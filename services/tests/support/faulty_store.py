@@ -217,14 +217,28 @@ class FaultyStore:
             self.return_to_snapshot(*names)
             self.sold -= self.absent_from("**", self.sold) - self.archived_orders()
 
-    def roll_back_a_majority(self):
+    def roll_back_a_majority(self, *, later_epochs=True):
         """Node 2 misses a sale, node 1 forgets it, and both sell again while node 0 is down.
-        Returns the keys that node 0 has."""
+        Returns the keys that node 0 has. The side with the earlier epochs halts when they meet."""
         self.kill(*NODES[2])
         self.sell(10)
+        if not later_epochs:
+            self._elect_beyond([each + 2 for each in self._epochs()])
         self.kill(*NODES[0])
+        epochs = self._epochs()
         self.roll_back(*NODES[1])
         original = set(self.sold)
         self.start(*NODES[2])
         self.sell(1)
+        if later_epochs:
+            self._elect_beyond(epochs)
         return original
+
+    def _epochs(self):
+        return [self.status(name)["epoch"] for name in NODES[1]]
+
+    def _elect_beyond(self, epochs):
+        while any(now <= then for now, then in zip(self._epochs(), epochs, strict=True)):
+            with self.stopped(*REPLICAS):
+                pass
+            self.sell(1)
