@@ -24,8 +24,8 @@ def _manual(section: str, page: str = "recovery") -> str:
 _MATCH_VOTERS: Final = f"Run a full sync, or follow {_manual('Changing the voters', 'scaling')}."
 _LOST_MAJORITY: Final = _manual("Loss of a majority")
 _RECONCILE: Final = (
-    "Delete nothing. Restore that history to a new directory, reconcile its orders, and then move"
-    f" it out of the archive: {PROCEDURE}."
+    "Keep buyers away, and delete nothing. Restore that history to a new directory, reconcile its"
+    f" orders, and then move it out of the archive: {PROCEDURE}."
 )
 _OF_A_ROLLBACK: Final = (
     "missing_orders",
