@@ -1,0 +1,1 @@
+"""Simulated cloud volumes with the limits of EBS gp3."""

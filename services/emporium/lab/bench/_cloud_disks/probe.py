@@ -1,0 +1,33 @@
+"""Measures the disk of the current directory. Arguments: a number of requests, and directions."""
+
+from __future__ import annotations
+
+import json
+import mmap
+import os
+import sys
+import tempfile
+import timeit
+from collections.abc import Sequence
+from functools import partial
+
+SYNCS = 20
+
+
+def measure(requests: int, directions: Sequence[str]) -> dict[str, float]:
+    """The requests per second in each direction, bypassing the page cache, and the fastest sync."""
+    found = {}
+    with tempfile.NamedTemporaryFile(dir=".") as file, mmap.mmap(-1, mmap.PAGESIZE) as aligned:
+        direct = os.open(file.name, os.O_RDWR | os.O_DIRECT)
+        for direction in directions:
+            request = partial(
+                os.preadv if direction == "read" else os.pwritev, direct, [aligned], 0
+            )
+            found[f"{direction}_iops"] = requests / timeit.timeit(request, number=requests)
+        syncs = timeit.repeat(partial(os.fdatasync, direct), number=1, repeat=SYNCS)
+        os.close(direct)
+    return found | {"sync_ms": 1000 * min(syncs)}
+
+
+if __name__ == "__main__":
+    json.dump(measure(int(sys.argv[1]), sys.argv[2:]), sys.stdout)
