@@ -12,6 +12,7 @@ from emporium.contracts._order_selection import SelectedOrders, SelectOrders
 from emporium.contracts.catalog_requests import LedgerRecord, Order
 from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED, HELD
 from emporium.ledger import event_keys
+from emporium.ledger._row_pages import page_up_to
 from emporium.ledger.order_book import PAGE_BYTES, OrderBook
 from emporium.ledger.records import order_change_of, payload_bytes, places_order
 from emporium.ledger.sales import Ledger, decode_row
@@ -33,11 +34,17 @@ class OrderScan:
         self._could_match = re.compile("|".join(f'"{re.escape(each)}"' for each in words)).search
         self._orders: list[Order] = []
         self._times: list[tuple[int | None, int | None]] = []
-        self._bytes = 0
+        self._bytes = self._skipped = 0
 
     @property
     def _at_end(self) -> bool:
-        return not 0 < self._next <= self._watermark
+        return not self._skipped < self._next <= self._watermark
+
+    def skip_oldest(self, orders: int) -> None:
+        """Note that the orders up to this number cannot match."""
+        self._skipped = orders
+        if not self._query.newest_first:
+            self._next = max(self._next, orders + 1)
 
     def step(self, ledger: Ledger) -> bool:
         """Examine some more orders. Returns whether the page is complete."""
@@ -74,10 +81,8 @@ class OrderScan:
         if not self._query.newest_first:
             texts = ledger.rows.after(start - 1, self._query.position, STEP_ROWS, PAGE_BYTES)
             return texts, start + len(texts) - 1
-        count = min(STEP_ROWS, start)
-        while len(texts := ledger.rows.after(start - count, start, count, PAGE_BYTES)) < count:
-            count //= 2  # a shortened page lacks its newest rows
-        return reversed(texts), start - count + 1
+        texts = page_up_to(ledger, start, min(STEP_ROWS, start), PAGE_BYTES)
+        return reversed(texts), start - len(texts) + 1
 
     def _customer_rows(self, ledger: Ledger, start: int) -> tuple[Iterable[str], int]:
         """Like `_rows`, from the index of customers."""

@@ -1,4 +1,4 @@
-"""Decodes a page of stored rows at once, for commands that read a whole ledger."""
+"""Reads and decodes a page of stored rows at once, for work that covers a whole ledger."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import msgspec
 
 from emporium.contracts.catalog_requests import SIDES, LedgerRecord, Sale
 from emporium.ledger.sales import (
+    Ledger,
     SaleFields,
     decode_fields,
     decode_rows,
@@ -17,6 +18,13 @@ from emporium.ledger.sales import (
 )
 
 _side = itemgetter(Sale.__struct_fields__.index("side"))
+
+
+def page_up_to(ledger: Ledger, last: int, count: int, max_characters: int) -> list[str]:
+    """The texts of the `count` rows that end with row `last`, or of fewer if they are large."""
+    while len(texts := ledger.rows.after(last - count, last, count, max_characters)) < count:
+        count //= 2  # a shortened page lacks its newest rows
+    return texts
 
 
 def records_of(texts: Sequence[str]) -> list[LedgerRecord]:

@@ -31,6 +31,7 @@ from emporium.contracts.shop_requests import (
     OrderList,
     ReadFeed,
 )
+from emporium.ledger._item_creations import ItemCreations
 from emporium.ledger._order_scan import OrderScan
 from emporium.ledger._sales_tally import SalesTally
 from emporium.ledger.event_feed import read_feed
@@ -56,6 +57,7 @@ class StateReads:
     def __init__(self, state: OrderState, lookups: OrderLookups, recorder: SaleRecorder) -> None:
         self._state, self._lookups, self._recorder = state, lookups, recorder
         self._tally = SalesTally(state.orders)
+        self._creations = ItemCreations(state.orders)
 
     def list_orders(self, context: Context, request: Request) -> Steps:
         """Reply with a page of orders."""
@@ -74,7 +76,8 @@ class StateReads:
         return reply or HeldReply(self._found(request.payload))
 
     def select_orders(self, context: Context, request: Request) -> Steps:
-        """Reply to SelectOrders."""
+        """Reply to SelectOrders. The scan does not wait for the search for the items' creation,
+        which would delay the first page of an old item."""
         if reply := (yield from self._record_all(context, request)):
             return reply
         query: SelectOrders = request.payload
@@ -83,7 +86,11 @@ class StateReads:
         query = replace(query, limit=_page_limit(query.limit), position=at[0], chain=at[1])
         scan = OrderScan(self._state.orders, query)
         until = min(context.now + _SCAN_MS, request.deadline)
+        self._creations.include_new_rows()
         for _ in range(_SCAN_STEPS):
+            if self._creations.ledger is not self._state.orders:  # replaced by a snapshot
+                self._creations = ItemCreations(self._state.orders)
+            scan.skip_oldest(self._creations.search(query.wanted.items))
             if scan.step(self._state.orders) or context.now >= until:
                 break
             yield WaitForStep(context.now)

@@ -8,11 +8,15 @@ from urllib.parse import urlencode
 import pytest
 
 from emporium.contracts.shop_requests import ORDER_STATES
-from emporium.ledger import _order_scan
+from emporium.ledger import _item_creations, _order_scan
 from emporium.order import state_reads
 from tests.support.frontend import OPERATOR
+from tests.support.restarts import restarted
 from tests.support.wired_frontend import WiredFrontend
 from tests.support.wired_shop import cancel, cart, confirm, edit, key
+from tests.unit.order.test_conference import HALL, create
+
+DIRECTIONS = [("orders", "after", 1), ("ledger", "before", -1)]
 
 
 @pytest.fixture
@@ -20,6 +24,7 @@ def short_scans(monkeypatch):
     """A request reads at most 8 rows, and fewer if they are large."""
     monkeypatch.setattr(_order_scan, "STEP_ROWS", 4)
     monkeypatch.setattr(_order_scan, "PAGE_BYTES", 700)
+    monkeypatch.setattr(_item_creations, "SEARCH_ROWS", 8)
     monkeypatch.setattr(state_reads, "_SCAN_STEPS", 2)
 
 
@@ -72,7 +77,7 @@ def test_every_list_has_exactly_the_matching_orders(level):
             and (not item or any(line["item"] in item for line in order["lines"]))
         ]
         query = {"item": item, "state": state, "customer": customer}
-        for route, cursor, step in ("orders", "after", 1), ("ledger", "before", -1):
+        for route, cursor, step in DIRECTIONS:
             found = list(pages(store, route, cursor, limit=3 if level == 7 else 10, **query))
             assert [order for page in found for order in page] == expected[::step]
         rows = download(store, urlencode({name: each for name, each in query.items() if each}))
@@ -91,6 +96,58 @@ def test_a_request_without_matches_ends_early():
         store.shop.race(cancel(next(numbers)), cart(("a", 1)))
 
     assert download(store, "item=a") == download(store, "item=a", change)
+
+
+def numbers_in(store, route, cursor, **query):
+    """The order numbers of a whole list."""
+    return [order["number"] for page in pages(store, route, cursor, **query) for order in page]
+
+
+@pytest.mark.usefixtures("short_scans")
+@pytest.mark.parametrize(("route", "cursor", "step"), DIRECTIONS)
+def test_orders_from_before_an_item_are_not_read(route, cursor, step, monkeypatch):
+    """Not even by a replica that has loaded a snapshot since. A room has no orders of its own."""
+    store, read = WiredFrontend(), set()
+    shop, rows = store.shop, store.shop.order_state.rows
+    shop.operate(edit("a", stock=99))
+    shop.race(*[cart(("a", 1)) for _ in range(60)])
+    create(shop, hall=(99, {}), ticket=(99, {"uses": HALL}))
+    shop.race(*[cart(("ticket", 1)) for _ in range(20)])
+    shop.states()
+    rows.table = restarted(shop.order_state).rows.table
+    shop.order_state.resume(shop.order_state.head())
+
+    def after(number, *limits, original=rows.after):
+        texts = original(number, *limits)
+        read.update(range(number + 1, number + len(texts) + 1))
+        return texts
+
+    monkeypatch.setattr(rows, "after", after)
+    assert numbers_in(store, route, cursor, item="ticket") == [*range(61, 81)][::step]
+    assert not read & set(range(15, 55))
+    read.clear()
+    assert numbers_in(store, route, cursor, item="hall") == []
+    assert min(read) >= 60
+
+
+@pytest.mark.usefixtures("short_scans")
+def test_no_order_is_skipped_while_items_are_created():
+    """Queries also name future items, and abandon their search. An edit is no creation."""
+    store, draw = WiredFrontend(), random.Random(2)
+    names, ordered = ["a", "created", "c", "d", "e", "f"], []
+    store.shop.operate(edit("a", stock=99))
+    for count, name in enumerate(names[1:], 2):
+        create(store.shop, **{name: (99, {})})
+        for item in [name, *draw.choices(names[:count], k=9)]:
+            store.shop.ask(cart((item, 1), customer="created"))
+            store.shop.operate(edit(item, title="created"))
+            ordered.append(item)
+        next(pages(store, "orders", "after", item="f", limit=1))
+        for route, cursor, step in DIRECTIONS * (4 * (count % 2 == 0)):
+            items = draw.sample(names, draw.randint(1, 2))
+            query = {"item": ",".join(items), "customer": draw.choice(["", "created"]), "limit": 3}
+            expected = [number for number, item in enumerate(ordered, 1) if item in items]
+            assert numbers_in(store, route, cursor, **query) == expected[::step]
 
 
 @pytest.mark.parametrize("route", ["orders", "ledger", "orders.csv"])
