@@ -23,10 +23,16 @@ from emporium.replication import levels
 
 RETRY_S: Final = 1.0
 MAX_WAIT_S: Final = 86_400
+_STALLED_S: Final = 120.0  # a replica of 0.5.0 is silent while it counts its orders
+_FINALIZE: Final = "/v1/cluster/finalize"
 
 
 class NotReadyError(LocalError):
     """The store cannot be finalized now, but a later attempt may succeed."""
+
+
+class _UnfinishedError(NotReadyError):
+    """The store has begun to finalize, and the next attempt continues."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,18 +48,24 @@ class Frontends:
         return self._request("GET", "/v1/cluster/upgrade")
 
     def finalize(self, wait_s: float, progress: Callable[[str], object]) -> dict[str, Any]:
-        """Raise the feature level, retrying for `wait_s` seconds. Raises LocalError."""
+        """Raise the feature level, retrying for `wait_s` seconds, and for as long as the store
+        makes progress. Raises LocalError."""
         deadline, shown = time.monotonic() + wait_s, ""
+        stages: set[str] = set()
         while True:
             try:
-                return self._request("POST", "/v1/cluster/finalize")
+                return self._request("POST", _FINALIZE)
             except NotReadyError as error:
+                if advanced := isinstance(error, _UnfinishedError) and str(error) not in stages:
+                    stages.add(str(error))
+                    deadline = max(deadline, time.monotonic() + _STALLED_S)
                 if time.monotonic() + RETRY_S > deadline:
                     raise
                 if shown != str(error):
                     progress(f"waiting: {error}")
                 shown = str(error)
-            time.sleep(RETRY_S)
+            if not advanced:
+                time.sleep(RETRY_S)
 
     def responses_to(
         self, method: str, path: str, problems: list[str]
@@ -67,6 +79,8 @@ class Frontends:
                 raise NotReadyError(reason)  # a rollout may still replace the certificate
             if response is None:
                 problems.append(f"{name} is unreachable ({reason})")
+            elif path == _FINALIZE and (stage := _stage_of(response)):
+                raise _UnfinishedError(stage, "repeat the command; see `emporium status`")
             elif response.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
                 problems.append(f"{name}: {responses.describe(response)}")
             elif response.status == HTTPStatus.UNAUTHORIZED:
@@ -98,6 +112,13 @@ class Frontends:
             return Client([url], token=self.token, direct=True)
         except ValueError as error:
             raise CommandLineError(str(error)) from None
+
+
+def _stage_of(response: HttpAnswer) -> str:
+    """How far an unfinished finalization has got. Empty for any other response, such as the timeout
+    of a call to a replica."""
+    stage, retry, _ = responses.detail_of(response).partition("; retry")
+    return stage if retry and responses.problem_of(response) == "timed-out" else ""
 
 
 def add_remote_options(parser: argparse.ArgumentParser) -> None:

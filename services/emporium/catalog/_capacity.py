@@ -16,18 +16,17 @@ An item with a capacity has no deducted units, and another rule replaces the sec
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Container, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 
 from emporium.catalog.inventory import Inventory, Item
-from emporium.contracts._attribute_kinds import EXTENDED_LEVEL, MAX_USES
+from emporium.contracts._attribute_kinds import MAX_USES
 from emporium.contracts._attributes import CAPACITY_LEVEL, OCCUPANCY_LEVEL
 from emporium.contracts._extended import editing
 from emporium.contracts._used_items import uses_of
 from emporium.contracts.events import OrderChange
 from emporium.contracts.shop_requests import ItemEdit
-from emporium.ledger._live_orders import live_changes
-from emporium.ledger.sales import Ledger
+from emporium.ledger._live_orders import UsedUnits
 
 MAX_BALANCES: Final = 4 * MAX_USES
 """Per item. Forgetting what it took of an item that it no longer uses can only overstate a later
@@ -68,9 +67,10 @@ class Capacity:
             changes.update({used: units * item.bought for used, units in item.attributes.uses})
             changes.subtract({used: units * item.bought for used, units in former})
 
-    def count_ledger(self, ledger: Ledger, open_holds: Container[int]) -> None:
-        """Note the orders that the balances lack. This reads every row. Level 6 treats a store in
-        which no item has `uses` or balances as if none had ever had any."""
+    def count_ledger(self, taken: UsedUnits) -> None:
+        """Note the orders that the balances lack. This reads every row that is not counted yet.
+        Level 6 treats a store in which no item has `uses` or balances as if none had ever
+        had any."""
         items = self._inventory.all()
         users = [item for item in items if item.attributes.uses or item.attributes.balances]
         for item in users:
@@ -78,13 +78,12 @@ class Capacity:
             for used, units in item.attributes.balances:
                 self.pending[item.item][used] -= units
         if users or self._level() >= OCCUPANCY_LEVEL:
-            for order, sign in live_changes(ledger, open_holds, '"used":'):
-                for user, used, units in uses_of(order):
-                    self.pending[user][used] -= sign * units
+            for (user, used), units in taken.totals().items():
+                self.pending[user][used] -= units
 
-    def recount(self, ledger: Ledger, open_holds: Container[int]) -> list[Item]:
+    def recount(self, taken: UsedUnits) -> list[Item]:
         """Like `adjust`, for a ledger that may lack the last rows of its last command."""
-        self.count_ledger(ledger, open_holds)
+        self.count_ledger(taken)
         gaps: Counter[str] = Counter()
         forgotten: Counter[str] = Counter()
         for item in self._inventory.all():
@@ -165,11 +164,6 @@ class Capacity:
 
     def _set(self, item: Item, restock: int | None, **values: object) -> None:
         self._inventory.edit(item, editing(ItemEdit(item.item, restock=restock), values))
-
-
-def counting_levels(former: int, level: int) -> list[int]:
-    """The levels of an upgrade that need `count_ledger`. Levels without `uses` need none."""
-    return [n for n in (CAPACITY_LEVEL, OCCUPANCY_LEVEL) if EXTENDED_LEVEL <= former < n <= level]
 
 
 def taken_by(item: Item) -> dict[str, int]:

@@ -40,6 +40,7 @@ from emporium.contracts._clock import ResetClock
 from emporium.contracts._extended import released_type
 from emporium.contracts._housekeeping import LimitRejections
 from emporium.contracts._ledger_rows import ROWS_LEVEL, RowTaken
+from emporium.contracts._level_preparation import CountProgress, PrepareCount
 from emporium.contracts._missing_orders import ResumeSales
 from emporium.contracts._offers import ReadOffers, offers_of
 from emporium.contracts._plain_purchases import as_cart
@@ -170,6 +171,7 @@ class CatalogService:
             ForwardChange: self._forwarded_change,
             RegisterOrders: self._register,
             ResetClock: self._reset_clock,
+            PrepareCount: self._prepare_count,
             RowProof: self._stop.take_proof,
             ResumeSales: self._stop.resume,
             shop.CreateItems: self._write_or_forward,
@@ -478,6 +480,9 @@ class CatalogService:
         if context.leading and self._pending.rejection and not reset.dry_run:
             return HeldReply(self._pending.rejection)
         return reset_clock(self.state, context, reset)
+
+    def _prepare_count(self, _context: Context, _request: Request) -> HeldReply:
+        return HeldReply(CountProgress(self.state.prepare_count()))
 
     def _register(self, context: Context, request: Request) -> Steps:
         if not context.leading:

@@ -20,7 +20,7 @@ from collections.abc import Callable, Container, Iterator, Sequence
 from typing import Any
 
 from emporium.catalog import snapshots
-from emporium.catalog._capacity import Capacity, counting_levels
+from emporium.catalog._capacity import Capacity
 from emporium.catalog._earlier_levels import EarlierLevels
 from emporium.catalog._overflow import Overflow, is_early
 from emporium.catalog._sale_rule import Basket
@@ -44,6 +44,7 @@ from emporium.contracts import limits, shop_limits
 from emporium.contracts import shop_requests as shop
 from emporium.contracts._clock import MIN_RESET_MS, ClockShifted, ShiftClock
 from emporium.contracts._housekeeping import ExpireBatch, LimitRejections
+from emporium.contracts._level_preparation import COMPLETE, counting_levels
 from emporium.contracts._plain_purchases import as_cart, as_refusal
 from emporium.contracts.activity import InitialItem, ItemUpdated
 from emporium.contracts.catalog_requests import (
@@ -72,6 +73,7 @@ from emporium.contracts.catalog_requests import (
 from emporium.contracts.events import EVENTS_LEVEL
 from emporium.contracts.failures import Malformed, Overloaded
 from emporium.contracts.limits import DEADLINE, EPOCH, GROUP
+from emporium.ledger._live_orders import UsedUnits
 from emporium.ledger.checkpoints import Checkpoints
 from emporium.ledger.json_text import BadState, dump, load_object
 from emporium.ledger.records import caused_by, fingerprint_digest
@@ -104,6 +106,7 @@ class CatalogState:
     order_epoch: int  # of its newest leader that has registered or taken
     former_groups: list[str]  # registered before it; never again
     overflow: Overflow
+    _used_units: UsedUnits  # counted ahead of `SetLevel`; not replicated
     _aged_at: int  # no rejection in the first table and no outcome is due at this stamp
     _decoded: tuple[str, wire.Record] | None  # a leader applies the command that it has checked
 
@@ -319,13 +322,20 @@ class CatalogState:
         """The cache entries that an order or a change of this item invalidates."""
         return cache_keys([self.inventory[each] for each in self.inventory.with_used(name)])
 
+    def prepare_count(self) -> int:
+        """Count a page of the rows that `SetLevel` would read. Returns the percentage counted."""
+        if counting_levels(self.level, levels.NEWEST) and self._used_units.count_page():
+            return 100 * self._used_units.counted // self.ledger.length
+        return COMPLETE
+
     def _apply_level(self, index: int, command: SetLevel) -> Outcome:
         had_events, former = self.has_events, self.level
         self.level = max(self.level, levels.checked(command.level))
         if self.has_events and not had_events:
             self._item_writes.record_baseline(index, self.cluster_time)
         if counting_levels(former, self.level):
-            self._capacity.count_ledger(self.ledger, self.holds)
+            self._capacity.count_ledger(self._used_units)
+            self._used_units = UsedUnits(self.ledger, self.holds)  # frees the memory
         return Outcome(command)
 
     def _apply_shift(self, index: int, command: ShiftClock) -> Outcome:
@@ -542,6 +552,7 @@ class CatalogState:
         self.outcomes = Outcomes()
         self._earlier = EarlierLevels(self.ledger, self.refusals, self.outcomes)
         self.holds = Holds()
+        self._used_units = UsedUnits(self.ledger, self.holds)
         self._capacity = Capacity(self.inventory, lambda: self.level)
         self.ordering = Ordering(self.inventory, self.ledger, self.holds, self._capacity)
         self._rule = self.ordering.rule

@@ -2,25 +2,78 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator
+from collections import Counter, defaultdict
+from collections.abc import Container, Iterator, Sequence
+from typing import Final
 
+from emporium.contracts._used_items import Use, uses_of
 from emporium.contracts.catalog_requests import SELL
 from emporium.contracts.events import CONFIRMED, HELD, OrderChange
 from emporium.ledger._row_pages import records_of
+from emporium.ledger.order_book import PAGE_BYTES
 from emporium.ledger.records import change_of
 from emporium.ledger.sales import Ledger
 from emporium.replication.rows import PAGE_ROWS
 
+STEP_ROWS: Final = 2_048
 
-def live_changes(
-    ledger: Ledger, open_holds: Container[int], containing: str = ""
-) -> Iterator[tuple[OrderChange, int]]:
+
+def live_changes(ledger: Ledger, open_holds: Container[int]) -> Iterator[tuple[OrderChange, int]]:
     """Order events with signs that add up to 1 for each held or confirmed purchase, and to 0 for
-    any other order. Rows whose text lacks `containing` are not decoded."""
+    any other order."""
     read = 0
     while texts := ledger.rows.after(read, ledger.length, PAGE_ROWS):
         read += len(texts)
-        for order in map(change_of, records_of([each for each in texts if containing in each])):
-            if isinstance(order, OrderChange) and order.side != SELL:
-                is_open = order.state == HELD and order.number in open_holds
-                yield order, is_open + (order.state == CONFIRMED) - (order.previous == CONFIRMED)
+        for order, confirmed, is_open in _purchases(texts, open_holds):
+            yield order, confirmed + is_open
+
+
+class UsedUnits:
+    """The units that held and confirmed orders have taken through `uses`.
+
+    Rows can be counted in advance, while the ledger grows. Each replica does so at its own pace, so
+    `totals` must not depend on when a row was counted. Nor may its order, which becomes the order
+    of the items in a ledger row."""
+
+    def __init__(self, ledger: Ledger, open_holds: Container[int]) -> None:
+        self._ledger, self._open_holds = ledger, open_holds
+        self.counted = 0  # rows
+        self._confirmed: Counter[tuple[str, str]] = Counter()
+        self._holds: defaultdict[Use, list[int]] = defaultdict(list)  # open when they were counted
+
+    def count_page(self) -> bool:
+        """Count the next rows, with bounded work. Returns whether more remain."""
+        texts = self._ledger.rows.after(
+            self.counted, self._ledger.length, STEP_ROWS, 4 * PAGE_BYTES
+        )
+        found = _purchases([text for text in texts if '"used":' in text], self._open_holds)
+        # Decode the whole page first, so that an error cannot leave it half counted.
+        page = [(order.number, uses_of(order), sign, is_open) for order, sign, is_open in found]
+        for number, uses, sign, is_open in page:
+            for user, used, units in uses:
+                self._confirmed[user, used] += sign * units
+                if is_open:
+                    self._holds[user, used, units].append(number)
+        self.counted += len(texts)
+        return self.counted < self._ledger.length
+
+    def totals(self) -> dict[tuple[str, str], int]:
+        """Count the remaining rows. Returns the units by ordered and used item, including 0, in
+        the order of their first appearance."""
+        while self.count_page():
+            pass
+        totals = dict(self._confirmed)
+        for (user, used, units), numbers in self._holds.items():
+            totals[user, used] += units * sum(number in self._open_holds for number in numbers)
+        return totals
+
+
+def _purchases(
+    texts: Sequence[str], open_holds: Container[int]
+) -> Iterator[tuple[OrderChange, int, bool]]:
+    """Each event of a purchase, what it adds to the number of confirmed orders, and whether it
+    places a hold that is still open."""
+    for order in map(change_of, records_of(texts)):
+        if isinstance(order, OrderChange) and order.side != SELL:
+            confirmed = (order.state == CONFIRMED) - (order.previous == CONFIRMED)
+            yield order, confirmed, order.state == HELD and order.number in open_holds

@@ -13,13 +13,14 @@ from itertools import chain
 
 from msgspec.structs import asdict, replace
 
-from emporium.catalog._capacity import Capacity, counting_levels
+from emporium.catalog._capacity import Capacity
 from emporium.catalog._stock import move_stock, return_stock
 from emporium.catalog.inventory import Inventory
 from emporium.catalog.item_writes import ItemWrites
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts._attributes import CAPACITY_LEVEL
 from emporium.contracts._extended import attributes_of, editing, item_values
+from emporium.contracts._level_preparation import counting_levels
 from emporium.contracts.catalog_requests import SELL, LedgerRecord, Sale
 from emporium.contracts.events import (
     BASELINE,
@@ -31,6 +32,7 @@ from emporium.contracts.events import (
 )
 from emporium.contracts.shop_requests import ItemEdit
 from emporium.ledger import event_keys
+from emporium.ledger._live_orders import UsedUnits
 from emporium.ledger._received_rows import required_level
 from emporium.ledger.records import change_of
 from emporium.ledger.sales import Ledger
@@ -99,14 +101,14 @@ def catch_up(
 
 def _recount(catalog: CatalogState) -> None:
     capacity = Capacity(catalog.inventory, lambda: catalog.level)
-    if items := capacity.recount(catalog.ledger, catalog.holds):
+    if items := capacity.recount(UsedUnits(catalog.ledger, catalog.holds)):
         catalog.stamp += 1  # or a retry would take these rows for the rest of its batch
         ItemWrites(catalog.inventory, catalog.ledger).record_changes(0, catalog.cluster_time, items)
 
 
 def _lacks_counts(catalog: CatalogState, level: int) -> bool:
     capacity = Capacity(catalog.inventory, lambda: level)
-    capacity.count_ledger(catalog.ledger, catalog.holds)
+    capacity.count_ledger(UsedUnits(catalog.ledger, catalog.holds))
     return any(any(changes.values()) for changes in capacity.pending.values())
 
 

@@ -1,19 +1,29 @@
-"""Finalizes an upgrade: checks every process, then has the catalog raise the feature level."""
+"""Finalizes an upgrade: checks every process, has the catalog count its earlier orders, and then
+raises the feature level."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
+from emporium.contracts._level_preparation import (
+    COMPLETE,
+    CountProgress,
+    PrepareCount,
+    counting_levels,
+)
 from emporium.contracts.roles import GROUPS
 from emporium.frontend.routing.cluster_client import ClusterClient
-from emporium.ops.errors import NotServing, TimedOut, UpgradeBlocked
+from emporium.ops.errors import Abandoned, NotServing, TimedOut, Unreachable, UpgradeBlocked
 from emporium.replication import levels
 from emporium.replication.messages import LevelChecked, RaiseLevel
 
 TIMEOUT_MS: Final = 4_000.0
 POLL_MS: Final = 20.0
+_RESERVED_MS: Final = 1_000.0  # for the last round of the count, and for raising the level
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,15 +58,37 @@ class Upgrade:
 
     def finalize(self) -> None:
         """Raise the level, and wait until all reachable replicas have applied it. Safe to repeat.
-        Raises UpgradeBlocked, ServiceError."""
+        Raises UpgradeBlocked, ServiceError. While work is left, that is a TimedOut whose text ends
+        with "; retry", by which the command recognizes it, also from earlier releases."""
         deadline = self.cluster.now_ms() + TIMEOUT_MS
         if self.level() != levels.NEWEST:
             _require_none(self.blockers())
-            _require_none(self._ask("catalog", deadline, dry_run=False))
+            if counting_levels(self.level() or levels.BASE, levels.NEWEST):
+                self._count_orders(deadline)
+                _require_none(self.blockers())
+            with suppress(TimedOut, Abandoned):  # a sole voter applies the level before it responds
+                _require_none(self._ask("catalog", deadline, dry_run=False))
         while any(self._applied_levels(role) != {levels.NEWEST} for role in GROUPS):
             if self.cluster.now_ms() >= deadline or self.cluster.closed:
                 raise TimedOut("some replicas have not applied the new feature level yet; retry")
             self.cluster.wait_for_change(self.cluster.last_change, POLL_MS)
+
+    def _count_orders(self, deadline: float) -> None:
+        """The replicas take turns, so that only one is busy. One that has finished is asked again,
+        because the ledger keeps growing."""
+        count, replicas = partial(self._count_more, deadline), self.cluster.healthy("catalog")
+        while (percent := min(map(count, replicas), default=COMPLETE)) < COMPLETE:
+            if self.cluster.now_ms() >= deadline - _RESERVED_MS or self.cluster.closed:
+                raise TimedOut(f"the catalog has counted {percent}% of its orders; retry")
+
+    def _count_more(self, deadline: float, replica: int) -> int:
+        try:
+            response, _ = self.cluster.call("catalog", replica, PrepareCount(), deadline)
+        except Unreachable:  # or of 0.5.0; it counts when it applies the level
+            return COMPLETE
+        if not isinstance(response, CountProgress):
+            raise NotServing("unexpected response from the catalog replica")
+        return response.percent
 
     def _applied_levels(self, role: str) -> set[int]:
         return {levels.of_heartbeat(heartbeat) for heartbeat in self.cluster.heartbeats(role)}

@@ -1,7 +1,11 @@
 """Reading and raising the feature level through a frontend."""
 
+from emporium.admin.upgrade import _stage_of
+from emporium.client.responses import HttpAnswer
+from emporium.contracts._level_preparation import COMPLETE, CountProgress, PrepareCount
+from emporium.ops.errors import Unreachable
 from emporium.replication.levels import NEWEST
-from emporium.replication.messages import LevelChecked
+from emporium.replication.messages import LevelChecked, RaiseLevel
 from tests.support.fakes import heartbeat
 from tests.support.frontend import OPERATOR
 from tests.support.upgrading_frontend import upgrading_frontend
@@ -32,3 +36,25 @@ def test_a_starting_store_reports_no_level():
         for replica in range(3):
             callback(heartbeat("catalog", replica, commit=0))
     assert frontend.client.get("/v1/cluster").json["feature_level"] is None
+
+
+def test_the_level_waits_for_the_count_of_every_replica():
+    """Except for a replica of 0.5.0, which cannot be asked."""
+    frontend, percents = upgrading_frontend(), {1: 40, 2: COMPLETE}
+    frontend.cluster._clock, raise_level = frontend.clock, frontend.connections.rule
+    raise_level("catalog", 0, RaiseLevel(6, dry_run=False))
+
+    def respond(role, replica, request):
+        if not isinstance(request, PrepareCount):
+            return raise_level(role, replica, request)
+        if replica not in percents:
+            raise Unreachable("catalog-0 runs an older release.", sent=False)
+        frontend.clock.advance(200)
+        return CountProgress(percents[replica])
+
+    frontend.connections.rule, client = respond, frontend.client
+    problem = client.post("/v1/cluster/finalize", headers=OPERATOR).json
+    assert "40%" in _stage_of(HttpAnswer(problem["status"], problem, {}))
+    assert client.get("/v1/cluster").json["feature_level"] == 6
+    percents[1] = COMPLETE
+    assert client.post("/v1/cluster/finalize", headers=OPERATOR).json["feature_level"] == NEWEST
