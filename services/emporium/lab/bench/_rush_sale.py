@@ -10,6 +10,7 @@ lacks the dead leader's last entries, it loses the vote, and the winner then han
 
 from __future__ import annotations
 
+import gc
 import time
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -77,8 +78,12 @@ class Sale:
                     f" {crowd.confirmed:,} tickets confirmed"
                 )
 
-        with ThreadPoolExecutor(1) as pool:
-            buy(tick)
+        gc.disable()  # a pass over a million buyers frees nothing, and stalls them for up to 1 s
+        try:
+            with ThreadPoolExecutor(1) as pool:
+                buy(tick)
+        finally:
+            gc.enable()
         if killing:
             killing[0].result()
 
