@@ -1,23 +1,27 @@
 """Brings committed entries into the state machine, and its state to the disk (PROTOCOL 1.10, 1.14).
 
-The rows of the state go to the disk soon after they are made, a few with each transaction. Now and
-then its head follows, with which a restart begins: the entries after it are applied once more.
+Rows are written in batches, each of which is spread over many steps (`_write_queue`). Some batches
+end with a snapshot of the moment at which they began. A restart loads the last complete snapshot,
+and applies the entries after it again.
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Container, Iterator, Sequence
 from typing import Final
 
 from msgspec.structs import replace
 
-from emporium.replication import levels, unsupported
+from emporium.replication import _pieces, levels, unsupported
 from emporium.replication import messages as m
+from emporium.replication._write_queue import WriteQueue
 from emporium.replication.bootstrap import data_within, voters_of
 from emporium.replication.effects import Durable
 from emporium.replication.log import Log
 from emporium.replication.log_writer import raise_fence
 from emporium.replication.outbox import Outbox
+from emporium.replication.rows import index_entries, secondary_counts
 from emporium.replication.state import ReplicaState
 from emporium.replication.state_machine import Leveled, Outcome, Section, Sectioned, StateMachine
 
@@ -25,18 +29,16 @@ ROWS_A_WRITE: Final = 64
 """So many rows wait in memory before they are written. One by one they would cost more pages."""
 WRITE_CHARACTERS: Final = 16 * 1024
 """Fewer rows are written if they have this total size."""
-_BULK_STEPS, _BULK_CHARACTERS = 16, 512 * 1024
-"""Under load, the rows of this many steps wait, up to this size, so that keys share index pages."""
-_BULK_KEYS: Final = 4_000
-"""Secondary keys that may wait. A cart has one per line, and all replicas write at once."""
+_BACKLOG_STEPS: Final = 128
+"""No entry is applied while the unwritten state would take this many steps to write."""
 APPLY_CHARACTERS: Final = 32 * 1024
 """A step stops applying entries at this size, counting the larger of each command and its rows."""
 SNAPSHOT_CHARACTERS: Final = 1024 * 1024
 """A snapshot is due after this total size, however few entries it took."""
 STAGE_CHARACTERS: Final = 1024 * 1024
-"""The size of the changed sections that one step encodes and writes."""
+"""The size of the changed sections that one step encodes."""
 MAX_STAGING_STEPS: Final = 64
-"""After this many, the snapshot is taken even if the tables change faster than they are written."""
+"""After this many, the snapshot is taken even if the tables change faster than they are encoded."""
 _SECTION_CHARACTERS: Final = 8 * 1024  # the cost of encoding a section, however short it is
 
 
@@ -49,10 +51,12 @@ class Applier:
         self._leveled = machine if isinstance(machine, Leveled) else None
         self._changed = machine.changed_sections if isinstance(machine, Sectioned) else None
         self._characters = 0  # applied since the last snapshot
-        self._staged: set[str] = set()  # sections on disk for the next snapshot
+        self._staged: dict[str, str] = {}  # sections encoded for the next snapshot
         self._staging_steps = 0
         self._marked = 0  # the commit index at the start: replay must not lower the marker
-        self._largest_step = 0  # in characters, since rows were last written
+        self._queue = WriteQueue(replica, outbox)
+        self._urgent = 0  # the index that a snapshot must reach as soon as possible
+        self.write_due = math.inf  # when `write_state` has work without new entries
         self.failure: Exception | None = None  # raised by the entry at `replica.applied`
         self.begin_step()
 
@@ -76,7 +80,7 @@ class Applier:
         are very many. Each is given when it is applied, with its outcome if it is a command."""
         replica, most = self.replica, self.replica.settings.apply_entries
         rows, most_rows = self.machine.rows, self.machine.rows.length + most
-        limit = replica.applied + min(self.behind, most)
+        limit = replica.applied + (0 if self._backlogged() else min(self.behind, most))
         while replica.applied < limit and rows.length < most_rows and self._room > 0:
             entry, outcome = replica.log.entry(replica.applied + 1), None
             replica.applied = entry.index
@@ -124,21 +128,57 @@ class Applier:
         return self._staging_steps > 0
 
     def write_state(self, *, at_once: bool) -> None:
-        """Write the rows that wait, if they are many; write the head if it is due, or `at_once`
-        after a change of the voters: a replica that starts must know that the change is committed,
-        or neither incarnation counts for it."""
+        """Write the pieces that are due, and start the next batch after the last one. `at_once`
+        asks for a snapshot without pauses, after a change of the voters: a replica that starts must
+        know that the change is committed, or neither incarnation counts for it."""
+        replica, queue, rows = self.replica, self._queue, self.machine.rows
+        if at_once:
+            self._urgent = replica.applied
+        urgent = self._urgent > (replica.snapshot.index if replica.snapshot else 0)
+        hurry = urgent or self._backlogged()
+        if not queue.busy:
+            if urgent or (self._head_due() and not replica.gets_state):
+                if urgent or not self._postpone():
+                    self._take_snapshot()
+            elif (
+                hurry or rows.waiting >= ROWS_A_WRITE or rows.waiting_characters >= WRITE_CHARACTERS
+            ):
+                if hurry or replica.now >= queue.due:
+                    queue.start(self._take_rows())
+            else:
+                self.write_due = math.inf
+                return
+        if hurry or replica.now >= queue.due:
+            queue.write(replica.settings.write_units)
+        self.write_due = replica.now if hurry or self._postponed else queue.due
+
+    def drain(self) -> bool:
+        """Write the next pieces without a pause. Returns whether more rows are unwritten."""
+        queue = self._queue
+        if not queue.busy:
+            queue.start(self._take_rows())
+        queue.write(self.replica.settings.write_units)
+        self.write_due = queue.due
+        return bool(queue.pieces or self.machine.rows.waiting)
+
+    def persisted(self) -> None:
+        """The last step's transaction is written. The rows of a complete batch leave the memory."""
+        if not self._queue.busy:
+            self.machine.rows.persisted()
+
+    def _backlogged(self) -> bool:
         rows = self.machine.rows
-        many = rows.waiting >= ROWS_A_WRITE or rows.waiting_characters >= WRITE_CHARACTERS
-        self._largest_step = max(self._largest_step, APPLY_CHARACTERS - self._room)
-        if (bulk := _BULK_STEPS * self._largest_step) > WRITE_CHARACTERS:
-            many = rows.waiting_characters >= min(bulk, _BULK_CHARACTERS)
-            many = many or rows.waiting_keys >= _BULK_KEYS
-        if at_once or (self._head_due() and not self.replica.gets_state and not self._postpone()):
-            self._take_snapshot()
-        elif many and (taken := rows.take()):
-            self.outbox.persist().rows += taken
-        if not rows.waiting:
-            self._largest_step = 0
+        waiting = (
+            rows.waiting + rows.waiting_keys + rows.waiting_characters / _pieces.UNIT_CHARACTERS
+        )
+        return self._queue.units + waiting >= _BACKLOG_STEPS * self.replica.settings.write_units
+
+    def _take_rows(self) -> Iterator[_pieces.Piece]:
+        rows = self.machine.rows.take()
+        keys = sorted(index_entries([(row.number, row.key) for row in rows]))
+        texts = [(row.number, row.text) for row in rows]
+        units = self.replica.settings.write_units
+        return _pieces.of_rows(iter(keys), texts, secondary_counts(keys), units)
 
     def _postpone(self) -> bool:
         """Whether the due snapshot is too much work for this step."""
@@ -148,20 +188,18 @@ class Applier:
         return self._postponed
 
     def _stage(self, changed: Callable[[Container[str]], Iterator[Section]]) -> bool:
-        """Write some changed sections ahead of the snapshot, if they are too many for one step."""
-        stored, batch, room = self._stored(), {}, STAGE_CHARACTERS
+        """Encode changed sections ahead of the snapshot. True if they fill this step."""
+        stored, room = self._stored(), STAGE_CHARACTERS
         for name, text in changed(stored):
             if name not in stored:
-                batch[name] = text
+                self._staged[name] = text
             room -= len(text) + _SECTION_CHARACTERS
             if room < 0:
-                self.outbox.persist().sections |= batch
-                self._staged.update(batch)
                 return True
         return False
 
     def _stored(self) -> set[str]:
-        return self._staged.union(self.replica.snapshot.sections if self.replica.snapshot else ())
+        return {*self._staged, *(self.replica.snapshot.sections if self.replica.snapshot else ())}
 
     def _head_due(self) -> bool:
         """Whether a restart would have many entries to apply, or many rows to make: an entry of the
@@ -193,30 +231,32 @@ class Applier:
         )
 
     def _take_snapshot(self) -> None:
-        replica, log = self.replica, self.replica.log
-        snapshot = self._snapshot("")
+        """Start a batch of the waiting rows, the snapshot of this moment, and log compaction."""
+        replica, log, settings = self.replica, self.replica.log, self.replica.settings
+        snapshot, sections = self._encode(self._snapshot(""), self._stored())
         replica.voters.settle(snapshot.index)
-        persist = self.outbox.persist()
-        persist.rows += self.machine.rows.take()
-        self._write_head(snapshot, self._stored())
-        settings = replica.settings
         start = log.start_of(snapshot.index, settings.keep_characters)
         # A peer fetches 64 sections in the time in which it applies some thousand entries.
-        fetching = len(replica.snapshot.sections) // 64 * 1_024 if replica.snapshot else 0
-        keep = max(snapshot.index - settings.keep_entries - fetching, start)
-        if keep > log.base_index:
-            log.compact_to(keep)
-            persist.compact_to = keep - 1  # the base's entry stays: its chain is needed at a start
-        self.outbox.report("snapshot_taken", f"index {snapshot.index}")
+        fetching = len(snapshot.sections) // 64 * 1_024
+        base = max(snapshot.index - settings.keep_entries - fetching, start)
+        self._queue.start(
+            [
+                *self._take_rows(),
+                *_pieces.of_snapshot(snapshot, sections),
+                *_pieces.of_compaction(log, base, settings.write_units),
+            ]
+        )
 
-    def _write_head(self, snapshot: m.Snapshot, stored: Container[str]) -> None:
-        """Write the head, and those of its sections that the disk lacks."""
-        head, sections = self.machine.sections(stored)
-        persist = self.outbox.persist()
-        persist.sections |= {name: text for name, text in sections if name not in stored}
+    def _encode(
+        self, snapshot: m.Snapshot, stored: Container[str]
+    ) -> tuple[m.Snapshot, dict[str, str]]:
+        """The snapshot with its head, and those of its sections that the disk lacks."""
+        (head, sections), staged = self.machine.sections(stored), self._staged
         names = tuple([name for name, _ in sections])
-        persist.snapshot = self.replica.snapshot = replace(snapshot, head=head, sections=names)
-        self._characters, self._staging_steps, self._staged = 0, 0, set()
+        missing = {name: staged[name] for name in names if name in staged}
+        missing |= {name: text for name, text in sections if name not in stored}
+        self._characters, self._staging_steps, self._staged = 0, 0, {}
+        return replace(snapshot, head=head, sections=names), missing
 
     # --- a state that comes from elsewhere ---
 
@@ -227,6 +267,7 @@ class Applier:
         self._update_level()
         replica.commit = replica.applied = 1
         self._take_snapshot()
+        self._queue.write(math.inf)  # the bootstrap entry must not be stored without its state
 
     def install(self, snapshot: m.Snapshot) -> None:
         """Replace the state by a fetched one, which is ahead of what is committed here. Its rows
@@ -241,7 +282,10 @@ class Applier:
             persist.compact_to = snapshot.index
             persist.entries = []
             log.reset(snapshot.index, snapshot.epoch, snapshot.chain)
-        self._write_head(snapshot, ())
+        self._queue.start(())
+        replica.snapshot, sections = self._encode(snapshot, ())
+        persist.snapshot = replica.snapshot
+        persist.sections |= sections
         kept = [log.entry(i) for i in range(snapshot.index + 1, log.last_index + 1)]
         replica.voters.rebase(snapshot.voters, kept)
         replica.commit = replica.applied = snapshot.index

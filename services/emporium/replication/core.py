@@ -335,19 +335,21 @@ class Core:
     def _schedule(self) -> None:
         """Compute when work is due. A part's `idle_until` only lets it run in steps that happen
         anyway, while its `wake_at`, which is never earlier, causes a step."""
-        replica = self.replica
+        replica, write_due = self.replica, self.applier.write_due
         if replica.now >= self._supervision_due:
             self._schedule_supervision()
         if self.applier.behind > 0 or self.state_transfer.waiting is not None:
             self._step_due = replica.now
         elif not replica.leading:
-            self._step_due = min(self._supervision_timer, self.reads.wake_at())
+            self._step_due = min(self._supervision_timer, write_due, self.reads.wake_at())
         else:
             replicator = self.replicator
             timers = (self.leadership.wake_at(), replicator.wake_at(), self.leases.wake_at())
-            self._step_due = min(self._supervision_timer, *timers)
-            if replica.visible_index == replica.commit and not self.applier.staging:
-                self._replication_due = min(self._supervision_due, replicator.idle_until())
+            self._step_due = min(self._supervision_timer, write_due, *timers)
+            if replica.visible_index == replica.commit:
+                self._replication_due = min(
+                    self._supervision_due, write_due, replicator.idle_until()
+                )
 
     def _schedule_supervision(self) -> None:
         """A heartbeat may change the timeout and who is impaired, so it ends every idle period."""
@@ -556,7 +558,7 @@ class Core:
     def _on_persisted(self, event: fx.Persisted) -> ev.Happened:
         self.fitness.synced(event.took_ms)
         self.replica.durable = self.replica.log.last_index
-        self.applier.machine.rows.persisted()
+        self.applier.persisted()
         self._follow(self.state_transfer.go_on())
         return self.election.own_vote_persisted()
 
@@ -573,8 +575,8 @@ class Core:
 
     def _apply(self) -> None:
         replica, replaced = self.replica, False
-        if replica.applied == replica.commit and not self.applier.staging:
-            return  # nothing to apply, and so no new state for a snapshot
+        if replica.applied == replica.commit and replica.now < self.applier.write_due:
+            return
         for entry, outcome in self.applier.apply_committed():
             if outcome is not None:
                 self.leases.applied(entry.index, outcome.keys)

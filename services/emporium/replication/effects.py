@@ -61,8 +61,8 @@ class Persist:
 
     @property
     def fetched(self) -> bool:
-        """Whether it has only keys and rows that came from another replica, which no state counts
-        yet."""
+        """Whether it has only keys and indexed rows, which no snapshot counts yet. They need no
+        sync, because they can be fetched or applied again."""
         return (
             bool(self.keys or self.rows)
             and all(row.key == INDEXED for row in self.rows)

@@ -15,25 +15,18 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from heapq import merge
-from itertools import islice, repeat
 from typing import Final
 
+from emporium.replication import _pieces
 from emporium.replication.effects import Persist
-from emporium.replication.rows import (
-    INDEXED,
-    Row,
-    Rows,
-    index_entries,
-    limit_size,
-    secondary_counts,
-)
+from emporium.replication.rows import Rows, index_entries, secondary_counts
 
 BATCH_ROWS: Final = 100_000
 """So many rows are collected: some 40 MB."""
 BATCH_CHARACTERS: Final = 16 * 1024 * 1024
 BATCH_KEYS: Final = 2 * BATCH_ROWS
 """A batch of large rows ends at either limit."""
-_PIECES: Final = 64  # transactions for the keys of a batch, and as many for its rows
+_PIECES: Final = 64  # even a small batch has about this many
 
 
 class IncomingRows:
@@ -42,16 +35,16 @@ class IncomingRows:
     def __init__(self, rows: Rows, last: int, batch_rows: int = BATCH_ROWS) -> None:
         """Go on after row `last`, which is on the disk; 0: begin."""
         self._rows, self._batch_rows = rows, batch_rows
-        self._piece = max(batch_rows // _PIECES, 1)  # keys and rows of one transaction, about
+        self._units = min(max(batch_rows // _PIECES, 1), _pieces.STEP_UNITS)
         self.last, self.text = last, rows.known_text(last)  # the newest row that was taken
         self._clear()
 
     def _clear(self) -> None:
-        self._first, self._texts, self._written = self.last + 1, list[str](), 0
+        self._first, self._texts = self.last + 1, list[str]()
         self._characters = self._key_count = 0
         self._secondary_counts: dict[int, int] = {}
         self._pages: list[list[tuple[int, int]]] = []  # the keys of each page, in order
-        self._keys: Iterator[tuple[int, int]] | None = None  # of all pages, while they are written
+        self._unwritten: Iterator[_pieces.Piece] | None = None
 
     def take(self, texts: Sequence[str]) -> None:
         """Take the next rows. Raises ValueError, and takes none, if they don't follow."""
@@ -79,17 +72,13 @@ class IncomingRows:
 
     def write(self, persist: Persist) -> None:
         """Add the next piece to a transaction."""
-        if self._keys is None:
-            self._keys = merge(*self._pages)  # a little with each piece: to sort them takes long
-        persist.keys += islice(self._keys, self._piece)
-        room = self._piece - len(persist.keys)
-        if room > 0:
-            texts = self._texts[self._written : self._written + room]
-            texts = limit_size(texts, BATCH_CHARACTERS // _PIECES)
-            first, counts = self._first + self._written, self._secondary_counts
-            numbers = range(first, first + len(texts))
-            persist.secondary_counts |= {each: counts[each] for each in numbers if each in counts}
-            persist.rows += map(Row, numbers, repeat(INDEXED), texts)
-            self._written += len(texts)
-            if self._written == len(self._texts):
-                self._clear()
+        if not self._texts:
+            return
+        if self._unwritten is None:
+            keys = iter(merge(*self._pages))  # a little with each piece: to sort them takes long
+            rows = enumerate(self._texts, self._first)
+            self._unwritten = _pieces.of_rows(keys, rows, self._secondary_counts, self._units)
+        piece = next(self._unwritten)
+        piece.add_to(persist)
+        if piece.writes.rows and piece.writes.rows[-1].number == self.last:
+            self._clear()

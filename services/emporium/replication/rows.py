@@ -3,7 +3,7 @@
 A state machine has its *head* in memory, which is bounded (`StateMachine.head`), and its rows
 in a table on the disk. A row is in memory until it is in the table:
 
-    1 … on disk | … taken (in this step's transaction) | … length
+    1 … on disk | … taken (being written) | … length
 
 Rows are committed before they are made, and they are the same at every replica of the group. So a
 row may be on the disk before the head that counts it. After a crash the table has rows above the
@@ -294,12 +294,12 @@ class Rows:
 
     @property
     def waiting(self) -> int:
-        """How many rows are in no transaction yet."""
+        """How many rows are in no batch yet."""
         return self.length - self._taken
 
     def take(self) -> list[Row]:
-        """The waiting rows that the table lacks, for the transaction of this step. After a restart
-        it has nearly all that are made once more."""
+        """The waiting rows that the table lacks, for the next batch. After a restart it has
+        nearly all that are made once more."""
         rows = [self._recent[number] for number in range(self._taken + 1, self.length + 1)]
         if self.table.last > self._taken:
             stored = chain(self.table.after(self._taken, len(rows)), repeat(""))
@@ -312,13 +312,15 @@ class Rows:
         has it."""
         if self._taken == self._on_disk or self.table.last < self._taken:
             return
-        waiting = [self._recent[number] for number in range(self._taken + 1, self.length + 1)]
-        absent, appended = self._absent, self.appended_characters
-        absent.difference_update(self._numbers)
-        self.resume(self._taken)
-        for row in waiting:  # mostly none
-            self.append(row.key, row.text)
-        self._absent, self.appended_characters = absent, appended
+        self._on_disk = last = self._taken
+        self._absent.difference_update([key for key, row in self._numbers.items() if row <= last])
+        self._recent = {number: row for number, row in self._recent.items() if number > last}
+        self._numbers = {key: number for key, number in self._numbers.items() if number > last}
+        self._secondary = {
+            key: numbers[bisect_right(numbers, last) :]
+            for key, numbers in self._secondary.items()
+            if numbers[-1] > last
+        }
 
     # --- from a peer ---
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
+from emporium.replication._pieces import STEP_UNITS
 from emporium.replication.incoming_rows import BATCH_ROWS
 
 GROUP_SIZES: Final = (1, 3, 5)
@@ -43,6 +44,7 @@ class CoreSettings:
     steady_ms: float = 2_000.0  # how long a returning replica is steady before a failback
     join_only: bool = False  # it has lost a journal, and must not form a group from `data`
     spare_batch_ms: float = 0.0  # between appends to a follower that the majority does not need
+    write_units: int = STEP_UNITS  # index keys, or KiB of rows and snapshots, that a step writes
 
     def __post_init__(self) -> None:
         """Refuse settings that can't work."""

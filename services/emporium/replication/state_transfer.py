@@ -82,11 +82,10 @@ class StateTransfer:
             self._stop()
 
     def _go_on_after(self, number: int) -> None:
-        """Fetch the rows after row `number`. Those of this replica that are in memory alone are
-        written now: the state that comes counts them, and brings none of them."""
+        """Fetch the rows after row `number`."""
         self.waiting = None
         rows, batch_rows = self.applier.machine.rows, self.replica.settings.batch_rows
-        self.outbox.persist().rows += rows.take()
+        self.applier.drain()
         self._rows = IncomingRows(rows, number, batch_rows)
         self._begin_head(_NO_HEAD)
 
@@ -146,8 +145,11 @@ class StateTransfer:
 
     def go_on(self) -> ev.Happened:
         """Write the next piece, when the one before it is on the disk. The state is here when
-        everything is."""
+        everything is. This replica's own rows come first: the state counts them too."""
         if not self.writing:
+            return None
+        if self.applier.drain():
+            self.replica.state_received = self.replica.now
             return None
         if self._rows.waiting:
             self.replica.state_received = self.replica.now

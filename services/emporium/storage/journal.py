@@ -3,12 +3,12 @@
 `write` is one transaction in write-ahead mode with `synchronous=FULL`: when it returns, the disk
 has it; when it raises, this replica exits (PROTOCOL 1.7) and the file holds the transaction as a
 whole or not at all. A counter grows with every transaction and goes into the high-water mark
-afterwards, so that a journal that lost its tail is recognised. Fetched rows alone change neither,
-and don't wait for the disk.
+afterwards, so that a journal that lost its tail is recognised. Rows that no snapshot counts yet
+change neither, and don't wait for the disk.
 
 SQLite's own automatic checkpoint is off: it hides errors, and a failed fsync of the database
 followed by one that works would discard the log although the pages never reached the disk. The
-journal makes checkpoints itself, now and then, and sees the errors.
+journal makes checkpoints itself, and sees the errors. They are frequent, so that each is short.
 
 After opening, one thread alone uses a journal. `memory_journal` is its twin for tests.
 """
@@ -37,6 +37,7 @@ from emporium.replication.rows import RowTable
 from emporium.replication.wire import Unsupported
 from emporium.storage import journal_rows as rows
 from emporium.storage import row_table
+from emporium.storage._wal import WriteAheadLog
 from emporium.storage.high_water_mark import (
     HighWaterMark,
     behind,
@@ -62,9 +63,10 @@ HIGH_WATER_MARK, TEMPORARY = files.HIGH_WATER_MARK, "journal.new"
 RESTORED_ROWS = f"restored-{rows.FORMAT_VERSION}.sqlite"
 """The rows of a backup, from which a new group begins (`restore`): a journal without a log, of this
 format."""
-_CHECKPOINT_PAGES = 1_000  # pages in the log after which a checkpoint is made (about 4 MB)
-_PAGES_A_WRITE = 2  # at least: the state row's page and that of the entries
-_PAGE_CHARACTERS = 4_000
+_CHECKPOINT_PAGES = 128  # a step waits for them, and each may be a disk operation of its own
+_PAGES_A_WRITE = 2  # that transactions share: the state row's page and the last one of the entries
+_LOG_PAGES = 1_000  # about 4 MB, however few different pages they are
+_PRUNED_SECTIONS = 8  # a transaction deletes this many more unused sections than it writes
 _READERS_WAIT_MS = 2_000  # how long an open waits for a reader of the file (verify, backup)
 _REMOVAL_MS = 200.0  # for a running `rm -r` to finish: a new file would make it fail
 
@@ -123,7 +125,9 @@ class Journal:
         self._files: JournalFiles | None = None
         self._high_water = HighWaterMark(folder / HIGH_WATER_MARK)
         self._state = rows.JournalState(incarnation="")
-        self._since_checkpoint = 0  # pages written since the last checkpoint, as an estimate
+        self._log: WriteAheadLog | None = None
+        self._shared_pages = 0  # in the log since the last checkpoint, which copies each only once
+        self._unused: set[str] = set()  # sections that the snapshot does not name
         self._attempted = False  # a write has begun and has not committed
 
     @property
@@ -162,7 +166,7 @@ class Journal:
             if reason := behind(slots, contents.state):
                 raise Corrupt(reason)
             self._checkpoint("TRUNCATE")
-            self._files = JournalFiles(self.path)
+            self._files, self._log = JournalFiles(self.path), WriteAheadLog(self.path)
             self._high_water.start(contents.state)
         except (sqlite3.Error, OSError) as error:
             self._close_unchanged()
@@ -229,6 +233,7 @@ class Journal:
                 f"the file system does not support SQLite's write-ahead log (journal mode {mode!r})"
             )
         connection.execute("PRAGMA wal_autocheckpoint = 0")
+        connection.execute("PRAGMA secure_delete = FAST")  # Debian's default rewrites freed pages
         connection.execute("PRAGMA synchronous = FULL")
         if sys.platform == "darwin":
             connection.execute("PRAGMA fullfsync = ON")
@@ -239,7 +244,10 @@ class Journal:
         """Close the files; a second call does nothing. Errors are ignored, because earlier ones
         were raised already."""
         connection, self._connection = self._connection, None
-        self._files = None
+        log, self._log, self._files = self._log, None, None
+        if log is not None:
+            with contextlib.suppress(OSError):
+                log.close()
         if connection is not None:
             with contextlib.suppress(sqlite3.Error):
                 connection.close()
@@ -301,7 +309,8 @@ class Journal:
                 self._check_files(state)  # after the commit, so that no deletion slips in between
                 self._state = state
                 self._high_water.write(self._state)
-            if self._since_checkpoint >= _CHECKPOINT_PAGES:
+            pages = min(_CHECKPOINT_PAGES + self._shared_pages, _LOG_PAGES)
+            if self._log is not None and self._log.has_grown_by(pages):
                 self._checkpoint("PASSIVE")
         except (sqlite3.Error, OSError) as error:
             raise self._failed(error) from error
@@ -326,13 +335,11 @@ class Journal:
 
     def _put_fetched(self, connection: sqlite3.Connection, persist: Persist) -> None:
         """Write rows that no state counts yet, without waiting for the disk: after a power cut the
-        last ones are fetched again. The next transaction that waits brings them there first."""
+        last ones are fetched or applied again. The next transaction that waits syncs them too."""
         connection.rollback()  # a read or a failed attempt
         connection.execute("PRAGMA synchronous = NORMAL")
         connection.execute("BEGIN IMMEDIATE")
-        self._since_checkpoint += row_table.put_rows(
-            connection, persist.keys, persist.rows, persist.secondary_counts
-        )
+        row_table.put_rows(connection, persist.keys, persist.rows, persist.secondary_counts)
         connection.execute("COMMIT")
         connection.execute("PRAGMA synchronous = FULL")
 
@@ -355,35 +362,34 @@ class Journal:
         if persist.truncate_from is not None:
             _truncate(connection, state, persist)
         if persist.keys or persist.rows:
-            pages = row_table.put_rows(
-                connection, persist.keys, persist.rows, persist.secondary_counts
-            )
-            self._since_checkpoint += pages
+            row_table.put_rows(connection, persist.keys, persist.rows, persist.secondary_counts)
         for name, text in persist.sections.items():
             connection.execute(_INSERT_SECTION, (name, text, rows.checksum(name, text)))
-            self._since_checkpoint += len(text) // _PAGE_CHARACTERS
+            self._unused.discard(name)
         if persist.snapshot is not None:
             _put_snapshot(connection, state, persist.snapshot)
-            _prune_sections(connection, persist.snapshot)
-            self._since_checkpoint += len(persist.snapshot.head) // _PAGE_CHARACTERS
+            self._unused = _unused_sections(connection, persist.snapshot)
+        for _ in range(min(len(self._unused), _PRUNED_SECTIONS + len(persist.sections))):
+            connection.execute("DELETE FROM sections WHERE name = ?", (self._unused.pop(),))
         if persist.compact_to is not None:
             _compact(connection, state, persist.compact_to)
         if persist.entries:
             _append(connection, state, persist.entries)
-            size = sum([len(entry.command) + 64 for entry in persist.entries])
-            self._since_checkpoint += size // _PAGE_CHARACTERS
         values = state.values()
         connection.execute(rows.UPDATE_STATE, (*values, rows.checksum(*values)))
         connection.execute("COMMIT")
         self._attempted = False
-        self._since_checkpoint += _PAGES_A_WRITE
+        self._shared_pages += _PAGES_A_WRITE if persist.entries else 1
         return state
 
     def _checkpoint(self, how: str) -> None:
         """Copy the log's pages into the database and sync both. A reader makes it partial."""
         if (connection := self._connection) is not None:
-            retry_busy(lambda: connection.execute(f"PRAGMA wal_checkpoint({how})").fetchall())
-            self._since_checkpoint = 0
+            pragma = f"PRAGMA wal_checkpoint({how})"
+            ((_, frames, _),) = retry_busy(lambda: connection.execute(pragma).fetchall())
+            self._shared_pages = 0
+            if self._log is not None:
+                self._log.checkpointed(frames)
             if self._files is not None:
                 with contextlib.suppress(OSError, JournalLost):  # the next check reports these
                     self._files.modified()  # by this checkpoint
@@ -454,13 +460,12 @@ def _put_snapshot(
     state.snapshot_index = index
 
 
-def _prune_sections(connection: sqlite3.Connection, snapshot: Snapshot) -> None:
-    """Delete the sections that the snapshot does not use."""
+def _unused_sections(connection: sqlite3.Connection, snapshot: Snapshot) -> set[str]:
+    """The stored sections that the snapshot does not use."""
     found = {name for (name,) in connection.execute("SELECT name FROM sections")}
     if missing := set(snapshot.sections) - found:
         raise JournalError(f"snapshot section {min(missing)!r} is missing from the journal")
-    old = [(name,) for name in found.difference(snapshot.sections)]
-    connection.executemany("DELETE FROM sections WHERE name = ?", old)
+    return found.difference(snapshot.sections)
 
 
 def _compact(connection: sqlite3.Connection, state: rows.JournalState, index: int) -> None:

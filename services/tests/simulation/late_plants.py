@@ -125,9 +125,9 @@ def _minimum_indexes_forgotten(original: Any) -> Any:
 def _head_before_rows(original: Any) -> Any:
     def take_snapshot(self: Any) -> None:
         original(self)
-        persist, rows = self.outbox.persist(), self.machine.rows
-        rows._taken -= len(persist.rows)  # they wait for a later transaction
-        persist.rows = []
+        for piece in self._queue.pieces:
+            self.machine.rows._taken -= len(piece.writes.rows)  # they wait for a later batch
+            piece.writes.rows = []
 
     return take_snapshot
 

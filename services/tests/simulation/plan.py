@@ -104,6 +104,7 @@ class Plan:
     keep_entries: int = 2_000
     snapshot_part: int = 256 * 1024
     batch_rows: int = 10_000
+    write_units: int = 128
     apply_entries: int = 64
     bootstrap_bytes: int = 64 * 1024  # 0: every data set is beside the first entry
     pending_proposals: int = 1_024
@@ -255,6 +256,7 @@ def base_plan_of(seed: int) -> Plan:
         leased_reads=Random(f"reads {seed}").randrange(4) > 0,
         acknowledge=Random(f"acknowledge {seed}").choice(("sold", "sold", "recorded")),
         batch_rows=Random(f"rows {seed}").choice((1, 5, 60, 200)) if tiny else 10_000,
+        write_units=Random(f"writes {seed}").choice((1, 4, 16, 128)) if tiny else 128,
         apply_entries=Random(f"apply {seed}").choice((1, 3, 64)) if tiny else 64,
     )
     if one_in(4):

@@ -178,6 +178,7 @@ class Replica:
             snapshot_entries=plan.snapshot_entries,
             keep_entries=plan.keep_entries,
             batch_rows=plan.batch_rows,
+            write_units=plan.write_units,
             apply_entries=plan.apply_entries,
             pending_proposals=plan.pending_proposals,
             steady_ms=plan.steady_ms,

@@ -462,6 +462,8 @@ def describe_persist(persist: fx.Persist) -> str:
     if persist.truncate_from is not None:
         found.append(f"truncates from {persist.truncate_from}")
     found += [f"{entry.index}/{entry.epoch}" for entry in persist.entries]
+    if persist.keys and not persist.rows:
+        found.append(f"{len(persist.keys)} keys")
     if persist.rows:
         found.append(f"rows {persist.rows[0].number}..{persist.rows[-1].number}")
     if persist.snapshot is not None:

@@ -10,18 +10,20 @@ from __future__ import annotations
 import _sqlite3
 import ctypes
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from ctypes import CFUNCTYPE, POINTER, Structure, c_char_p, c_int, c_void_p
+from ctypes import CFUNCTYPE, POINTER, Structure, c_char_p, c_int, c_int64, c_void_p
 from typing import Any, ClassVar
 
 import pytest
 
 METHODS = 18  # of version 3 of SQLite's table of file methods
-SYNC = 4  # xClose, xRead, xWrite, xTruncate, xSync
+WRITE, SYNC = 2, 4  # xClose, xRead, xWrite, xTruncate, xSync
 OPEN = CFUNCTYPE(c_int, c_void_p, c_void_p, c_void_p, c_int, c_void_p)
 """The path as a pointer: SQLite keeps it for as long as the file is open."""
 SYNCED = CFUNCTYPE(c_int, c_void_p, c_int)
+WRITTEN = CFUNCTYPE(c_int, c_void_p, c_void_p, c_int, c_int64)
+OnCall = Callable[[str, int, bytes | None], object]
 
 
 class _Methods(Structure):
@@ -46,8 +48,9 @@ class _Vfs(Structure):
 
 
 @contextmanager
-def counted_syncs() -> Iterator[Counter[str]]:
-    """Syncs by the end of the file's name ("journal.db-wal"), of all connections made meanwhile."""
+def counted_syncs(on_call: OnCall = lambda *_: None) -> Iterator[Counter[str]]:
+    """Syncs by the end of the file's name ("journal.db-wal"), of all connections made meanwhile.
+    `on_call` gets the name, offset and data of each write, and None as the data of a sync."""
     library = ctypes.CDLL(_sqlite3.__file__)
     try:
         find, register = library.sqlite3_vfs_find, library.sqlite3_vfs_register
@@ -67,7 +70,9 @@ def counted_syncs() -> Iterator[Counter[str]]:
         mine = ctypes.cast(file, POINTER(_File)).contents
         name = ctypes.string_at(path).decode().rpartition("/")[2] if path else ""
         if code == 0 and mine.methods:
-            mine.methods = ctypes.pointer(_counting(mine.methods.contents, name, counts, kept))
+            mine.methods = ctypes.pointer(
+                _counting(mine.methods.contents, name, counts, kept, on_call)
+            )
         return int(code)
 
     open_here = OPEN(opened)
@@ -80,15 +85,25 @@ def counted_syncs() -> Iterator[Counter[str]]:
         forget(ctypes.byref(vfs))
 
 
-def _counting(methods: _Methods, name: str, counts: Counter[str], kept: list[Any]) -> _Methods:
+def _counting(
+    methods: _Methods, name: str, counts: Counter[str], kept: list[Any], on_call: OnCall
+) -> _Methods:
     first_sync = SYNCED(methods.call[SYNC])
+    first_write = WRITTEN(methods.call[WRITE])
+
+    def written(file: int, data: int, size: int, offset: int) -> int:
+        on_call(name, offset, ctypes.string_at(data, size))
+        return int(first_write(file, data, size, offset))
 
     def synced(file: int, flags: int) -> int:
         counts[name] += 1
+        on_call(name, 0, None)
         return int(first_sync(file, flags))
 
     sync_here, changed = SYNCED(synced), _Methods()
     ctypes.memmove(ctypes.byref(changed), ctypes.byref(methods), ctypes.sizeof(_Methods))
     changed.call[SYNC] = ctypes.cast(sync_here, c_void_p).value
-    kept += [sync_here, changed]
+    write_here = WRITTEN(written)
+    changed.call[WRITE] = ctypes.cast(write_here, c_void_p).value
+    kept += [sync_here, write_here, changed]
     return changed

@@ -96,7 +96,9 @@ def test_a_large_snapshot_is_written_over_several_steps(monkeypatch):
     """One large entry makes it due."""
     monkeypatch.setattr(applier, "SNAPSHOT_CHARACTERS", 1_000)
     state = CatalogState()
-    settings = CoreSettings("catalog", 0, (0,), lease_ms=0, data=data_set([], level=3))
+    settings = CoreSettings(
+        "catalog", 0, (0,), lease_ms=0, data=data_set([], level=3), write_units=32
+    )
     core, now = (
         Core(settings, state, fx.Durable("first"), 0.0, LeaseManager),
         itertools.count(0, 100),

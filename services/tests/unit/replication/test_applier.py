@@ -52,35 +52,6 @@ def test_a_step_applies_some_of_many_entries() -> None:
         assert applier.behind == 0
 
 
-class Carts(Words):
-    """Each row has many secondary keys."""
-
-    def __init__(self, keys: int) -> None:
-        super().__init__()
-        self._keys = keys
-
-    def _add(self, word: str) -> None:
-        keys = [f"{self.rows.length} {number}" for number in range(1 + self._keys)]
-        self.rows.append("\n".join(keys), word.ljust(40_000))
-
-
-@pytest.mark.parametrize(("keys", "written"), [(2, [14]), (2_000, [2] * 7)])
-def test_rows_with_many_keys_are_written_sooner(keys: int, written: list[int]) -> None:
-    """Indexing a dozen large carts in one step, at all replicas at once, costs the leadership."""
-    parts, found = Parts(0), []
-    applier = Applier(parts.replica, parts.outbox, Carts(keys))
-    for index in range(2, 16):
-        parts.log(1)
-        parts.replica.commit = parts.replica.durable = index
-        parts.outbox.begin()
-        applier.begin_step()
-        list(applier.apply_committed())
-        applier.write_state(at_once=False)
-        if persist := parts.outbox.effects.persist:
-            found.append(len(persist.rows))
-    assert found == written
-
-
 def test_a_snapshot_is_taken_now_and_then_and_keeps_a_few_entries() -> None:
     """For peers that lack only those."""
     parts = Parts(0, snapshot_entries=4, keep_entries=2)
@@ -155,7 +126,7 @@ def test_more_entries_are_kept_where_the_state_is_long_to_fetch() -> None:
             return "", [(f"{n}", "" if f"{n}" in stored else "x") for n in range(64)]
 
     for words, base in ((Words(), 1_096), (Full(), 72)):
-        parts = Parts(0, snapshot_entries=1_000, keep_entries=4)
+        parts = Parts(0, snapshot_entries=1_000, keep_entries=4, write_units=2_000)
         applier = Applier(parts.replica, parts.outbox, words)
         parts.log(*[1] * 1_200)
         parts.replica.commit = parts.replica.durable = 1_100

@@ -91,6 +91,7 @@ def test_the_next_rows_are_asked_for_before_these_are_checked() -> None:
     part.on_part(parts.peer(0), page)  # it came twice
     assert not parts.take_sent()
     part.on_part(parts.peer(0), replace(head(parts, 9, 0, '["", 4]', total=7), after=4, length=4))
+    part.go_on()  # the keys came first
     assert [row.text for row in parts.outbox.persist().rows] == ["3 c", "4 d"]
 
 

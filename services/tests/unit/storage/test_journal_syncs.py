@@ -53,8 +53,8 @@ def test_a_journal_that_does_not_sync_would_be_seen(tmp_path: Path) -> None:
 
 
 def test_only_fetched_rows_wait_for_no_disk(tmp_path: Path) -> None:
-    """No state counts them yet. The next transaction brings them there before it returns; own rows
-    are never late, and a journal that lost the last fetched ones in a power cut is a good one."""
+    """No state counts them yet. The next transaction brings them there before it returns,
+    and a journal that lost the last fetched ones in a power cut is a good one."""
     fetched = Persist(keys=[(5, 1)], rows=[Row(1, INDEXED, "one")])
     with counted_syncs() as counts:
         journal = Journal(tmp_path)
