@@ -115,7 +115,11 @@ bench-shop: $(READY) ## Send 1,000,000 visitors through the example shop's page 
 
 .PHONY: bench-rivals
 bench-rivals: $(READY) build/rivals/installed ## Compare throughput with PostgreSQL (needs postgresql, redis-server, wrk)
-	@PYTHONPATH=build/rivals $(RUN) -m emporium bench rivals $(ARGS)
+	@PYTHONPATH=build/rivals $(RUN) -m emporium bench rivals sale $(ARGS)
+
+.PHONY: bench-sale
+bench-sale: $(READY) build/rivals/installed ## Compare only a ticket sale on simulated cloud disks (needs postgresql, cc, root)
+	@PYTHONPATH=build/rivals $(RUN) -m emporium bench sale $(ARGS)
 
 build/rivals/installed: requirements/rivals.txt $(READY)
 	@rm -rf build/rivals

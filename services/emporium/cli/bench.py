@@ -3,8 +3,8 @@ of a purchase in each process, the store under overload, many viewers of the pag
 has sold a lot, and a ticket rush.
 
 The figures are information: exit code 1 means that something couldn't be measured or that the rush
-had a wrong outcome, never that a time was long. Ratios carry over to other machines; rates and
-seconds don't.
+or the sale had a wrong outcome, never that a time was long. Ratios carry over to other machines;
+rates and seconds don't.
 """
 
 from __future__ import annotations
@@ -37,6 +37,9 @@ from emporium.lab.bench import (
     tuned_comparison,
     viewers,
 )
+from emporium.lab.bench._cloud_sale import comparison as cloud_sale
+from emporium.lab.bench._cloud_sale import results as sale_results
+from emporium.lab.bench._cloud_sale import workload as sale_workload
 from emporium.lab.bench.failover import FailoverResult
 from emporium.lab.bench.measuring import Spread
 from emporium.lab.bench.overload import LoadPoint
@@ -45,7 +48,7 @@ from emporium.lab.bench.scale import ScaleFigure
 from emporium.lab.bench.sold_store import write_sold_store
 from emporium.lab.bench.throughput import Figure
 from emporium.lab.bench.tuned_results import Comparison
-from emporium.lab.report import _rush_plot, tuned_tables, writer
+from emporium.lab.report import _rush_plot, _sale_tables, tuned_tables, writer
 from emporium.lab.report._matplotlib import require_matplotlib
 from emporium.lab.workload._crowd import Size
 from emporium.local.errors import CommandLineError, LocalError
@@ -57,6 +60,13 @@ LASTING = {"faults": lasting_faults.measure, "busy": lasting_faults.measure_busy
 RIVALS = "rivals"
 COST_BUYS, QUICK_COST_BUYS = 3_000, 500
 _ALWAYS_IN_JSON = ("failover", "rates", "cost", "overload", "request", "viewers", "scale", "items")
+_SALE_NUMBERS = {  # option: minimum, maximum, help
+    "orders": (1, 10_000_000, "the number of earlier orders"),
+    "runs": (1, 100, "the runs of each system"),
+    "steady_seconds": (1, 3600, f"the duration of {sale_workload.RATE} checkouts a second"),
+    "peak_seconds": (1, 3600, f"the duration of the load of {sale_workload.CLIENTS} clients"),
+    "stock_rows": (1, 1000, "the rows over which PostgreSQL spreads an item's stock"),
+}
 
 
 class _Run:
@@ -90,6 +100,11 @@ class _Run:
         show_rates(self._console, self._record("rates", rivals.compare(self._effort, self._say)))
         effort = tuned_comparison.QUICK if self._quick else tuned_comparison.FULL
         show_tuned(self._console, self._record("tuned", tuned_comparison.run(effort, self._say)))
+
+    def sale(self, name: str) -> None:
+        result = cloud_sale.run(_sale_options(self._arguments), self._say)
+        self._record(name, [result])
+        _show_sale(self._console, result)
 
     def request(self, name: str) -> None:
         self._values(name, one_request.measure(), "telemetry overhead")
@@ -155,6 +170,9 @@ _BENCHMARKS = {  # in the order in which they run
     RIVALS: _Benchmark(
         _Run.rivals,
         "comparison with PostgreSQL behind Flask and Redis, and behind asyncpg and uvicorn",
+    ),
+    "sale": _Benchmark(
+        _Run.sale, "checkouts in a large store and in PostgreSQL, on simulated cloud disks"
     ),
     "request": _Benchmark(_Run.request, "telemetry overhead", is_default=True),
     "cost": _Benchmark(_Run.cost, "CPU time per purchase", is_default=True),
@@ -256,7 +274,42 @@ def register(commands: Commands) -> None:
         help="numbers of existing sales for the scale benchmark"
         f" (default: {scale.SALES[0]},{scale.SALES[1]}, or {scale.QUICK_SALES[0]} with --quick)",
     )
+    _add_sale_options(parser)
     parser.set_defaults(run=run_bench)
+
+
+def _add_sale_options(parser: argparse.ArgumentParser) -> None:
+    sale = parser.add_argument_group("sale options")
+    for name, (low, high, text) in _SALE_NUMBERS.items():
+        full, quick = getattr(sale_workload.FULL, name), getattr(sale_workload.QUICK, name)
+        default = f"{full:,}" if full == quick else f"{full:,}, or {quick:,} with --quick"
+        sale.add_argument(
+            f"--{name.replace('_', '-')}",
+            type=whole_number(low, high),
+            metavar="N",
+            help=f"in the sale, {text} (default: {default})",
+        )
+    sale.add_argument(
+        "--earlier-store",
+        metavar="DIR",
+        help="keep the sale's generated store in DIR, or reuse it (default: a temporary directory)",
+    )
+
+
+def _sale_options(arguments: argparse.Namespace) -> sale_workload.Options:
+    names = (*_SALE_NUMBERS, "earlier_store")
+    given = {name: value for name, value in vars(arguments).items() if name in names and value}
+    defaults = sale_workload.QUICK if arguments.quick else sale_workload.FULL
+    return dataclasses.replace(defaults, **given)
+
+
+def _show_sale(console: Console, result: sale_results.Result) -> None:
+    for table in (_sale_tables.figures(result), _sale_tables.ratios(result)):
+        console.line()
+        console.table(*table)
+    console.line()
+    for text in _sale_tables.notes(result):
+        console.line(text)
 
 
 def run_bench(arguments: argparse.Namespace, console: Console) -> int:
@@ -277,6 +330,8 @@ def run_bench(arguments: argparse.Namespace, console: Console) -> int:
         _write(Path(arguments.json), run.found, quick=arguments.quick)
     for result in run.found.get("rush", ()):
         _report_rush(console, result, arguments.plots)
+    if wrong := [text for each in run.found.get("sale", ()) for text in each.mismatches()]:
+        raise LocalError(f"the units sold do not match the checkouts: {'; '.join(wrong)}")
     return 0
 
 

@@ -14,7 +14,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from http import HTTPStatus
 from pathlib import Path
@@ -25,6 +25,7 @@ from emporium.lab.bench.rival_app import CACHE, DATABASE
 from emporium.lab.bench.systems_under_test import SystemUnderTest
 from emporium.lab.bench.throughput import BARE, BUYS, LOOKUPS, Effort, Figure
 from emporium.local.errors import LocalError
+from emporium.local.interrupts import shielded
 from emporium.local.layout import HOST
 from emporium.local.ports import free_base
 from emporium.local.readiness import POLL_S, get_json
@@ -43,12 +44,12 @@ INSERT INTO items SELECT n::text, 'a book', 9000000 FROM generate_series(1, 7) n
 STANDBYS = ("s1", "s2")
 
 
-def programs() -> Path:
+def programs(others: Sequence[str] = ("redis-server", wrk.PROGRAM)) -> Path:
     """The folder of PostgreSQL's programs. Raises LocalError that says what is missing."""
     found = sorted(Path("/usr/lib/postgresql").glob("*/bin/initdb"), key=_version)
     initdb = found[-1] if found else Path(shutil.which("initdb") or "")
     missing = [] if initdb.name else ["postgresql"]
-    missing += [name for name in ("redis-server", wrk.PROGRAM) if not shutil.which(name)]
+    missing += [name for name in others if not shutil.which(name)]
     if missing:
         raise LocalError(
             f"the comparison requires {' and '.join(missing)}",
@@ -70,44 +71,63 @@ class Nodes:
     """PostgreSQL nodes in a temporary folder, on loopback. PostgreSQL refuses to run as root: there
     its own user runs it."""
 
-    def __init__(self, folder: Path, bin_dir: Path) -> None:
-        """No node runs."""
+    def __init__(
+        self, folder: Path, bin_dir: Path, prefix: Sequence[str] = (), settings: Sequence[str] = ()
+    ) -> None:
+        """`prefix` wraps each command, and runs as the caller. `settings` are NAME=VALUE."""
+        self._prefix, self._settings = prefix, settings
         self._folder, self._bin = folder, bin_dir
         self._user = "postgres" if os.geteuid() == 0 else None
         if self._user:
             shutil.chown(folder, self._user)
 
-    def run(self, program: str, *words: str) -> None:
-        """Run one of PostgreSQL's programs to its end. Raises LocalError."""
-        done = subprocess.run(
-            [self._bin / program, *words],
-            user=self._user,
-            cwd=self._folder,
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.DEVNULL,  # no pipe: a started server would keep it
-            stderr=subprocess.DEVNULL,
-            check=False,
-        )
+    def run(self, program: str, *words: str) -> str:
+        """Run one of PostgreSQL's programs to its end. Returns its output. Raises LocalError."""
+        prefix, user = self._prefix, self._user
+        if prefix and user:
+            prefix, user = (*prefix, "setpriv", f"--reuid={user}"), None
+        with tempfile.TemporaryFile("w+") as output:  # no pipe: a started server would keep it
+            done = subprocess.run(
+                [*prefix, self._bin / program, *words],
+                user=user,
+                cwd=self._folder,
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=subprocess.PIPE if program == "psql" else output,
+                text=True,
+                check=False,
+                start_new_session=True,  # Ctrl-C must not abort a start or a stop
+            )
+            output.seek(0)
+            text = output.read().strip()
         if done.returncode:
-            raise LocalError(f"{program} failed with exit code {done.returncode}")
+            cause = (done.stderr or text)[-400:]
+            raise LocalError(f"{program} failed with exit code {done.returncode}: {cause}")
+        return text
 
     def start(self, name: str, port: int) -> None:
         """Start a node."""
         options = f"-p {port} -c listen_addresses={HOST} -c unix_socket_directories={self._folder}"
+        options += "".join(f" -c {each}" for each in self._settings)
         log = str(self._folder / f"{name}.log")
         self.run("pg_ctl", "-w", "-D", name, "-l", log, "-o", options, "start")
 
     def stop(self, name: str) -> None:
         """Stop a node."""
-        self.run("pg_ctl", "-D", name, "-m", "immediate", "stop")
+        with shielded():
+            self.run("pg_ctl", "-D", name, "-m", "immediate", "stop")
 
     def pid(self, name: str) -> int:
         """The process id of a running node's postmaster, the parent of all its processes."""
         return int((self._folder / name / "postmaster.pid").read_text("utf-8").split()[0])
 
-    def query(self, port: int, text: str) -> None:
-        """Run statements on a node."""
-        self.run("psql", "-q", "-v", "ON_ERROR_STOP=1", "-c", text, self.address(port))
+    def port(self, name: str) -> int:
+        """The port of a running node."""
+        return int((self._folder / name / "postmaster.pid").read_text("utf-8").splitlines()[3])
+
+    def query(self, port: int, text: str) -> str:
+        """Run statements on a node. Returns a line for each row."""
+        return self.run("psql", "-qAtX", "-v", "ON_ERROR_STOP=1", "-c", text, self.address(port))
 
     def address(self, port: int) -> str:
         """The connection string of a node."""
@@ -121,19 +141,22 @@ class Nodes:
         base = free_base(HOST, tuple(range(1 + len(standbys))))
         with ExitStack() as stack:
             self.run("initdb", "-A", "trust", "-U", self._user or "postgres", "-D", name)
-            self.start(name, base)
-            stack.callback(self.stop, name)
+            self._start_in(stack, name, base)
             self.query(base, schema)
             for port, standby in enumerate(standbys, base + 1):
                 source = f"{self.address(base)} application_name={standby}"
-                self.run("pg_basebackup", "-D", standby, "-R", "-X", "stream", "-d", source)
-                self.start(standby, port)
-                stack.callback(self.stop, standby)
+                self.run("pg_basebackup", "-D", standby, "-R", "-c", "fast", "-d", source)
+                self._start_in(stack, standby, port)
             if standbys:
                 names = f"ANY 1 ({', '.join(standbys)})"
                 self.query(base, f"ALTER SYSTEM SET synchronous_standby_names = '{names}'")
                 self.query(base, "SELECT pg_reload_conf()")
             yield self.address(base)
+
+    def _start_in(self, stack: ExitStack, name: str, port: int) -> None:
+        with shielded():
+            self.start(name, port)
+            stack.callback(self.stop, name)
 
 
 @contextmanager

@@ -1,10 +1,11 @@
 """The tuned baseline: a plain ASGI application over asyncpg, served by uvicorn.
 
-It implements only the requests of `wrk_workloads` and does not validate them.
+It implements only the requests of `wrk_workloads` and `_cloud_sale`, and does not validate them.
 """
 
 from __future__ import annotations
 
+import asyncio
 import importlib
 import json
 import os
@@ -12,6 +13,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 from emporium.lab.bench import tuned_sql
+from emporium.lab.bench._cloud_sale import sql as sale_sql
 
 DATABASE = "TUNED_DATABASE"  # environment variable with a libpq connection string
 POOL_SIZE = 16
@@ -44,6 +46,8 @@ class TunedApp:
     def __init__(self) -> None:
         self._asyncpg = importlib.import_module("asyncpg")
         self._pool: Any = None
+        # This leaves connections for confirmations. Unlike the pool, it serves waiters in order.
+        self._holds = asyncio.Semaphore(int(os.environ.get(sale_sql.HOLD_CONNECTIONS, POOL_SIZE)))
 
     async def __call__(self, scope: Json, receive: Receive, send: Send) -> None:
         """Serve one request, or the lifespan protocol."""
@@ -104,10 +108,13 @@ class TunedApp:
         items, quantities = zip(*lines, strict=True)
         hold_seconds = cart.get("hold_seconds")
         status, state = 201, "held" if hold_seconds else "confirmed"
+        values = items, quantities, key, state, hold_seconds
         try:
-            number = await self._pool.fetchval(
-                tuned_sql.PLACE_CART, items, quantities, key, state, hold_seconds
-            )
+            if customer := cart.get("customer"):
+                async with self._holds:
+                    number = await self._pool.fetchval(sale_sql.PLACE_CART, *values, customer)
+            else:
+                number = await self._pool.fetchval(tuned_sql.PLACE_CART, *values)
         except self._asyncpg.UniqueViolationError:
             status = 200
             number, state = await self._pool.fetchrow(tuned_sql.FIND_CART, key)

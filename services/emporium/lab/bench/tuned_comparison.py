@@ -6,7 +6,6 @@ The baseline and one store per cache mode run at the same time, and wrk loads th
 from __future__ import annotations
 
 import secrets
-import sys
 import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
@@ -19,10 +18,10 @@ import requests
 from emporium.client.addresses import direct_request
 from emporium.contracts.roles import GROUPS
 from emporium.lab.bench import (
+    _tuned_server,
     cpu_time,
     rivals,
     systems_under_test,
-    tuned_app,
     tuned_results,
     tuned_sql,
     wrk,
@@ -34,8 +33,6 @@ from emporium.lab.bench.tuned_results import Comparison, Round, Scenario
 from emporium.lab.bench.wrk_workloads import SOLD_OUT, SOLD_OUT_ITEM
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.errors import LocalError
-from emporium.local.layout import HOST
-from emporium.local.ports import free_base
 from emporium.ops.config._token_files import token_to_send
 
 SCENARIOS = (
@@ -128,15 +125,7 @@ def _baseline(bin_dir: Path) -> Iterator[System]:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="tuned-")))
         nodes = rivals.Nodes(folder, bin_dir)
         database = stack.enter_context(nodes.group("primary", rivals.STANDBYS, tuned_sql.SCHEMA))
-        port = free_base(HOST, (0,))
-        factory = f"{tuned_app.__name__}:{tuned_app.TunedApp.__name__}"
-        command = (
-            *(sys.executable, "-m", "uvicorn", "--factory", factory),
-            *("--host", HOST, "--port", str(port), "--loop", "uvloop", "--http", "httptools"),
-            *("--lifespan", "on", "--no-access-log", "--log-level", "warning"),
-        )
-        app = stack.enter_context(rivals.background(*command, **{tuned_app.DATABASE: database}))
-        rivals.wait_until_serving(port)
+        address, app = stack.enter_context(_tuned_server.serve(database))
         pids = {"app": app, "primary": nodes.pid("primary")}
         pids |= {f"standby {n}": nodes.pid(name) for n, name in enumerate(rivals.STANDBYS, 1)}
-        yield System(f"{HOST}:{port}", lambda: pids, secrets.token_hex())
+        yield System(address, lambda: pids, secrets.token_hex())

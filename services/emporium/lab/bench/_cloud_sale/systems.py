@@ -1,0 +1,142 @@
+"""Starts a store or PostgreSQL for the sale, with a volume for each replica."""
+
+from __future__ import annotations
+
+import gc
+import math
+import shutil
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from emporium.client.http_client import Client
+from emporium.contracts.activity import InitialItem
+from emporium.contracts.edition import SHOP
+from emporium.contracts.roles import GROUPS
+from emporium.lab.bench import _tuned_server, rivals
+from emporium.lab.bench._cloud_disks.disks import CloudDisks
+from emporium.lab.bench._cloud_sale import sql
+from emporium.lab.bench._cloud_sale.buyers import TIMEOUT_S, random_key
+from emporium.lab.bench._cloud_sale.workload import (
+    CAPACITY,
+    CUSTOMER_LIMIT,
+    EARLIER_ITEMS,
+    HALL,
+    TICKET,
+    Options,
+)
+from emporium.lab.bench.held_store import write_held_store
+from emporium.lab.bench.lasting_faults import epoch_sum, wait_for_failback
+from emporium.lab.bench.systems_under_test import frontends_of
+from emporium.lab.cluster.local import READY_S, LocalCluster, temporary_plan
+from emporium.lab.cluster.port import wait_until
+from emporium.local.errors import LocalError
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import SERVE, Launcher
+from emporium.local.readiness import wait_until_answers
+from emporium.ops.config._token_files import token_to_send
+
+NODES: Final = ("primary", *rivals.STANDBYS)
+MIN_HOLD_CONNECTIONS, MAX_HOLD_CONNECTIONS = 2, 8
+
+
+@dataclass(frozen=True, slots=True)
+class System:
+    """A running system. `sold` returns the confirmed units of the hall and the ticket."""
+
+    address: str
+    token: str
+    pids: list[int]
+    sold: Callable[[], dict[str, int]]
+    epochs: Callable[[], int] | None = None
+
+
+def ensure_earlier_store(path: Path, orders: int, progress: Callable[[str], None]) -> None:
+    """Generate a store with confirmed orders under random keys, unless `path` has a store."""
+    folder = StoreFolder(path)
+    if folder.store_file.exists():
+        return
+    if path.exists() and any(path.iterdir()):
+        raise LocalError(f"{path} is neither empty nor a store")
+    count = math.gcd(orders, EARLIER_ITEMS)
+    items = [InitialItem(str(n), orders, 100, "past", "an earlier event") for n in range(count)]
+    with folder.removed_on_failure(keep=lambda: False):
+        write_held_store(folder, items, progress, orders // count, 0, new_key=random_key)
+    gc.collect()  # or it would pause the buyers
+
+
+@contextmanager
+def store(source: Path | None, options: Options, disks: CloudDisks) -> Iterator[System]:
+    """A shop with a copy of the journals in `source`, or an empty shop."""
+    folder = StoreFolder(disks.root / "data")
+    plan = temporary_plan({"frontend": 1, "catalog": 3, "order": 3}, edition=SHOP, faults=False)
+    for name in (each.name for role in GROUPS for each in plan.of(role)):
+        volume = disks.mount(folder.replica(name), options.volume_gib)
+        if source:
+            shutil.copytree(StoreFolder(source).replica(name), volume.path, dirs_exist_ok=True)
+    launcher = Launcher(folder, plan, (*disks.prefix(), *SERVE))
+    with ExitStack() as stack:
+        stack.callback(launcher.stop, grace_s=0)
+        launcher.prepare()
+        launcher.start_all()
+        wait_until_answers(launcher, READY_S)
+        shop = LocalCluster(launcher)
+        wait_for_failback(shop)
+        client = stack.enter_context(Client(shop.frontends(), token=folder.token(), direct=True))
+        found = client.get("/v1/orders?limit=1", TIMEOUT_S)["watermark"]
+        if source and found != options.orders:
+            raise LocalError(
+                f"the store in {source} has {found:,} orders instead of {options.orders:,}",
+                f"pass --orders {found}, or another directory",
+            )
+        hall = {"item": HALL, "price": 0, "limit_per_customer": CUSTOMER_LIMIT}
+        ticket = {"item": TICKET, "price": 100, "uses": {HALL: 1}}
+        client.create_items([each | {"capacity": CAPACITY} for each in (hall, ticket)])
+        yield System(
+            frontends_of(shop)[0],
+            token_to_send(folder.sell_token_file),
+            [each.pid for each in shop.members()],
+            partial(_sold_in_store, client),
+            partial(epoch_sum, shop),
+        )
+
+
+def _sold_in_store(client: Client) -> dict[str, int]:
+    items = {name: client.lookup(name, deadline_s=TIMEOUT_S) for name in (HALL, TICKET)}
+    return {name: CAPACITY - item.stock - item.held for name, item in items.items()}
+
+
+@contextmanager
+def postgres(bin_dir: Path, options: Options, disks: CloudDisks) -> Iterator[System]:
+    """Three nodes with quorum commit and the earlier orders, behind the tuned application."""
+    nodes = rivals.Nodes(disks.root, bin_dir, disks.prefix(), sql.SETTINGS)
+    for name in NODES:
+        path = disks.mount(disks.root / name, options.volume_gib).path
+        shutil.chown(path, disks.root.stat().st_uid)
+        path.chmod(0o700)
+    # Further connections would only compete for the same rows.
+    pool = min(max(options.stock_rows, MIN_HOLD_CONNECTIONS), MAX_HOLD_CONNECTIONS)
+    with (
+        nodes.group(
+            NODES[0], NODES[1:], sql.schema(options.orders, options.stock_rows)
+        ) as database,
+        _tuned_server.serve(database, **{sql.HOLD_CONNECTIONS: str(pool)}) as (address, app),
+    ):
+        query = partial(nodes.query, nodes.port(NODES[0]))
+        query("VACUUM (FREEZE, ANALYZE)")
+        for name in NODES:
+            nodes.query(nodes.port(name), "CHECKPOINT")
+            wait_until(
+                lambda: int(query(sql.CURRENT_STANDBYS)) == len(rivals.STANDBYS),
+                READY_S,
+                "both standbys are in the quorum and have caught up",
+            )
+
+        def sold() -> dict[str, int]:
+            rows = (line.split("|") for line in query(sql.SOLD).splitlines())
+            return {item: int(units) for item, units in rows}
+
+        yield System(address, random_key(), [app, *map(nodes.pid, NODES)], sold)

@@ -1,0 +1,27 @@
+"""Runs the tuned baseline's application under uvicorn."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from emporium.lab.bench import rivals, tuned_app
+from emporium.local.layout import HOST
+from emporium.local.ports import free_base
+
+
+@contextmanager
+def serve(database: str, **environment: str) -> Iterator[tuple[str, int]]:
+    """Yields the address and the process id. Raises LocalError."""
+    port = free_base(HOST, (0,))
+    factory = f"{tuned_app.__name__}:{tuned_app.TunedApp.__name__}"
+    command = (
+        *(sys.executable, "-m", "uvicorn", "--factory", factory),
+        *("--host", HOST, "--port", str(port), "--loop", "uvloop", "--http", "httptools"),
+        *("--lifespan", "on", "--no-access-log", "--log-level", "warning"),
+        *("--timeout-keep-alive", "75"),  # as in the store
+    )
+    with rivals.background(*command, **environment, **{tuned_app.DATABASE: database}) as pid:
+        rivals.wait_until_serving(port)
+        yield f"{HOST}:{port}", pid

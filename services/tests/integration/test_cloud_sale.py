@@ -1,0 +1,22 @@
+"""The benchmark's sale against a real store, on ordinary directories."""
+
+from dataclasses import replace
+from functools import partial
+
+import pytest
+
+from emporium.lab.bench._cloud_disks import disks
+from emporium.lab.bench._cloud_sale import comparison, systems
+from emporium.lab.bench._cloud_sale.workload import QUICK, RATE
+
+
+@pytest.mark.acceptance
+def test_a_generated_store_sells_the_units_of_its_checkouts(tmp_path, monkeypatch):
+    """The sale runs in a store with earlier orders, even if the disks cannot be limited."""
+    monkeypatch.setattr(disks, "LINUX", False)
+    options = replace(QUICK, orders=150, warm_up_seconds=0, steady_seconds=1, peak_seconds=1)
+    systems.ensure_earlier_store(tmp_path / "earlier", options.orders, print)
+    run = comparison.run_one(partial(systems.store, tmp_path / "earlier"), options, print)
+    assert run.checkouts > RATE
+    assert run.units_match()
+    assert run.disks.problems
