@@ -22,6 +22,7 @@ from typing import Final
 import psutil
 
 import emporium
+from emporium.client.http_client import Client, NoAnswerError, StoreError
 from emporium.contracts.roles import GROUPS
 from emporium.lab.bench import _call_probe, systems_under_test, wrk, wrk_workloads
 from emporium.lab.bench.failover import primary
@@ -47,6 +48,17 @@ class Load:
     clients: int
     seconds: int
     cache_mode: str
+    rate: int = 0
+
+    def warm_up(self, cluster: LocalCluster, seconds: int) -> None:
+        """Create the workload's items, and run it. Raises LocalError."""
+        if self.workload.items:
+            with Client(cluster.frontends(), token=cluster.operator_token(), direct=True) as client:
+                try:
+                    client.create_items(self.workload.items)
+                except (NoAnswerError, StoreError) as error:
+                    raise LocalError(f"cannot create the workload's items: {error}") from None
+        self.run(cluster, seconds)
 
     def run(self, cluster: LocalCluster, seconds: int) -> wrk.WrkResult:
         """For an idle store, a second counts as an operation. Raises LocalError."""
@@ -55,7 +67,7 @@ class Load:
             return wrk.WrkResult(seconds, seconds, 0, 0)
         address = systems_under_test.frontends_of(cluster)[0]
         token = token_to_send(cluster.folder.sell_token_file)
-        return wrk.run(address, self.workload, self.clients, seconds, token=token)
+        return wrk.run(address, self.workload, self.clients, seconds, token=token, rate=self.rate)
 
 
 def worker(cluster: LocalCluster, name: str) -> int:
@@ -149,7 +161,7 @@ def _when_ready(folder: StoreFolder, process: subprocess.Popen[bytes]) -> LocalC
 
 
 def _count(cluster: LocalCluster, directory: Path, load: Load) -> Calls:
-    load.run(cluster, WARM_S)
+    load.warm_up(cluster, WARM_S)
     roles = _roles(cluster)
     before = _counts(roles, directory)
     result = load.run(cluster, load.seconds)

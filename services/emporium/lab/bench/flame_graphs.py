@@ -22,7 +22,11 @@ from emporium.local.layout import CACHE_MODES
 PROFILER = "py-spy"
 SAMPLES_A_SECOND = 250
 WARM_S = 3
-_WORKLOADS = {"order": wrk_workloads.ORDER, "hold": wrk_workloads.HOLD_AND_CONFIRM}
+_WORKLOADS = {
+    "order": wrk_workloads.ORDER,
+    "hold": wrk_workloads.HOLD_AND_CONFIRM,
+    "checkout": wrk_workloads.CHECKOUT,
+}
 
 
 def _record(pid: int, seconds: int, path: Path) -> subprocess.Popen[bytes]:
@@ -36,7 +40,7 @@ def _profile(load: Load, output: Path) -> int:
     """Record the graphs and return the exit code. Raises LocalError."""
     output.mkdir(parents=True, exist_ok=True)
     with systems_under_test.store(3, load.cache_mode, items=wrk_workloads.ITEMS_FILE) as cluster:
-        load.run(cluster, WARM_S)
+        load.warm_up(cluster, WARM_S)
         names = {member.role: member.name for member in cluster.members()}
         names |= {role: primary(cluster, role) for role in GROUPS}
         paths = {name: output / f"flame-{role}.svg" for role, name in names.items()}
@@ -70,7 +74,11 @@ def main() -> int:
         "--workload",
         choices=_WORKLOADS,
         default="order",
-        help="plain orders, or holds with confirmations (default: order)",
+        help="plain orders, holds with confirmations, or such holds with a customer and a shared"
+        " hall (default: order)",
+    )
+    parser.add_argument(
+        "--rate", type=int, default=0, help="orders per second of all clients (default: no limit)"
     )
     parser.add_argument(
         "--clients", type=int, default=1, help="concurrent clients; 0 for none (default: 1)"
@@ -86,9 +94,13 @@ def main() -> int:
     )
     arguments = parser.parse_args()
     load = Load(
-        _WORKLOADS[arguments.workload], arguments.clients, arguments.seconds, arguments.cache
+        _WORKLOADS[arguments.workload],
+        arguments.clients,
+        arguments.seconds,
+        arguments.cache,
+        arguments.rate,
     )
-    for name, least in ("clients", 0), ("seconds", 1):
+    for name, least in ("clients", 0), ("seconds", 1), ("rate", 0):
         if (value := getattr(load, name)) < least:
             parser.error(f"--{name} must be at least {least}, not {value}")
     if arguments.output.is_file():

@@ -23,9 +23,10 @@ TIMEOUT_S = 30
 _MARKER = "totals: "
 
 # A workload that needs several requests per operation counts operations in the global `completed`.
-# Error responses that it counts in `expected_errors` are not failures.
+# Error responses that it counts in `expected_errors` are not failures. It adds to `follow_ups` for
+# each later request of an operation, which a fixed rate does not delay.
 _PRELUDE = """
-local key_prefix, key_count, worker = "", 0, nil
+local key_prefix, key_count, worker, follow_ups = "", 0, nil, 0
 
 function setup(thread) worker = thread end
 function init(arguments) key_prefix = arguments[1] end
@@ -43,6 +44,24 @@ function done(summary, latency)
     summary.duration, summary.requests, errors.status - (worker:get("expected_errors") or 0),
     errors.connect + errors.read + errors.write + errors.timeout,
     latency:percentile(99), tostring(worker:get("completed") or "null")))
+end
+"""
+
+# Each free connection waits for the next start that no other connection has taken.
+_PACING = """
+local ffi = require("ffi")
+ffi.cdef("int clock_gettime(int clock, long *time);")
+local time, start_ms = ffi.new("long[2]"), nil
+
+function delay()
+  if follow_ups > 0 then
+    follow_ups = follow_ups - 1
+    return 0
+  end
+  ffi.C.clock_gettime(%d, time)
+  local now_ms = tonumber(time[0]) * 1e3 + tonumber(time[1]) / 1e6
+  start_ms = (start_ms or now_ms) + 1e3 / %d
+  return math.max(0, start_ms - now_ms)
 end
 """
 
@@ -80,8 +99,10 @@ def run(
     scheme: str = "http",
     *,
     token: str = "",
+    rate: int = 0,
 ) -> WrkResult:
-    """Load `address` from one thread with `clients` connections. Raises LocalError."""
+    """Load `address` from one thread with `clients` connections. A `rate` limits the operations
+    per second. Raises LocalError."""
     # Keys ascend within and across runs, which is the best case for a B-tree index.
     key_prefix = f"k{time.time_ns()}{secrets.token_hex(5)}"
     options = ("-t1", f"-c{clients}", f"-d{seconds}s", f"--timeout={TIMEOUT_S}s")
@@ -89,6 +110,8 @@ def run(
     with tempfile.NamedTemporaryFile("w", encoding="utf-8", suffix=".lua") as script:
         script.write(f"local bearer = {json.dumps(f'Bearer {token}') if token else 'nil'}\n")
         script.write(_PRELUDE + workload.script)
+        if rate:
+            script.write(_PACING % (time.CLOCK_MONOTONIC, rate))
         script.flush()
         try:
             done = subprocess.run(

@@ -1,6 +1,7 @@
 """The requests that wrk sends, as Lua scripts, and the items that they order.
 
-`wrk.run` defines `next_key()` and `bearer` for the scripts. All systems receive the same requests.
+`wrk.run` defines `next_key()`, `bearer` and `follow_ups` for the scripts. All systems receive
+the same requests.
 """
 
 from __future__ import annotations
@@ -17,10 +18,12 @@ CART_LINES = 10
 
 @dataclass(frozen=True, slots=True)
 class Workload:
-    """A Lua script for wrk. Without a `request` function, wrk repeats a GET of `path`."""
+    """A Lua script for wrk. Without a `request` function, wrk repeats a GET of `path`.
+    `items` must be created through the API first."""
 
     script: str
     path: str = "/"
+    items: tuple[dict[str, object], ...] = ()
 
 
 _ORDERING = f"""
@@ -63,25 +66,46 @@ end
 
 # wrk has no state per connection, so the next free connection confirms each hold. Like a backend,
 # it sends the sell token: a confirmation by key alone would write an audit line.
-_HOLD = """
+_CONFIRMING = """
 local confirmations = {}
 completed = 0
 
-function request()
-  if #confirmations > 0 then return table.remove(confirmations, 1) end
-  local body = '{"lines":[{"item":"%d","quantity":1}],"hold_seconds":3600}'
-  return post("/v1/orders", next_key(), body:format(next_item()))
-end
+function request() return table.remove(confirmations, 1) or hold() end
 
 function response(status, headers, body)
   if status == 201 then
-    local path = "/v1/orders/" .. body:match('"number": ?(%d+)') .. "/confirm"
-    table.insert(confirmations, post(path, body:match('"request_id": ?"([^"]+)"'), "{}", bearer))
+    local number, key = body:match('"number": ?(%d+)'), body:match('"request_id": ?"([^"]+)"')
+    table.insert(confirmations, post(confirm_path:format(number, key), key, "{}", bearer))
+    follow_ups = follow_ups + 1
   elseif status == 200 and body:match('"state": ?"confirmed"') then
     completed = completed + 1
   end
 end
 """
+
+_HOLD = """
+local confirm_path = "/v1/orders/%s/confirm"
+
+local function hold()
+  local body = '{"lines":[{"item":"%d","quantity":1}],"hold_seconds":3600}'
+  return post("/v1/orders", next_key(), body:format(next_item()))
+end
+"""
+
+# As in the guide to a ticket sale: a random key, a new customer, and a hall with a limit.
+_CHECKOUT = """
+local confirm_path, random = "/v1/orders/%s/confirm?request_id=%s", io.open("/dev/urandom", "rb")
+
+local function hold()
+  local key = ("%02x"):rep(16):format(random:read(16):byte(1, 16))
+  local body = '{"lines":[{"item":"ticket","quantity":2}],"hold_seconds":600,"customer":"%s"}'
+  return post("/v1/orders", key, body:format(key:reverse()), bearer)
+end
+"""
+_EVENT = (
+    {"item": "hall", "price": 0, "capacity": STOCK, "limit_per_customer": 4},
+    {"item": "ticket", "price": 100, "capacity": STOCK, "uses": {"hall": 1}},
+)
 
 _CUSTOMER_HOLD = """
 function request()
@@ -104,6 +128,7 @@ SOLD_OUT = Workload(_ORDERING + _REJECTED)
 ORDER = Workload(_ORDERING + "function request() return purchase(next_item()) end")
 HOT_ORDER = Workload(_ORDERING + "function request() return purchase(1) end")
 CART = Workload(_ORDERING + _CART)
-HOLD_AND_CONFIRM = Workload(_ORDERING + _HOLD)
+HOLD_AND_CONFIRM = Workload(_ORDERING + _HOLD + _CONFIRMING)
+CHECKOUT = Workload(_ORDERING + _CHECKOUT + _CONFIRMING, items=_EVENT)
 CUSTOMER_HOLD = Workload(_ORDERING + _CUSTOMER_HOLD)
 READ = Workload("", "/v1/items/3")
