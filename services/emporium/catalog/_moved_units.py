@@ -29,11 +29,11 @@ class MovedUnits:
         self._doubled_by: dict[str, dict[str, int]] = {}
 
     def __getitem__(self, name: str) -> int:
-        return self._net[name] - self._doubled[name]
+        return self._net.get(name, 0) - self._doubled.get(name, 0)
 
     def __contains__(self, name: str) -> bool:
         """Whether any order has moved into or out of the item, even if they cancel out."""
-        return bool(self._balance_counts[name] or self[name])
+        return bool(self._balance_counts.get(name) or self[name])
 
     def update(self, name: str, former: ItemAttributes, new: ItemAttributes) -> None:
         """Note that an item has got `new` attributes."""

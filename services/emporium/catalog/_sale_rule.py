@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from typing import Final
 
 from msgspec import Struct
 
@@ -38,8 +37,6 @@ from emporium.contracts.shop_requests import (
 )
 from emporium.ledger.order_book import OrderBook
 from emporium.ledger.records import order_change_of
-
-_NO_USES: Final[Sequence[Use]] = ()
 
 
 class Predecessor:
@@ -104,16 +101,13 @@ class SaleRule:
         ordered = needed = shop_limits.summed(cart.lines)
         replaces = 0 if type(cart) is PlaceOrder else later_of(cart).replaces
         old = self._predecessor(replaces, stamp) if replaces else None
-        uses = _NO_USES
+        uses: list[Use] = []
         if old or self._inventory.use_counts:
-            uses = [
-                (name, used, units * quantity)
-                for name, quantity in ordered.items()
-                for used, units in self._uses(name, quantity, old)
-            ]
             needed = dict(ordered)
-            for _, used, units in uses:
-                needed[used] = needed.get(used, 0) + units
+            for name, quantity in ordered.items():
+                for used, units in self._uses(name, quantity, old):
+                    uses.append((name, used, units * quantity))
+                    needed[used] = needed.get(used, 0) + units * quantity
         customer = cart.customer or (old.order.customer if old else "")
         return Basket(stamp, customer, ordered, needed, uses, replaces, old)
 
@@ -178,15 +172,18 @@ class SaleRule:
         return len(self._holds) - bool(old and old.order.state == HELD)
 
     def _owned(self, basket: Basket) -> dict[str, int]:
-        """The customer's units of the limited items. The ledger's totals do not follow seats that
+        """The customer's units, if an item is limited. The ledger's totals do not follow seats that
         have moved, so those are counted from the customer's orders, if these are few enough."""
-        inventory = self._inventory
-        items = map(inventory.get, basket.needed)
-        limited = [item.item for item in items if item is not None and item.limit_per_customer]
+        inventory, limited, rooms = self._inventory, False, []
+        for name in basket.needed:
+            item = inventory.get(name)
+            if item is not None and item.limit_per_customer:
+                limited = True
+                if item.attributes.capacity is not None and name in inventory.moved:
+                    rooms.append(name)
         if not limited:
             return {}
-        owned = self._book.customer_units(basket.customer, limited)
-        rooms = [name for name in limited if name in inventory.moved and self._has_capacity(name)]
+        owned = self._book.customer_units(basket.customer, basket.needed)  # placing needs them all
         if rooms:
             lines = self._book.live_lines(basket.customer, shop_limits.MAX_RECOUNTED_LINES)
             if lines is not None:

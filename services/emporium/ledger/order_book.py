@@ -174,7 +174,9 @@ class OrderBook:
         the ledger must call `update_units`."""
         if not customer:
             return dict.fromkeys(items, 0)
-        units = {item: self._units.get((customer, item), -1) for item in items}
+        units = {}
+        for item in items:
+            units[item] = self._units.get((customer, item), -1)
         if -1 in units.values():
             stored = self._stored_units(customer, [item for item in units if units[item] < 0])
             self.update_units(customer, stored)
@@ -193,11 +195,17 @@ class OrderBook:
             self._stating.pop(self._units.popitem(last=False)[0], None)
 
     def prefetch_units(self, wanted: Iterable[tuple[str, str]]) -> None:
-        """Cache with one query which of these customers have never ordered the item."""
+        """Cache which of these customers have never ordered the item. Most have no order at all,
+        which one lookup shows for all of their items."""
         if missing := [each for each in wanted if each not in self._units]:
-            found = self._ledger.rows.matching_each([_units_key(*each) for each in missing])
-            new = [not any(numbers) for numbers in found]
-            self._units.update(dict.fromkeys(compress(missing, new), 0))
+            rows, customers = self._ledger.rows, dict(missing)
+            found = rows.matching_each([*map(event_keys.of_customer, customers)])
+            if returning := set(compress(customers, map(any, found))):
+                unsure = [each for each in missing if each[0] in returning]
+                found = rows.matching_each([_units_key(*each) for each in unsure])
+                ordered = set(compress(unsure, map(any, found)))
+                missing = [each for each in missing if each not in ordered]
+            self._units.update(dict.fromkeys(missing, 0))
             self._evict()
 
     def release_units(
@@ -265,7 +273,7 @@ class OrderBook:
         return units
 
     def _stored_units(self, customer: str, items: list[str]) -> dict[str, int]:
-        if not any(self._ledger.rows.matching_numbers(event_keys.of_customer(customer))):
+        if not any(*self._ledger.rows.matching_each([event_keys.of_customer(customer)])):
             return dict.fromkeys(items, 0)
         units = self._current_units(self._stated_after({(customer, item): 0 for item in items}))
         return {item: units.get((customer, item), 0) for item in items}

@@ -37,6 +37,8 @@ def test_only_units_without_a_later_change_are_cached(tmp_path):
     book = OrderBook(ledger)
     book.prefetch_units([(each, "a") for each in (*CUSTOMERS, "new")])
     assert list(book._units) == [("new", "a")]
+    book.prefetch_units([("c1", "a"), ("c1", "b")])
+    assert list(book._units)[1:] == [("c1", "b")]
     assert {each: book.customer_units(each, ["a"])["a"] for each in CUSTOMERS} == units
     firsts = {row: ledger.record(row).change for row in range(1, len(CUSTOMERS) + 1)}
     newest = {each.change.customer: each.number for each in ledger.after(0, 999, 999)}

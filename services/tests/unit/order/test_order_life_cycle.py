@@ -19,8 +19,10 @@ from emporium.contracts.order_requests import (
     ReadOrder,
 )
 from emporium.contracts.shop_requests import Rejection
+from emporium.ledger.event_keys import of_customer
 from emporium.replication import wire
 from emporium.replication.effects import Persist
+from emporium.replication.rows import Rows
 from emporium.storage.journal import Journal
 from tests.support.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 
@@ -53,6 +55,18 @@ def test_only_existing_purchases_can_be_cancelled(store):
     store.ask(purchase(side="sell"))
     assert (store.ask(cancel(1)).order.state, store.units("a")) == ("confirmed", (6, 0))
     assert store.ask(cancel(2)) == OrderMissing(2)
+
+
+@pytest.mark.parametrize("customers", ["c", "cde"])
+def test_a_new_customer_takes_one_index_lookup(store, monkeypatch, customers):
+    """It serves the limited and the other items, for a lone cart and for a batch."""
+    store.operate(edit("a", limit_per_customer=2))
+    store.operate(edit("b", restock=2))
+    asked = []
+    monkeypatch.setattr(Rows, "matching_numbers", lambda _, key, **__: asked.append(key) or ())
+    replies = store.race(*(cart(("a", 1), ("b", 1), customer=each) for each in customers))
+    assert [reply.order.customer for reply in replies] == list(customers)
+    assert asked == [of_customer(each) for each in customers]
 
 
 def test_the_limit_counts_held_units_and_earlier_orders(store):
