@@ -16,6 +16,7 @@ from emporium.replication.effects import Answer
 MIN_INTERVAL_MS: Final = 20.0
 """Between two scans, so that holds with close expiry times share an entry."""
 _ENTRY_LINES: Final = 256
+_SAMPLE_MS: Final = 100.0  # reading log time compares all voters' clocks, too much for every step
 
 
 class Expirer:
@@ -26,7 +27,8 @@ class Expirer:
         self.due = math.inf
         self.expired = 0
         self._state, self._pending = state, pending
-        self._not_before = -math.inf
+        self._not_before = self._sample_at = -math.inf
+        self._ahead_ms = 0.0  # log time minus `now`
 
     def tick(self, context: Context) -> None:
         """Start expiring if a hold has run out."""
@@ -34,7 +36,9 @@ class Expirer:
         if not context.leading or not holds:
             self.due = math.inf
             return
-        self.due = max(context.now + (holds.earliest - context.clock), self._not_before)
+        if context.now >= self._sample_at:
+            self._sample_at, self._ahead_ms = context.now + _SAMPLE_MS, context.clock - context.now
+        self.due = max(holds.earliest - self._ahead_ms, self._not_before)
         if self.due <= context.now:
             self.due = self._not_before = math.inf
             self._pending.run(context, self._expire(context), math.inf)

@@ -27,6 +27,7 @@ from emporium.net.faults import FaultTable
 from emporium.net.frames import Answered, Ask, FrameError, Peer
 from emporium.ops.clock import SYSTEM
 from emporium.ops.telemetry import logs
+from emporium.replication.wire import NEWEST_MESSAGE_VERSION
 
 RECEIVE_BYTES = 64 * 1024
 QUEUE_FRAMES = 4_096
@@ -204,7 +205,7 @@ class Stream:
 
     def _fenced(self) -> bool:
         """Close the stream if the feature level has risen past its version since the handshake."""
-        if self.version >= self._min_version():
+        if self.version == NEWEST_MESSAGE_VERSION or self.version >= self._min_version():
             return False
         self.close("the peer does not support the store's feature level")
         return True

@@ -150,7 +150,7 @@ class Timed:
     stopwatch: Callable[[], float]  # ms
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class HeldMessage:
     """A message to a replica of another group, by role and id."""
 

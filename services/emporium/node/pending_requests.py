@@ -52,9 +52,10 @@ class CorrelationId:
 
 
 # --- what a handler yields ---
+# The classes that every order needs are not frozen, which would take four times as long to create.
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class CommitCommand:
     """Append `command` to the log. Answer: an `Answer`, when it is applied or has failed. `keys`:
     see `effects.Propose`."""
@@ -88,7 +89,7 @@ class WaitForStep:
     until: float
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class JoinWaiters:
     """Wait among `waiters` until the service resumes them. Answer: what it resumes them with; None
     at the deadline, when the request is no longer among them."""
@@ -96,7 +97,7 @@ class JoinWaiters:
     waiters: list[CorrelationId]
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class HeldReply:
     """What a handler returns: the reply, which leaves when `index` is visible. `timings`: see
     `effects.Reply`."""

@@ -58,6 +58,7 @@ def test_exactly_one_of_confirmation_and_expiry_wins(store, ms, state, stock):
     """See fossasia/eventyay#1359. Both commands are proposed before either is applied."""
     store.ask(cart(("b", 1), hold_seconds=1))
     store.catalog.context.clock += ms
+    store.catalog.context.now += ms
     store.orders.ask(confirm(1), "confirm")
     store.catalog.receive(*(each.message for each in store.orders.context.take_pushes()))
     store.catalog.wait(1)
