@@ -5,26 +5,33 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from functools import lru_cache
 from itertools import filterfalse
+from operator import attrgetter
 
 from emporium.catalog.inventory import Item
 from emporium.contracts.cache_requests import LISTS, item_key, topic_key
 
+_FEW_ITEMS = 4  # orders repeat such combinations, as of a ticket and its hall
+_id_and_topic = attrgetter("item", "topic")
+
 
 def list_keys(items: Sequence[Item]) -> tuple[str, ...]:
     """The keys of the lists that contain the items."""
-    return (*dict.fromkeys([topic_key(item.topic) for item in items]), LISTS) if items else ()
+    return cache_keys(items)[len(items) :]
 
 
 def cache_keys(items: Sequence[Item]) -> tuple[str, ...]:
     """The keys of the items and of their lists."""
-    if len(items) == 1:  # most orders
-        return _keys_of(items[0].item, items[0].topic)
-    return (*[item_key(item.item) for item in items], *list_keys(items))
+    return (_cached_keys if len(items) <= _FEW_ITEMS else _keys)(*map(_id_and_topic, items))
 
 
-@lru_cache(1_024)
-def _keys_of(item: str, topic: str) -> tuple[str, ...]:
-    return item_key(item), topic_key(topic), LISTS
+def _keys(*items: tuple[str, str]) -> tuple[str, ...]:
+    if not items:
+        return ()
+    ids, topics = zip(*items, strict=True)
+    return (*map(item_key, ids), *map(topic_key, dict.fromkeys(topics)), LISTS)
+
+
+_cached_keys = lru_cache(1_024)(_keys)
 
 
 def merged(keys: Iterable[str]) -> tuple[str, ...]:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import hmac
 from collections.abc import Callable, Iterable
 from functools import lru_cache
+from operator import attrgetter
 from typing import Final, Literal, cast
 
 from msgspec.structs import replace
@@ -61,6 +62,7 @@ MAX_EXPIRED_LINES: Final = 256
 _BATCHED_LINES: Final = 16  # a larger hold expires in a row of its own
 _FEW_LINES: Final = 4  # for more, one lookup of the customer is cheaper than one for each line
 
+_ITEM: Final = attrgetter("item")
 _Append = Callable[[int, int, OrderChange, str, str], LedgerRecord]
 _item_updated = lru_cache(1_024)(ItemUpdated)  # most sales of an item log the same fact
 
@@ -164,8 +166,12 @@ class Ordering:
 
     def line_count(self, number: int) -> int:
         """The number of lines of an order; 1 if there is no such order."""
+        return len(self.items_of(number)) or 1
+
+    def items_of(self, number: int) -> tuple[str, ...]:
+        """The items whose stock an order has moved; none if there is no such order."""
         placed = self.book.placement(number)
-        return 1 if placed is None else len(order_change_of(placed).lines)
+        return () if placed is None else tuple(map(_ITEM, order_change_of(placed).lines))
 
     def _can_change(self, result: OrderResult, request: SettleOrder) -> bool:
         state = result.order.state
@@ -271,10 +277,12 @@ class Ordering:
         """The lines of the next event, which adds `sign` times their quantities."""
         if not customer:
             return tuple(lines)
-        owned = self.book.customer_units(customer, [line.item for line in lines])
-        units = {line.item: owned[line.item] + sign * line.quantity for line in lines}
+        units, counted = self.book.customer_units(customer, map(_ITEM, lines)), []
+        for line in lines:
+            units[line.item] += sign * line.quantity
+            counted.append(Line(line.item, line.quantity, line.price, units[line.item]))
         self.book.update_units(customer, units)
-        return tuple([replace(line, customer_units=units[line.item]) for line in lines])
+        return tuple(counted)
 
     def _allocate(self, change: OrderChange) -> tuple[ItemUpdated, ...]:
         added = move_stock(self._inventory, self._holds, change, self._ledger.shifts.current)

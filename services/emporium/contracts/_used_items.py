@@ -32,24 +32,27 @@ def uses_of(change: OrderChange) -> list[Use]:
 
 def used_lines(change: OrderChange) -> list[Line]:
     """A line without a price for each used item."""
-    return [Line(item, units, 0) for item, units in _used_units(change).items()]
+    used: dict[str, int] = {}
+    for _, item, units in uses_of(change):
+        used[item] = used.get(item, 0) + units
+    return [Line(item, units, 0) for item, units in used.items()]
+
+
+def ordered_lines(change: OrderChange) -> tuple[Line, ...]:
+    """The event's lines without the used units."""
+    if type(change) is not _ExtendedOrderChange:
+        return change.lines
+    lines: list[Line | None] = [*change.lines]
+    for _, at, units in change.attributes.used:
+        if line := lines[at]:
+            left = line.quantity - units
+            lines[at] = replace(line, quantity=left) if left else None
+    return tuple(filter(None, lines))
 
 
 def as_ordered(change: OrderChange) -> OrderChange:
     """The event without the used units."""
     if type(change) is not _ExtendedOrderChange or not change.attributes.used:
         return change
-    used = _used_units(change)
-    lines = [
-        replace(line, quantity=line.quantity - used[line.item]) if line.item in used else line
-        for line in change.lines
-        if line.quantity != used.get(line.item)
-    ]
-    return extended(replace(change, lines=tuple(lines)), replace(change.attributes, used=()))
-
-
-def _used_units(change: OrderChange) -> dict[str, int]:
-    used: dict[str, int] = {}
-    for _, item, units in uses_of(change):
-        used[item] = used.get(item, 0) + units
-    return used
+    lines = ordered_lines(change)
+    return extended(replace(change, lines=lines), replace(change.attributes, used=()))

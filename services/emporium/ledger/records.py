@@ -10,8 +10,8 @@ from typing import Final, Literal, cast
 
 import msgspec
 
-from emporium.contracts._extended import extended, extension, later_of
-from emporium.contracts._used_items import as_ordered
+from emporium.contracts._extended import extended, later_of
+from emporium.contracts._used_items import ordered_lines
 from emporium.contracts.catalog_requests import LedgerRecord, Order, Sale
 from emporium.contracts.events import (
     CONFIRMED,
@@ -65,10 +65,15 @@ def order_count(record: LedgerRecord) -> int:
 
 def order_of(placed: LedgerRecord, state: OrderStatus | None = None) -> Order:
     """The order that a record placed, in `state` or else in its initial state."""
-    change = as_ordered(order_change_of(placed))
-    details = (change.lines, change.customer, state or change.state, change.expires_at)
-    order = Order(*_sale_fields(placed, change), *details, bool(_stored_fingerprint(placed)))
-    return order if type(change) is OrderChange else extended(order, extension(change))
+    change = order_change_of(placed)
+    lines = ordered_lines(change)
+    details = (lines, change.customer, state or change.state, change.expires_at)
+    order = Order(
+        *_sale_fields(placed, change, lines[0]), *details, bool(_stored_fingerprint(placed))
+    )
+    if type(change) is OrderChange:
+        return order
+    return extended(order, msgspec.structs.replace(later_of(change), used=()))
 
 
 def sale_of(placed: LedgerRecord) -> Sale:
@@ -77,13 +82,13 @@ def sale_of(placed: LedgerRecord) -> Sale:
         return placed
     if placed.fingerprint:
         return order_of(placed)
-    return Sale(*_sale_fields(placed, order_change_of(placed)))  # one line cannot use itself
+    change = order_change_of(placed)
+    return Sale(*_sale_fields(placed, change, change.lines[0]))  # one line cannot use itself
 
 
 def _sale_fields(
-    placed: LedgerRecord, change: OrderChange
+    placed: LedgerRecord, change: OrderChange, line: Line
 ) -> tuple[int, str, str, int, str, int, int, str]:
-    line = change.lines[0]
     key, stamp, chain = placed.request_id, placed.stamp, placed.chain
     return (change.number, key, line.item, line.quantity, change.side, line.price, stamp, chain)
 
