@@ -49,6 +49,11 @@ class Holds:
         page = self._pages.get(order // PAGE_ORDERS) if isinstance(order, int) else None
         return page is not None and order in page.expiry
 
+    def open_at(self, order: int, stamp: int) -> bool:
+        """Whether the order is an open hold that has not run out at this log time."""
+        page = self._pages.get(order // PAGE_ORDERS)
+        return page is not None and page.expiry.get(order, stamp) > stamp
+
     def add(self, order: int, expires_at: int) -> None:
         """Open a hold whose order number is the highest so far."""
         number = order // PAGE_ORDERS

@@ -30,14 +30,20 @@ MAX_BATCH_LINES: Final = 256
 """Bounds the step that applies an entry. A larger cart is an entry of its own."""
 
 Propose = Callable[[object, Sequence[str]], Generator[Need, Any, fx.Answer]]
-"""Commits a command, and invalidates the cache entries of the given items meanwhile."""
+"""Commits a command, and invalidates the given cache entries meanwhile."""
 
 
 class OrderBatcher:
     """The commands that wait at a leader."""
 
-    def __init__(self, pending: PendingRequests, propose: Propose) -> None:
-        self._pending, self._propose = pending, propose
+    def __init__(
+        self,
+        pending: PendingRequests,
+        propose: Propose,
+        keys_of: Callable[[Sequence[str]], Sequence[str]] = tuple,
+    ) -> None:
+        """`keys_of` gives the cache entries for the items of an order, when it is proposed."""
+        self._pending, self._propose, self._keys_of = pending, propose, keys_of
         self._waiting: deque[QueuedOrder] = deque()
         self.open = 0  # commands without an answer
         self._lines = 0
@@ -110,11 +116,11 @@ class OrderBatcher:
     def _commit(self, context: Context, batch: list[QueuedOrder]) -> Background:
         commands = tuple([each.command for each in batch])
         expected = [each.items for each in batch]
-        items = list(chain.from_iterable(expected)) if all(expected) else []
         self._uncommitted += 1
         try:
             command = OrderBatch(commands) if batch[1:] else commands[0]
-            answer = yield from self._propose(command, items)
+            keys = [*chain.from_iterable(map(self._keys_of, expected))] if all(expected) else []
+            answer = yield from self._propose(command, keys)
         except Exception as error:  # noqa: BLE001 (reported or raised)
             answer = fx.Answer(None, fx.DONE, 0, self._pending.failed(context, error).payload)
         self._uncommitted -= 1

@@ -165,7 +165,7 @@ class Ordering:
         return placed if matches and (not request.carts_only or is_cart(order_of(placed))) else None
 
     def line_count(self, number: int) -> int:
-        """The number of lines of an order; 1 if there is no such order."""
+        """The number of lines of an order; 1 if there is none. Kept for earlier programs."""
         return len(self.items_of(number)) or 1
 
     def items_of(self, number: int) -> tuple[str, ...]:

@@ -152,7 +152,7 @@ class CatalogService:
         self._shares = Shares(10 * shop_limits.MAX_CREATED_ITEMS)
         self._orders_seen = 0
         self._pending = PendingRequests(OPEN_LIMIT, self._shares)
-        self._batcher = OrderBatcher(self._pending, self._propose)
+        self._batcher = OrderBatcher(self._pending, self._propose, self._keys_of)
         self._stop = SalesStop(state, self._pending)
         self._feed = LedgerFeed()
         self._push_clock = 0  # the group's time, computed once for all messages of a push
@@ -329,9 +329,15 @@ class CatalogService:
         command = shop.OrderCommand(submitted, self._stamp(context))
         if isinstance(request, shop.PlaceOrder):
             return self._place(context, attempt, command, request, BUY)
-        lines = self.state.ordering.line_count(request.number)
+        items = self.state.ordering.items_of(request.number)
+        # A release can change other items too. A hold that outlasts the attempt cannot expire by
+        # it, because the attempt would be fenced first (PROTOCOL 4.3).
+        is_open = self.state.holds.open_at(request.number, submitted.deadline_stamp)
+        sure = items if is_open and request.state == CONFIRMED else ()
         done = partial(self._settlement_done, attempt)
-        self._commit_order(context, QueuedOrder(command, lines, (), attempt.deadline, done))
+        self._commit_order(
+            context, QueuedOrder(command, len(items) or 1, sure, attempt.deadline, done)
+        )
         return None
 
     def _settlement_done(
@@ -470,7 +476,7 @@ class CatalogService:
             return HeldReply(problem)
         return self._known(context, change) or self._commit(
             *(context, Change(change, self._stamp(context)), change.request_id),
-            (change.item,),
+            self.state.copies_of(change.item),
         )
 
     def _reset_clock(self, context: Context, request: Request) -> HeldReply | Steps:
@@ -501,10 +507,10 @@ class CatalogService:
         return None if known is None else HeldReply(known, self._repeat_index(context))
 
     def _commit(
-        self, context: Context, command: object, request_id: str, items: Sequence[str] = ()
+        self, context: Context, command: object, request_id: str, keys: Sequence[str] = ()
     ) -> Steps:
-        """Commit a command and reply with what `apply` decided. `items`: see `_propose`."""
-        return self._reply(context, (yield from self._propose(command, items)), request_id)
+        """Commit a command and reply with what `apply` decided. `keys`: see `_propose`."""
+        return self._reply(context, (yield from self._propose(command, keys)), request_id)
 
     def _commit_order(self, context: Context, order: QueuedOrder) -> None:
         if self.state.level < shop.BATCH_LEVEL:
@@ -512,8 +518,11 @@ class CatalogService:
         else:
             self._batcher.add(order)
 
-    def _propose(self, command: object, items: Sequence[str]) -> Generator[Need, Any, Answer]:
-        """Commit a command, and meanwhile invalidate the cache entries of `items`."""
+    def _keys_of(self, items: Sequence[str]) -> Sequence[str]:
+        return [*dict.fromkeys(chain.from_iterable(map(self.state.copies_of, items)))]
+
+    def _propose(self, command: object, keys: Sequence[str]) -> Generator[Need, Any, Answer]:
+        """Commit a command, and meanwhile invalidate these cache entries."""
         try:
             text = wire.encode(command)
             self.state.decode(text)  # once committed, an invalid command would stop every replica
@@ -521,8 +530,7 @@ class CatalogService:
             return Answer(None, fx.DONE, 0, Malformed("command", str(error)))
         self._proposed = serial = self._proposed + 1
         # Behind an unapplied change of `topic` or `uses`, only apply knows the keys (PROTOCOL 6.6).
-        known = items if self._applied >= self._keys_changed else ()
-        early = merged(chain.from_iterable(map(self.state.copies_of, known)))
+        early = merged(keys) if keys and self._applied >= self._keys_changed else ()
         # A registration adds no ledger row, and the order group needs it to serve reads.
         answer: Answer = yield CommitCommand(text, early, exempt=type(command) is Register)
         if answer.status == fx.DONE:

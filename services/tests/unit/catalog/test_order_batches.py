@@ -13,6 +13,7 @@ from emporium.catalog.order_batcher import MAX_BATCH_LINES, OrderBatcher
 from emporium.catalog.service import OPEN_LIMIT, CatalogService
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts import shop_requests as shop
+from emporium.contracts._extended import batch_of, editing
 from emporium.contracts.cache_requests import LISTS, item_key, topic_key
 from emporium.contracts.catalog_requests import (
     RequestTake,
@@ -25,7 +26,7 @@ from emporium.contracts.catalog_requests import (
 from emporium.contracts.failures import Malformed, NotLeader, OutcomeUnknown, Overloaded
 from emporium.node.pending_requests import PendingRequests
 from emporium.replication import effects as fx
-from emporium.replication import wire
+from emporium.replication import levels, wire
 from tests.support.catalog_data import DATA, FAR, ORDERS, START, open_catalog, take_stock
 from tests.support.fake_context import FakeContext, Replica
 
@@ -296,3 +297,48 @@ def test_an_invalidation_names_an_item_once_per_sale() -> None:
     applied = leader.state.apply(9, command).keys
     for keys in (early, applied):
         assert (keys.count(item_key("1")), keys.count(LISTS)) == (3, 1)
+
+
+def leader_with_hold(lasts_ms: int = 1) -> tuple[Leader, shop.SubmitOrder]:
+    """A hold of item 1, which uses item 2, and a confirmation that it outlasts by `lasts_ms`."""
+    leader = Leader(levels.NEWEST)
+    leader.ask(using("2"))
+    leader.commit()
+    leader.submit(cart("hold", "1", hold_seconds=60))
+    leader.commit()
+    confirm = shop.SettleOrder("hold", 1, "confirmed")
+    return leader, shop.SubmitOrder(9, confirm, ORDERS, 1, START + 60_000 - lasts_ms)
+
+
+def using(item: str) -> shop.EditItems:
+    """Make item 1 use only this item."""
+    edit = editing(shop.ItemEdit("1"), {"uses": ((item, 1),)})
+    return batch_of(shop.EditItems(f"uses-{item}", (edit,)))
+
+
+@pytest.mark.parametrize(("used", "extra"), [("2", []), ("3", [item_key("3")])])
+def test_a_confirmation_is_invalidated_early(used: str, extra: list[str]) -> None:
+    """Each item of the hold is named once, even if it is no longer used."""
+    leader, confirmation = leader_with_hold()
+    leader.ask(using(used))
+    leader.commit()
+    leader.receive(confirmation, role="order", replica=1)
+    ((_, command),), early = leader.context.proposed, leader.context.early_keys[-1]
+    assert set(early) >= set(leader.state.apply(9, command).keys) > set()
+    items = sorted(key for key in early if key.startswith(item_key("")))
+    assert items == [item_key("1"), item_key("2"), *extra]
+
+
+@pytest.mark.parametrize(("lasts_ms", "state"), [(0, "confirmed"), (1, "cancelled")])
+def test_a_possible_release_is_not_invalidated_early(lasts_ms: int, state: str) -> None:
+    """It may correct the stock of items that the hold does not have."""
+    leader, attempt = leader_with_hold(lasts_ms)
+    attempt = replace(attempt, request=replace(attempt.request, state=state))
+    leader.receive(attempt, role="order", replica=1)
+    assert leader.context.early_keys[-1] == ()
+
+
+def test_the_lines_of_an_order_include_its_used_items() -> None:
+    """An unknown order counts as one line."""
+    ordering = leader_with_hold()[0].state.ordering
+    assert (ordering.line_count(1), ordering.line_count(2)) == (2, 1)
