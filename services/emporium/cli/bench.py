@@ -38,6 +38,7 @@ from emporium.lab.bench import (
     viewers,
 )
 from emporium.lab.bench._cloud_sale import comparison as cloud_sale
+from emporium.lab.bench._cloud_sale import large_journal
 from emporium.lab.bench._cloud_sale import results as sale_results
 from emporium.lab.bench._cloud_sale import workload as sale_workload
 from emporium.lab.bench.failover import FailoverResult
@@ -102,9 +103,14 @@ class _Run:
         show_tuned(self._console, self._record("tuned", tuned_comparison.run(effort, self._say)))
 
     def sale(self, name: str) -> None:
-        result = cloud_sale.run(_sale_options(self._arguments), self._say)
+        result = cloud_sale.run(_sale_options(self._arguments, sale_workload.FULL), self._say)
         self._record(name, [result])
         _show_sale(self._console, result)
+
+    def journal(self, name: str) -> None:
+        options = _sale_options(self._arguments, large_journal.FULL)
+        title = f"journals with {options.orders:,} orders"
+        self._values(name, large_journal.run(options, self._say), title)
 
     def request(self, name: str) -> None:
         self._values(name, one_request.measure(), "telemetry overhead")
@@ -173,6 +179,10 @@ _BENCHMARKS = {  # in the order in which they run
     ),
     "sale": _Benchmark(
         _Run.sale, "checkouts in a large store and in PostgreSQL, on simulated cloud disks"
+    ),
+    "journal": _Benchmark(
+        _Run.journal,
+        "the sale's peak after 10,000,000 orders, with limited memory and reads; needs root",
     ),
     "request": _Benchmark(_Run.request, "telemetry overhead", is_default=True),
     "cost": _Benchmark(_Run.cost, "CPU time per purchase", is_default=True),
@@ -296,10 +306,12 @@ def _add_sale_options(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def _sale_options(arguments: argparse.Namespace) -> sale_workload.Options:
+def _sale_options(
+    arguments: argparse.Namespace, full: sale_workload.Options
+) -> sale_workload.Options:
     names = (*_SALE_NUMBERS, "earlier_store")
     given = {name: value for name, value in vars(arguments).items() if name in names and value}
-    defaults = sale_workload.QUICK if arguments.quick else sale_workload.FULL
+    defaults = sale_workload.QUICK if arguments.quick else full
     return dataclasses.replace(defaults, **given)
 
 

@@ -6,8 +6,9 @@ from functools import partial
 import pytest
 
 from emporium.lab.bench._cloud_disks import disks
-from emporium.lab.bench._cloud_sale import comparison, systems
+from emporium.lab.bench._cloud_sale import comparison, large_journal, systems
 from emporium.lab.bench._cloud_sale.workload import QUICK, RATE
+from emporium.local.errors import LocalError
 
 
 @pytest.mark.acceptance
@@ -20,3 +21,11 @@ def test_a_generated_store_sells_the_units_of_its_checkouts(tmp_path, monkeypatc
     assert run.checkouts > RATE
     assert run.units_match()
     assert run.disks.problems
+
+
+@pytest.mark.slow
+def test_journals_without_limits_are_not_measured(monkeypatch):
+    """Their short steps would prove nothing."""
+    monkeypatch.setattr(disks, "LINUX", False)
+    with pytest.raises(LocalError, match="memory is not limited"):
+        large_journal.run(replace(QUICK, orders=1), print)

@@ -23,8 +23,6 @@ from emporium.replication.messages import SetLevel
 from emporium.replication.rows import PAGE_ROWS
 from emporium.storage.restore import write_rows
 
-_PROGRESS_STEP = 200_000
-
 
 def write_held_store(
     folder: StoreFolder,
@@ -33,26 +31,20 @@ def write_held_store(
     holds_per_item: int = 1,
     hold_seconds: int = MAX_HOLD_SECONDS,
     holds_per_customer: int = 1,
-    *,
-    new_key: Callable[[], str] | None = None,
 ) -> None:
-    """All holds begin now, and a customer's holds are for one item. With 0 `hold_seconds`, they are
-    confirmed orders. Keys are ordered by time unless `new_key` makes them. Raises OSError."""
+    """All holds begin now, and a customer's holds are for one item. Raises OSError."""
     customers = [*range(len(items) * holds_per_item // holds_per_customer)] * holds_per_customer
     if holds_per_customer > 1:
         random.Random(0).shuffle(customers)
-    progress(f"  generating {len(customers):,} {'holds' if hold_seconds else 'orders'}")
-    new_key = new_key or new_request_id
+    progress(f"  generating {holds_per_item * len(items):,} holds")
     catalog, order = CatalogState(), OrderState()
     catalog.start(data_set(items, level=levels.NEWEST))
     catalog.stamp = SYSTEM.stamp_ms()
-    for done, number in enumerate(customers, 1):
+    for number in customers:
         lines = (CartLine(items[number % len(items)].item, 1),)
-        cart = PlaceOrder(new_key(), lines, f"customer-{number}", hold_seconds)
+        cart = PlaceOrder(new_request_id(), lines, f"customer-{number}", hold_seconds)
         fingerprint = fingerprint_digest(fingerprint_of(cart)).hex()
         catalog.ordering.place(0, catalog.stamp, cart, fingerprint)
-        if done % _PROGRESS_STEP == 0:
-            progress(f"  {done:,} of {len(customers):,}")
     ledger = catalog.ledger
     order.apply(0, wire.encode(SetLevel(levels.NEWEST)))
     while records := ledger.after(order.watermark, ledger.length, PAGE_ROWS):

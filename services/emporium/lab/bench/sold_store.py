@@ -62,11 +62,12 @@ def place_replicas(
     heads: dict[str, str],
     end: tuple[int, str],
     progress: Progress,
+    replicas: int = REPLICAS,
 ) -> None:
     """Give each replica its group's snapshot and the rows in `table`, which is then deleted. `end`
     is the ledger's length and hash."""
     for role in GROUPS:
-        voters = tuple(range(REPLICAS))
+        voters = tuple(range(replicas))
         backup = Backup(role, "", end[0], 1, "", voters, *end, heads[role], STAMP)
         for number in voters:
             progress(f"  journal of {role}-{number}")
@@ -74,7 +75,7 @@ def place_replicas(
             replica.mkdir(parents=True)
             place(replica, backup, table)
     table.unlink()
-    store = {"edition": "bookstore", **dict.fromkeys(GROUPS, REPLICAS), "made": "by emporium bench"}
+    store = {"edition": "bookstore", **dict.fromkeys(GROUPS, replicas), "made": "by emporium bench"}
     write_json(folder.store_file, store)
 
 

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import tempfile
 from collections import Counter
-from collections.abc import Callable
-from contextlib import AbstractContextManager
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -46,22 +46,28 @@ def run(options: Options, progress: Progress) -> Result:
     descriptors.raise_limit()
     progress(f"Sale: checkouts after {options.orders:,} earlier orders")
     runs: dict[str, list[Run]] = {}
+    with reporting_errors(), tempfile.TemporaryDirectory(prefix="emporium-sale-") as temporary:
+        source = Path(options.earlier_store or temporary).absolute()
+        systems.ensure_earlier_store(source, options.orders, progress)
+        starts: dict[str, Start] = {
+            LARGE: partial(systems.store, source),
+            EMPTY: partial(systems.store, None),
+            POSTGRES: partial(systems.postgres, bin_dir),
+        }
+        for number in range(1, options.runs + 1):
+            for name, start in starts.items():
+                progress(f"Run {number} of {options.runs}: {name}")
+                runs.setdefault(name, []).append(run_one(start, options, progress))
+    return Result(options, runs)
+
+
+@contextmanager
+def reporting_errors() -> Iterator[None]:
+    """Turn the failures of a system or its disks into LocalError."""
     try:
-        with tempfile.TemporaryDirectory(prefix="emporium-sale-") as temporary:
-            source = Path(options.earlier_store or temporary).absolute()
-            systems.ensure_earlier_store(source, options.orders, progress)
-            starts: dict[str, Start] = {
-                LARGE: partial(systems.store, source),
-                EMPTY: partial(systems.store, None),
-                POSTGRES: partial(systems.postgres, bin_dir),
-            }
-            for number in range(1, options.runs + 1):
-                for name, start in starts.items():
-                    progress(f"Run {number} of {options.runs}: {name}")
-                    runs.setdefault(name, []).append(run_one(start, options, progress))
+        yield
     except (DeadlinePassedError, NoAnswerError, OSError, StoreError) as error:
         raise LocalError(f"the sale could not be measured: {error}") from error
-    return Result(options, runs)
 
 
 def run_one(start: Start, options: Options, progress: Progress) -> Run:

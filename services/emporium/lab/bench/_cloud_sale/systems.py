@@ -2,33 +2,28 @@
 
 from __future__ import annotations
 
-import gc
-import math
 import shutil
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import AbstractContextManager, ExitStack, contextmanager
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Final
 
 from emporium.client.http_client import Client
-from emporium.contracts.activity import InitialItem
 from emporium.contracts.edition import SHOP
 from emporium.contracts.roles import GROUPS
 from emporium.lab.bench import _tuned_server, rivals
 from emporium.lab.bench._cloud_disks.disks import CloudDisks
-from emporium.lab.bench._cloud_sale import sql
+from emporium.lab.bench._cloud_sale import earlier_orders, sql
 from emporium.lab.bench._cloud_sale.buyers import TIMEOUT_S, random_key
 from emporium.lab.bench._cloud_sale.workload import (
     CAPACITY,
     CUSTOMER_LIMIT,
-    EARLIER_ITEMS,
     HALL,
     TICKET,
     Options,
 )
-from emporium.lab.bench.held_store import write_held_store
 from emporium.lab.bench.lasting_faults import epoch_sum, wait_for_failback
 from emporium.lab.bench.systems_under_test import frontends_of
 from emporium.lab.cluster.local import READY_S, LocalCluster, temporary_plan
@@ -52,6 +47,7 @@ class System:
     pids: list[int]
     sold: Callable[[], dict[str, int]]
     epochs: Callable[[], int] | None = None
+    health: dict[str, str] = field(default_factory=dict)  # addresses, by process
 
 
 def ensure_earlier_store(path: Path, orders: int, progress: Callable[[str], None]) -> None:
@@ -61,27 +57,38 @@ def ensure_earlier_store(path: Path, orders: int, progress: Callable[[str], None
         return
     if path.exists() and any(path.iterdir()):
         raise LocalError(f"{path} is neither empty nor a store")
-    count = math.gcd(orders, EARLIER_ITEMS)
-    items = [InitialItem(str(n), orders, 100, "past", "an earlier event") for n in range(count)]
     with folder.removed_on_failure(keep=lambda: False):
-        write_held_store(folder, items, progress, orders // count, 0, new_key=random_key)
-    gc.collect()  # or it would pause the buyers
+        earlier_orders.write_store(folder, orders, progress)
+
+
+def store(
+    source: Path | None, options: Options, disks: CloudDisks
+) -> AbstractContextManager[System]:
+    """A shop with a copy of the journals in `source`, or an empty shop."""
+    return store_on(source, options, dict.fromkeys(GROUPS, disks), replicas=3)
 
 
 @contextmanager
-def store(source: Path | None, options: Options, disks: CloudDisks) -> Iterator[System]:
-    """A shop with a copy of the journals in `source`, or an empty shop."""
-    folder = StoreFolder(disks.root / "data")
-    plan = temporary_plan({"frontend": 1, "catalog": 3, "order": 3}, edition=SHOP, faults=False)
-    for name in (each.name for role in GROUPS for each in plan.of(role)):
-        volume = disks.mount(folder.replica(name), options.volume_gib)
-        if source:
-            shutil.copytree(StoreFolder(source).replica(name), volume.path, dirs_exist_ok=True)
-    launcher = Launcher(folder, plan, (*disks.prefix(), *SERVE))
+def store_on(
+    source: Path | None, options: Options, disks: Mapping[str, CloudDisks], replicas: int
+) -> Iterator[System]:
+    """Like `store`, with the disks and limits of each group."""
+    folder = StoreFolder(disks["catalog"].root / "data")
+    plan = temporary_plan(
+        {"frontend": 1} | dict.fromkeys(GROUPS, replicas), edition=SHOP, faults=False
+    )
+    for role in GROUPS:
+        for each in plan.of(role):
+            path = disks[role].mount(folder.replica(each.name), options.volume_gib).path
+            if source:
+                shutil.copytree(StoreFolder(source).replica(f"{role}-0"), path, dirs_exist_ok=True)
+    launcher = Launcher(folder, plan)
     with ExitStack() as stack:
         stack.callback(launcher.stop, grace_s=0)
         launcher.prepare()
-        launcher.start_all()
+        for each in plan.endpoints:
+            launcher.command = (*(disks[each.role].prefix() if each.role in disks else ()), *SERVE)
+            launcher.start(each.name)
         wait_until_answers(launcher, READY_S)
         shop = LocalCluster(launcher)
         wait_for_failback(shop)
@@ -101,6 +108,7 @@ def store(source: Path | None, options: Options, disks: CloudDisks) -> Iterator[
             [each.pid for each in shop.members()],
             partial(_sold_in_store, client),
             partial(epoch_sum, shop),
+            {each.name: each.health for each in shop.members()},
         )
 
 

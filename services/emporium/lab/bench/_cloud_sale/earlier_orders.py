@@ -1,0 +1,70 @@
+"""Writes the store of an earlier event: one confirmed order per customer, under random keys.
+
+The catalog places the first order, and the others are copies of its row. That is several times as
+fast as placing them all, and needs no memory for them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import chain
+from typing import Final
+
+from msgspec.structs import replace
+
+from emporium.catalog.state_machine import CatalogState, data_set
+from emporium.contracts.activity import InitialItem
+from emporium.contracts.shop_requests import CartLine, PlaceOrder
+from emporium.lab.bench._cloud_sale.buyers import random_key
+from emporium.lab.bench.sold_store import SHOWN, Progress, place_replicas
+from emporium.ledger.json_text import dump
+from emporium.ledger.records import order_change_of
+from emporium.ledger.sales import decode_rows, first_chain, keys_of_record
+from emporium.local.folder import StoreFolder
+from emporium.ops.clock import SYSTEM
+from emporium.order.state_machine import OrderState
+from emporium.replication import levels
+from emporium.storage.restore import write_rows
+from emporium.storage.row_table import RowsOfFile
+
+ITEM: Final = "earlier"
+FINGERPRINT: Final = "0" * 16  # no earlier order is ever retried
+
+
+def write_store(folder: StoreFolder, orders: int, progress: Progress) -> None:
+    """Write a store with one replica per group, as if it were restored. Raises OSError."""
+    folder.make()
+    path = folder.root / "table"
+    table = RowsOfFile(path)
+    catalog, order = CatalogState(table), OrderState(table)
+    item = InitialItem(ITEM, orders, 100, "past", "an earlier event")
+    catalog.start(data_set([item], level=levels.NEWEST))
+    catalog.stamp = order.stamp = SYSTEM.stamp_ms()
+    cart = PlaceOrder(random_key(), (CartLine(ITEM, 1),), random_key())
+    catalog.ordering.place(0, catalog.stamp, cart, FINGERPRINT)
+    write_rows(path, chain(catalog.rows.texts(), _copies(catalog, orders, progress)), _keys)
+    (last,) = decode_rows(table.after(table.last - 1, 1))
+    catalog.ledger.resume(last.number, last.chain)
+    catalog.inventory.buy(catalog.inventory[ITEM], orders - 1)
+    order.level = catalog.level
+    order.orders.resume(last.number, last.chain)
+    order.totals.add(ITEM, orders, 0)
+    heads = {"catalog": catalog.head(), "order": order.head()}
+    place_replicas(folder, path, heads, (last.number, last.chain), progress, replicas=1)
+
+
+def _copies(catalog: CatalogState, orders: int, progress: Progress) -> Iterator[str]:
+    """The rows of all orders after the first, as `Ledger.add_event` writes them."""
+    first = catalog.ledger.record(catalog.ledger.length)
+    placed, link = order_change_of(first), first.chain
+    for row, number in enumerate(range(2, orders + 1), first.number + 1):
+        change = replace(placed, number=number, customer=random_key())
+        hashed = dump((row, random_key(), number, first.stamp, FINGERPRINT, change))
+        link = first_chain(link + hashed)
+        yield f'{hashed[:-1]},"{link}",0]'
+        if number % SHOWN == 0:
+            progress(f"  {number:,} of {orders:,} earlier orders")
+
+
+def _keys(_previous: str, texts: Sequence[str]) -> list[str]:
+    return list(map(keys_of_record, decode_rows(texts)))

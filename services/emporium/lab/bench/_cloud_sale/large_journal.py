@@ -1,0 +1,70 @@
+"""The sale on journals that do not fit into the chart's memory limits, with limited reads too.
+
+Each group has one replica, whose page cache is empty at the start.
+"""
+
+from __future__ import annotations
+
+import tempfile
+from contextlib import ExitStack
+from dataclasses import replace
+from pathlib import Path
+from typing import Final
+
+from emporium.contracts.roles import GROUPS
+from emporium.lab.bench._cloud_disks.disks import cloud_disks
+from emporium.lab.bench._cloud_sale import buyers, systems
+from emporium.lab.bench._cloud_sale.comparison import reporting_errors
+from emporium.lab.bench._cloud_sale.workload import FULL as SALE
+from emporium.lab.bench._cloud_sale.workload import Options
+from emporium.lab.bench._rush_checks import CHART_LIMITS_MIB
+from emporium.lab.bench.scale import ScaleFigure
+from emporium.lab.bench.throughput import Progress
+from emporium.local.errors import LocalError
+from emporium.ops.telemetry.scrape import read_metrics
+
+FULL: Final = replace(SALE, orders=10_000_000)
+_STEPS: Final = "emporium_step_seconds_bucket "
+
+
+def run(options: Options, progress: Progress) -> list[ScaleFigure]:
+    """Apply the peak load. Raises LocalError, also if a limit cannot be simulated."""
+    with reporting_errors(), ExitStack() as stack:
+        temporary = stack.enter_context(tempfile.TemporaryDirectory(prefix="emporium-sale-"))
+        source = Path(options.earlier_store or temporary).absolute()
+        systems.ensure_earlier_store(source, options.orders, progress)
+        progress("  copying the journals to their volumes")
+        disks = {
+            role: stack.enter_context(
+                cloud_disks(limit_reads=True, memory_mib=CHART_LIMITS_MIB[role])
+            )
+            for role in GROUPS
+        }
+        system = stack.enter_context(systems.store_on(source, options, disks, replicas=1))
+        for role, each in disks.items():
+            if (limits := each.throttle()).problems:
+                raise LocalError(f"cannot limit the {role} replica: {'; '.join(limits.problems)}")
+            progress(f"  {role}: {limits.text()}")
+        before = {role: each.volumes[0].counters() for role, each in disks.items()}
+        done = buyers.buy(system.address, system.token, options.peak_seconds, 0, progress)
+        checkouts = len(done.latencies_ms)
+        figures = [
+            ScaleFigure("checkouts", checkouts / done.seconds, "per s"),
+            ScaleFigure("failed", done.failures.total(), "checkouts"),
+        ]
+        for role, each in disks.items():
+            longest = _longest_step_ms(system.health[f"{role}-0"])
+            figures.append(ScaleFigure(f"{role}: longest step, at most", longest, "ms"))
+            for name in ("reads", "writes"):
+                count = each.volumes[0].counters()[name] - before[role][name]
+                figures.append(ScaleFigure(f"{role}: {name}", count / max(checkouts, 1), "each"))
+        return figures
+
+
+def _longest_step_ms(address: str) -> float:
+    """The upper bound of the last histogram bucket that has a step."""
+    counts = {name: n for name, n in read_metrics(address).items() if name.startswith(_STEPS)}
+    if not counts:
+        raise LocalError(f"the replica at {address} has stopped")
+    full = [name for name, count in counts.items() if count == max(counts.values())]
+    return 1000 * min(float(name.removeprefix(_STEPS)) for name in full)
