@@ -17,7 +17,14 @@ from emporium.contracts._level_preparation import (
 )
 from emporium.contracts.roles import GROUPS
 from emporium.frontend.routing.cluster_client import ClusterClient
-from emporium.ops.errors import Abandoned, NotServing, TimedOut, Unreachable, UpgradeBlocked
+from emporium.ops.errors import (
+    Abandoned,
+    NotServing,
+    Overloaded,
+    TimedOut,
+    Unreachable,
+    UpgradeBlocked,
+)
 from emporium.replication import levels
 from emporium.replication.messages import LevelChecked, RaiseLevel
 
@@ -84,10 +91,12 @@ class Upgrade:
     def _count_more(self, deadline: float, replica: int) -> int:
         try:
             response, _ = self.cluster.call("catalog", replica, PrepareCount(), deadline)
-        except Unreachable:  # or of 0.5.0; it counts when it applies the level
+        except Unreachable:  # or it runs 0.5.0; such a replica counts when it applies the level
             return COMPLETE
+        except (TimedOut, Abandoned, Overloaded):
+            response = None
         if not isinstance(response, CountProgress):
-            raise NotServing("unexpected response from the catalog replica")
+            raise TimedOut(f"catalog-{replica} has not counted its orders yet; retry")
         return response.percent
 
     def _applied_levels(self, role: str) -> set[int]:

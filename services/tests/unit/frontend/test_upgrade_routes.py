@@ -3,7 +3,7 @@
 from emporium.admin.upgrade import _stage_of
 from emporium.client.responses import HttpAnswer
 from emporium.contracts._level_preparation import COMPLETE, CountProgress, PrepareCount
-from emporium.ops.errors import Unreachable
+from emporium.ops.errors import TimedOut, Unreachable
 from emporium.replication.levels import NEWEST
 from emporium.replication.messages import LevelChecked, RaiseLevel
 from tests.support.fakes import heartbeat
@@ -49,6 +49,8 @@ def test_the_level_waits_for_the_count_of_every_replica():
             return raise_level(role, replica, request)
         if replica not in percents:
             raise Unreachable("catalog-0 runs an older release.", sent=False)
+        if percents[replica] is None:
+            raise TimedOut("no response")
         frontend.clock.advance(200)
         return CountProgress(percents[replica])
 
@@ -56,5 +58,8 @@ def test_the_level_waits_for_the_count_of_every_replica():
     problem = client.post("/v1/cluster/finalize", headers=OPERATOR).json
     assert "40%" in _stage_of(HttpAnswer(problem["status"], problem, {}))
     assert client.get("/v1/cluster").json["feature_level"] == 6
+    percents[1] = None
+    problem = client.post("/v1/cluster/finalize", headers=OPERATOR).json
+    assert "catalog-1" in _stage_of(HttpAnswer(problem["status"], problem, {}))
     percents[1] = COMPLETE
     assert client.post("/v1/cluster/finalize", headers=OPERATOR).json["feature_level"] == NEWEST
