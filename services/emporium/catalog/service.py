@@ -330,8 +330,8 @@ class CatalogService:
         if isinstance(request, shop.PlaceOrder):
             return self._place(context, attempt, command, request, BUY)
         items = self.state.ordering.items_of(request.number)
-        # A release can change other items too. A hold that outlasts the attempt cannot expire by
-        # it, because the attempt would be fenced first (PROTOCOL 4.3).
+        # A release can change other items too. A confirmation cannot expire a hold that outlasts
+        # the attempt's deadline, because a later attempt is fenced (PROTOCOL 4.3).
         is_open = self.state.holds.open_at(request.number, submitted.deadline_stamp)
         sure = items if is_open and request.state == CONFIRMED else ()
         done = partial(self._settlement_done, attempt)

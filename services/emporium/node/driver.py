@@ -489,8 +489,9 @@ class Driver:
         started = self._clock.now_ms()
         self._journal.write(persist)
         took_ms = self._clock.now_ms() - started
-        self._meter.sync(took_ms / 1000)
         self._sync_ms = None if persist.fetched else took_ms
+        if self._sync_ms is not None:
+            self._meter.sync(took_ms / 1000)
 
     def _repeat_heartbeats(self, transport: Transport) -> None:
         """The thread that does that while a step lasts."""

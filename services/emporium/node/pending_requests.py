@@ -52,7 +52,7 @@ class CorrelationId:
 
 
 # --- what a handler yields ---
-# The classes that every order needs are not frozen, which would take four times as long to create.
+# The classes on the order path are not frozen: frozen instances take four times as long to create.
 
 
 @dataclass(slots=True, unsafe_hash=True)

@@ -27,7 +27,7 @@ class WriteQueue:
     def __init__(self, replica: ReplicaState, outbox: Outbox) -> None:
         self._replica, self._outbox = replica, outbox
         self.pieces: deque[Piece] = deque()
-        self.units = 0.0  # of those pieces
+        self.row_units = 0.0  # of the pieces with keys and rows, which come first
         self.due = -math.inf  # of the next piece, or of the next batch
         self._unit_ms = 0.0
         self._transaction, self._written = Persist(), 0.0  # the last one with pieces, and its units
@@ -37,17 +37,19 @@ class WriteQueue:
         """Whether pieces are waiting, or are in this step's transaction."""
         return bool(self.pieces) or self._transaction is self._outbox.effects.persist
 
-    def start(self, pieces: Iterable[Piece]) -> None:
+    def start(self, rows: Iterable[Piece], *others: Piece) -> None:
         """Replace the batch. Its first piece is due at once."""
-        self.pieces = deque(pieces)
-        self.units = sum([piece.units for piece in self.pieces])
+        self.pieces = deque(rows)
+        self.row_units = sum([piece.units for piece in self.pieces])
+        self.pieces += others
+        units = self.row_units + sum([piece.units for piece in others])
         self.due = self._replica.now
-        self._unit_ms = (SPREAD_MS + _STAGGER_MS * self._replica.id) / max(self.units, 1)
+        self._unit_ms = (SPREAD_MS + _STAGGER_MS * self._replica.id) / max(units, 1)
 
     def write(self, limit: float) -> None:
         """Write pieces until this step has `limit` units. A larger piece gets a step of its own."""
         replica, pieces = self._replica, self.pieces
-        self.due = min(self.due, replica.now)  # early writes earn no pause
+        self.due = min(self.due, replica.now)  # writing early does not delay the next piece
         while pieces:
             if (persist := self._outbox.persist()) is not self._transaction:
                 self._transaction, self._written = persist, 0
@@ -56,7 +58,7 @@ class WriteQueue:
             piece = pieces.popleft()
             piece.add_to(persist)
             self._written += piece.units
-            self.units -= piece.units
+            self.row_units = max(self.row_units - piece.units, 0)
             self.due += piece.units * self._unit_ms
             if piece.writes.snapshot is not None:
                 replica.snapshot = piece.writes.snapshot

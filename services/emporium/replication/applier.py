@@ -8,7 +8,8 @@ and applies the entries after it again.
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Container, Iterator, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
+from operator import itemgetter
 from typing import Final
 
 from msgspec.structs import replace
@@ -30,7 +31,8 @@ ROWS_A_WRITE: Final = 64
 WRITE_CHARACTERS: Final = 16 * 1024
 """Fewer rows are written if they have this total size."""
 _BACKLOG_STEPS: Final = 128
-"""No entry is applied while the unwritten state would take this many steps to write."""
+"""No entry is applied while the unwritten rows would take this many steps to write."""
+_PATIENCE_MS: Final = 150.0
 APPLY_CHARACTERS: Final = 32 * 1024
 """A step stops applying entries at this size, counting the larger of each command and its rows."""
 SNAPSHOT_CHARACTERS: Final = 1024 * 1024
@@ -80,7 +82,9 @@ class Applier:
         are very many. Each is given when it is applied, with its outcome if it is a command."""
         replica, most = self.replica, self.replica.settings.apply_entries
         rows, most_rows = self.machine.rows, self.machine.rows.length + most
-        limit = replica.applied + (0 if self._backlogged() else min(self.behind, most))
+        if self._queue.pieces and self._backlogged():  # a replay that never writes has no pieces
+            return
+        limit = replica.applied + min(self.behind, most)
         while replica.applied < limit and rows.length < most_rows and self._room > 0:
             entry, outcome = replica.log.entry(replica.applied + 1), None
             replica.applied = entry.index
@@ -96,6 +100,8 @@ class Applier:
                 size = max(len(entry.command), rows.appended_characters - before)
                 self._characters += size
                 self._room -= size
+                if type(outcome.fact) is m.SetLevel:  # a replay would count the whole ledger
+                    self._characters += SNAPSHOT_CHARACTERS
             elif entry.kind == m.BOOTSTRAP:
                 facts = self._start(data_within(entry))
             self._update_level()
@@ -124,36 +130,44 @@ class Applier:
 
     @property
     def staging(self) -> bool:
-        """Whether a snapshot is under way, which continues even without new entries."""
-        return self._staging_steps > 0
+        """Whether a snapshot or batch is under way, which continues even without new entries."""
+        return self._staging_steps > 0 or bool(self._queue.pieces)
 
     def write_state(self, *, at_once: bool) -> None:
         """Write the pieces that are due, and start the next batch after the last one. `at_once`
         asks for a snapshot without pauses, after a change of the voters: a replica that starts must
         know that the change is committed, or neither incarnation counts for it."""
-        replica, queue, rows = self.replica, self._queue, self.machine.rows
+        replica, queue = self.replica, self._queue
         if at_once:
             self._urgent = replica.applied
         urgent = self._urgent > (replica.snapshot.index if replica.snapshot else 0)
-        hurry = urgent or self._backlogged()
-        if not queue.busy:
-            if urgent or (self._head_due() and not replica.gets_state):
-                if urgent or not self._postpone():
-                    self._take_snapshot()
-            elif (
-                hurry or rows.waiting >= ROWS_A_WRITE or rows.waiting_characters >= WRITE_CHARACTERS
-            ):
-                if hurry or replica.now >= queue.due:
-                    queue.start(self._take_rows())
-            else:
-                self.write_due = math.inf
-                return
-        if hurry or replica.now >= queue.due:
+        if hurry := urgent or self._backlogged():
+            queue.due = replica.now
+        if not queue.busy and not self._start_batch(urgent=urgent):
+            self.write_due = math.inf
+            return
+        if replica.now >= queue.due:
             queue.write(replica.settings.write_units)
-        self.write_due = replica.now if hurry or self._postponed else queue.due
+        self.write_due = -math.inf if hurry or self._postponed else queue.due
+
+    def _start_batch(self, *, urgent: bool) -> bool:
+        """Start a batch if its time has come. Returns whether there is enough to write for one."""
+        rows = self.machine.rows
+        if urgent or (self._head_due() and not self.replica.gets_state):
+            if urgent or not self._postpone():
+                self._take_snapshot()
+            return True
+        many = rows.waiting >= ROWS_A_WRITE or rows.waiting_characters >= WRITE_CHARACTERS
+        if many and self.replica.now >= self._queue.due:
+            self._queue.start(self._take_rows())
+        return many
+
+    def wake_at(self) -> float:
+        """When a due write gets a step of its own. Sharing another step is cheaper."""
+        return max(self.write_due + _PATIENCE_MS, self.replica.now)
 
     def drain(self) -> bool:
-        """Write the next pieces without a pause. Returns whether more rows are unwritten."""
+        """Write the next pieces without a pause. Returns whether more is left to write."""
         queue = self._queue
         if not queue.busy:
             queue.start(self._take_rows())
@@ -167,18 +181,20 @@ class Applier:
             self.machine.rows.persisted()
 
     def _backlogged(self) -> bool:
-        rows = self.machine.rows
-        waiting = (
-            rows.waiting + rows.waiting_keys + rows.waiting_characters / _pieces.UNIT_CHARACTERS
-        )
-        return self._queue.units + waiting >= _BACKLOG_STEPS * self.replica.settings.write_units
+        rows, queue = self.machine.rows, self._queue
+        text = rows.waiting_characters / _pieces.UNIT_CHARACTERS
+        units = queue.row_units + rows.waiting + rows.waiting_keys + text
+        return units >= _BACKLOG_STEPS * self.replica.settings.write_units
 
-    def _take_rows(self) -> Iterator[_pieces.Piece]:
-        rows = self.machine.rows.take()
-        keys = sorted(index_entries([(row.number, row.key) for row in rows]))
-        texts = [(row.number, row.text) for row in rows]
+    def _take_rows(self) -> Iterable[_pieces.Piece]:
+        if not (rows := self.machine.rows.take()):
+            return ()
+        numbers, keys, texts = zip(*rows, strict=True)
+        entries = index_entries(zip(numbers, keys, strict=True))
+        counts = secondary_counts(entries) if len(entries) > len(rows) else {}
+        entries.sort(key=itemgetter(0))
         units = self.replica.settings.write_units
-        return _pieces.of_rows(iter(keys), texts, secondary_counts(keys), units)
+        return _pieces.of_rows(iter(entries), numbers, texts, counts, units)
 
     def _postpone(self) -> bool:
         """Whether the due snapshot is too much work for this step."""
@@ -240,11 +256,9 @@ class Applier:
         fetching = len(snapshot.sections) // 64 * 1_024
         base = max(snapshot.index - settings.keep_entries - fetching, start)
         self._queue.start(
-            [
-                *self._take_rows(),
-                *_pieces.of_snapshot(snapshot, sections),
-                *_pieces.of_compaction(log, base, settings.write_units),
-            ]
+            self._take_rows(),
+            *_pieces.of_snapshot(snapshot, sections),
+            *_pieces.of_compaction(log, base, settings.write_units),
         )
 
     def _encode(

@@ -335,7 +335,7 @@ class Core:
     def _schedule(self) -> None:
         """Compute when work is due. A part's `idle_until` only lets it run in steps that happen
         anyway, while its `wake_at`, which is never earlier, causes a step."""
-        replica, write_due = self.replica, self.applier.write_due
+        replica, write_due = self.replica, self.applier.wake_at()
         if replica.now >= self._supervision_due:
             self._schedule_supervision()
         if self.applier.behind > 0 or self.state_transfer.waiting is not None:

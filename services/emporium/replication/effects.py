@@ -64,8 +64,9 @@ class Persist:
         """Whether it has only keys and indexed rows, which no snapshot counts yet. They need no
         sync, because they can be fetched or applied again."""
         return (
-            bool(self.keys or self.rows)
-            and all(row.key == INDEXED for row in self.rows)
+            not self.entries
+            and bool(self.keys or self.rows)
+            and {row.key for row in self.rows} <= {INDEXED}
             and self
             == Persist(keys=self.keys, rows=self.rows, secondary_counts=self.secondary_counts)
         )

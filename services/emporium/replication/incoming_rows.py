@@ -76,8 +76,8 @@ class IncomingRows:
             return
         if self._unwritten is None:
             keys = iter(merge(*self._pages))  # a little with each piece: to sort them takes long
-            rows = enumerate(self._texts, self._first)
-            self._unwritten = _pieces.of_rows(keys, rows, self._secondary_counts, self._units)
+            numbers, counts = range(self._first, self.last + 1), self._secondary_counts
+            self._unwritten = _pieces.of_rows(keys, numbers, self._texts, counts, self._units)
         piece = next(self._unwritten)
         piece.add_to(persist)
         if piece.writes.rows and piece.writes.rows[-1].number == self.last:

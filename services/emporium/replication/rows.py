@@ -31,8 +31,8 @@ INDEXED: Final = ""
 """The key of a row that the index has already."""
 _ABSENT_KEYS: Final = 10_000
 """So many keys are known to be in no row of the table."""
-_CACHED_HASHES: Final = 8_192
-"""A key's hash is needed for its lookup, and up to 4,096 rows later when its row is written."""
+_CACHED_HASHES: Final = 16_384
+"""A key's hash is needed for its lookup, and again when its batch is written."""
 _IN_NUMBERS: Final = b"0123456789abcdefABCDEFxX_+ \t\n\v\f\r"  # all that `int` accepts
 _hash = hashlib.blake2b(digest_size=8).copy  # several times as fast as a new one
 
@@ -312,10 +312,11 @@ class Rows:
         has it."""
         if self._taken == self._on_disk or self.table.last < self._taken:
             return
+        for number in range(self._on_disk + 1, self._taken + 1):
+            key = self._recent.pop(number).key.partition("\n")[0]
+            self._numbers.pop(key, None)
+            self._absent.discard(key)
         self._on_disk = last = self._taken
-        self._absent.difference_update([key for key, row in self._numbers.items() if row <= last])
-        self._recent = {number: row for number, row in self._recent.items() if number > last}
-        self._numbers = {key: number for key, number in self._numbers.items() if number > last}
         self._secondary = {
             key: numbers[bisect_right(numbers, last) :]
             for key, numbers in self._secondary.items()

@@ -44,7 +44,7 @@ class CoreSettings:
     steady_ms: float = 2_000.0  # how long a returning replica is steady before a failback
     join_only: bool = False  # it has lost a journal, and must not form a group from `data`
     spare_batch_ms: float = 0.0  # between appends to a follower that the majority does not need
-    write_units: int = STEP_UNITS  # index keys, or KiB of rows and snapshots, that a step writes
+    write_units: int = STEP_UNITS  # the disk work of one step for rows and snapshots (`_pieces`)
 
     def __post_init__(self) -> None:
         """Refuse settings that can't work."""

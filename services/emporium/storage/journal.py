@@ -64,8 +64,8 @@ RESTORED_ROWS = f"restored-{rows.FORMAT_VERSION}.sqlite"
 """The rows of a backup, from which a new group begins (`restore`): a journal without a log, of this
 format."""
 _CHECKPOINT_PAGES = 128  # a step waits for them, and each may be a disk operation of its own
-_PAGES_A_WRITE = 2  # that transactions share: the state row's page and the last one of the entries
-_LOG_PAGES = 1_000  # about 4 MB, however few different pages they are
+_PAGES_A_WRITE = 2  # that every append rewrites: the state row and the end of the entries
+_MAX_WAL_PAGES = 1_000  # between two checkpoints, about 4 MB
 _PRUNED_SECTIONS = 8  # a transaction deletes this many more unused sections than it writes
 _READERS_WAIT_MS = 2_000  # how long an open waits for a reader of the file (verify, backup)
 _REMOVAL_MS = 200.0  # for a running `rm -r` to finish: a new file would make it fail
@@ -125,7 +125,7 @@ class Journal:
         self._files: JournalFiles | None = None
         self._high_water = HighWaterMark(folder / HIGH_WATER_MARK)
         self._state = rows.JournalState(incarnation="")
-        self._log: WriteAheadLog | None = None
+        self._wal: WriteAheadLog | None = None
         self._shared_pages = 0  # in the log since the last checkpoint, which copies each only once
         self._unused: set[str] = set()  # sections that the snapshot does not name
         self._attempted = False  # a write has begun and has not committed
@@ -166,7 +166,7 @@ class Journal:
             if reason := behind(slots, contents.state):
                 raise Corrupt(reason)
             self._checkpoint("TRUNCATE")
-            self._files, self._log = JournalFiles(self.path), WriteAheadLog(self.path)
+            self._files, self._wal = JournalFiles(self.path), WriteAheadLog(self.path)
             self._high_water.start(contents.state)
         except (sqlite3.Error, OSError) as error:
             self._close_unchanged()
@@ -244,7 +244,7 @@ class Journal:
         """Close the files; a second call does nothing. Errors are ignored, because earlier ones
         were raised already."""
         connection, self._connection = self._connection, None
-        log, self._log, self._files = self._log, None, None
+        log, self._wal, self._files = self._wal, None, None
         if log is not None:
             with contextlib.suppress(OSError):
                 log.close()
@@ -309,8 +309,8 @@ class Journal:
                 self._check_files(state)  # after the commit, so that no deletion slips in between
                 self._state = state
                 self._high_water.write(self._state)
-            pages = min(_CHECKPOINT_PAGES + self._shared_pages, _LOG_PAGES)
-            if self._log is not None and self._log.has_grown_by(pages):
+            pages = min(_CHECKPOINT_PAGES + self._shared_pages, _MAX_WAL_PAGES)
+            if self._wal is not None and self._wal.has_grown_by(pages):
                 self._checkpoint("PASSIVE")
         except (sqlite3.Error, OSError) as error:
             raise self._failed(error) from error
@@ -388,8 +388,8 @@ class Journal:
             pragma = f"PRAGMA wal_checkpoint({how})"
             ((_, frames, _),) = retry_busy(lambda: connection.execute(pragma).fetchall())
             self._shared_pages = 0
-            if self._log is not None:
-                self._log.checkpointed(frames)
+            if self._wal is not None:
+                self._wal.checkpointed(frames)
             if self._files is not None:
                 with contextlib.suppress(OSError, JournalLost):  # the next check reports these
                     self._files.modified()  # by this checkpoint

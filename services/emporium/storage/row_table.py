@@ -126,7 +126,7 @@ def put_rows(
     """Write keys into the index, and rows with the keys that it lacks, within the transaction that
     is open. `indexed_counts` is `Persist.secondary_counts`. Returns about how many pages have
     changed."""
-    new = index_entries(map(itemgetter(0, 1), rows))
+    new = index_entries(map(itemgetter(0, 1), filter(itemgetter(1), rows)))
     _put(connection, "row_keys", [(h, n, (h + n) % _PRIME) for h, n in chain(keys, new)])
     counts = {**(indexed_counts or {}), **secondary_counts(new)}
     values = [(n, text, row_checksum(n, text, counts.get(n, 0))) for n, _, text in rows]

@@ -262,3 +262,15 @@ def test_changes_of_the_voters_are_forgotten_with_a_snapshot() -> None:
     parts.replica.commit = parts.replica.applied = parts.replica.durable = 3
     Applier(parts.replica, parts.outbox, words).write_state(at_once=True)
     assert (parts.replica.voters.changed_at(2), parts.replica.voters.changed_at(3)) == (0, 3)
+
+
+def test_a_new_feature_level_is_followed_by_a_snapshot() -> None:
+    """Otherwise every restart would count all earlier orders in one step."""
+    parts, words = Parts(0), Words()
+    words.apply = lambda *_: Outcome(m.SetLevel(7))
+    applier = Applier(parts.replica, parts.outbox, words)
+    parts.log(1)
+    parts.replica.commit = parts.replica.durable = 2
+    list(applier.apply_committed())
+    applier.write_state(at_once=False)
+    assert parts.outbox.persist().snapshot.index == 2

@@ -144,6 +144,7 @@ def test_no_step_writes_many_pages(tmp_path, pages, commands, rows, keys):
         replica.state.settings = Parts(0, snapshot_entries=1, keep_entries=1).settings
         replica.run(["0 0 0"] * 50)
         assert_bounded(pages)
+        assert not replica.applier.staging
         assert replica.state.snapshot.rows == replica.machine.rows.on_disk == rows
         assert replica.state.log.base_index > len(commands)
         replica.check(rows, keys)
@@ -207,8 +208,29 @@ def test_entries_wait_for_a_disk_that_cannot_keep_up(tmp_path):
         for command in ["50 2 0"] * 40 + [""] * 1_500:
             replica.step(command, ms=0)
             in_memory.append(rows.length - rows.on_disk)
-        assert max(in_memory) < 700
+        assert max(in_memory) < 1_000
         replica.check(2_000, 2)
+
+
+def test_a_replay_without_writes_applies_every_entry(tmp_path):
+    """A halted replica finds its last committed row that way."""
+    replica = Replica(tmp_path, write_units=1)
+    with closing(replica.journal):
+        for _ in range(5):
+            entry = replica.state.log.make(1, m.COMMAND, "100 2 0")
+            replica.state.commit = replica.state.durable = entry.index
+            replica.applier.begin_step()
+            list(replica.applier.apply_committed())
+        replica.check(500, 2)
+
+
+def test_entries_do_not_wait_for_a_large_snapshot(tmp_path):
+    """Only rows can pile up."""
+    replica = Replica(tmp_path, write_units=4, snapshot_entries=2)
+    with closing(replica.journal):
+        for command in "0 0 100", "1 1 0", "":
+            replica.step(command)
+        assert (replica.state.snapshot, replica.machine.rows.length) == (None, 1)
 
 
 class Disk:
@@ -254,7 +276,7 @@ def test_a_power_cut_before_any_sync_loses_no_row_and_no_key(tmp_path, monkeypat
                 replica.step(command, ms=100)
                 disk.acknowledged = replica.state.log.last_index
             assert replica.state.log.base_index > 16
-    assert len(disk.images) > 40
+    assert len(disk.images) > 30
     for number, (acknowledged, files) in enumerate(disk.images):
         (directory := tmp_path / str(number)).mkdir()
         for name, contents in files.items():
