@@ -187,11 +187,9 @@ class Applier:
         return units >= _BACKLOG_STEPS * self.replica.settings.write_units
 
     def _take_rows(self) -> Iterable[_pieces.Piece]:
-        if not (rows := self.machine.rows.take()):
-            return ()
-        numbers, keys, texts = zip(*rows, strict=True)
+        numbers, keys, texts = self.machine.rows.take_columns()
         entries = index_entries(zip(numbers, keys, strict=True))
-        counts = secondary_counts(entries) if len(entries) > len(rows) else {}
+        counts = secondary_counts(entries) if len(entries) > len(keys) else {}
         entries.sort(key=itemgetter(0))
         units = self.replica.settings.write_units
         return _pieces.of_rows(iter(entries), numbers, texts, counts, units)

@@ -20,8 +20,8 @@ from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
-from itertools import chain, repeat
-from operator import itemgetter
+from itertools import chain, compress, repeat
+from operator import itemgetter, ne
 from typing import Final, NamedTuple, Protocol
 
 PAGE_ROWS: Final = 256  # are read from the table at once
@@ -102,9 +102,6 @@ class Row(NamedTuple):
     text: str
 
 
-_new_row = tuple.__new__  # without the Python frame of `Row.__new__`
-
-
 class RowTable(Protocol):
     """The rows on the disk. Those above the state's length are not part of the state."""
 
@@ -182,7 +179,8 @@ class Rows:
         """The state has the first `length` rows of the table."""
         self.length = self._taken = self._on_disk = length
         self.waiting_characters = self.waiting_keys = 0  # the secondary keys
-        self._recent: dict[int, Row] = {}
+        # The rows after `_on_disk`, by column: an object for each would cost more than its write.
+        self._primary, self._keys, self._texts = list[str](), list[str](), list[str]()
         self._numbers: dict[str, int] = {}
         self._secondary: dict[str, list[int]] = {}  # ascending numbers of recent rows, by key
         self._absent: set[str] = set()  # keys that no row on the disk has
@@ -193,8 +191,8 @@ class Rows:
         """The text of row `number` of the state. Raises LookupError for another number."""
         if not 0 < number <= self.length:
             raise LookupError(f"row {number} isn't in 1…{self.length}")
-        recent = self._recent.get(number)
-        text = self.table.text(number) if recent is None else recent.text
+        at = number - self._on_disk - 1
+        text = self.table.text(number) if at < 0 else self._texts[at]
         if text is None:
             raise LookupError(f"row {number} isn't on the disk")
         return text
@@ -204,7 +202,7 @@ class Rows:
         when its command comes, and again when that is applied: the table is read once."""
         number = self._numbers.get(key)
         if number is not None:
-            return [self._recent[number].text]
+            return [self.text(number)]
         if not self._on_disk or key in self._absent:
             return []
         found = [text for number, text in self.table.find(key) if number <= self._on_disk]
@@ -259,8 +257,8 @@ class Rows:
             if not texts or max_characters is None or sum(map(len, texts)) <= max_characters:
                 raise LookupError(f"rows are missing after row {first - 1}")
             return limit_size(texts, max_characters)
-        recent = range(max(first, self._on_disk + 1), last + 1)
-        found = [*texts, *[self._recent[each].text for each in recent]]
+        recent = slice(max(first - 1 - self._on_disk, 0), max(last - self._on_disk, 0))
+        found = [*texts, *self._texts[recent]]
         return found if max_characters is None else limit_size(found, max_characters)
 
     def texts(self) -> Iterator[str]:
@@ -277,11 +275,14 @@ class Rows:
         self.length = number = self.length + 1
         self.appended_characters += len(text)
         self.waiting_characters += len(text)
-        self._recent[number] = _new_row(Row, (number, key, text))
+        self._keys.append(key)
+        self._texts.append(text)
         if "\n" not in key:
+            self._primary.append(key)
             self._numbers[key] = number
             return
         primary, *secondary = key.split("\n")
+        self._primary.append(primary)
         self._numbers[primary] = number
         self.waiting_keys += len(secondary)
         for each in set(secondary):
@@ -298,25 +299,32 @@ class Rows:
         return self.length - self._taken
 
     def take(self) -> list[Row]:
-        """The waiting rows that the table lacks, for the next batch. After a restart it has
-        nearly all that are made once more."""
-        rows = [self._recent[number] for number in range(self._taken + 1, self.length + 1)]
-        if self.table.last > self._taken:
-            stored = chain(self.table.after(self._taken, len(rows)), repeat(""))
-            rows = [row for row, text in zip(rows, stored, strict=False) if row.text != text]
+        """`take_columns`, as rows."""
+        return list(map(Row, *self.take_columns()))
+
+    def take_columns(self) -> tuple[Sequence[int], list[str], list[str]]:
+        """The numbers, keys and texts of the waiting rows that the table lacks, for the next batch.
+        After a restart it has nearly all that are made once more."""
+        taken, start = self._taken, self._taken - self._on_disk
+        numbers = range(taken + 1, self.length + 1)
+        keys, texts = self._keys[start:], self._texts[start:]
         self._taken, self.waiting_characters, self.waiting_keys = self.length, 0, 0
-        return rows
+        if self.table.last <= taken:
+            return numbers, keys, texts
+        new = list(map(ne, texts, chain(self.table.after(taken, len(texts)), repeat(""))))
+        return list(compress(numbers, new)), list(compress(keys, new)), list(compress(texts, new))
 
     def persisted(self) -> None:
         """What was taken before this step is on the disk. A row leaves the memory only if the table
         has it."""
         if self._taken == self._on_disk or self.table.last < self._taken:
             return
-        for number in range(self._on_disk + 1, self._taken + 1):
-            key = self._recent.pop(number).key.partition("\n")[0]
-            self._numbers.pop(key, None)
-            self._absent.discard(key)
-        self._on_disk = last = self._taken
+        count, last = self._taken - self._on_disk, self._taken
+        self._on_disk = last
+        if self._absent:
+            self._absent.difference_update(self._primary[:count])
+        del self._primary[:count], self._keys[:count], self._texts[:count]
+        self._numbers = dict(zip(self._primary, range(last + 1, self.length + 1), strict=True))
         self._secondary = {
             key: numbers[bisect_right(numbers, last) :]
             for key, numbers in self._secondary.items()
