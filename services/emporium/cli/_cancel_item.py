@@ -19,6 +19,7 @@ from emporium.cli._selection.options import add_routes
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_json
 from emporium.cli.store_client import nonempty_text, operator_of
+from emporium.client._paths import path_to
 from emporium.client.http_client import DEADLINE_S, Client, StoreError
 from emporium.contracts.events import CONFIRMED, HELD
 from emporium.contracts.prices import format_price
@@ -65,22 +66,25 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
         _check_level(level)
         users = _active_users(store, items, holds_only=arguments.holds_only)
         _check_users(users, status, allowed=arguments.direct_only)
+        closing = [] if arguments.holds_only else on_sale
+        if arguments.yes and not arguments.dry_run:  # the search may take minutes
+            _check_filter(store, items)
+            _take_off_sale(store, closing, status)
         job = ItemCancellation(store, items, console.progress, holds_only=arguments.holds_only)
         plan = job.plan()
-        closing = [] if arguments.holds_only else on_sale
         writes = bool(plan or closing) and not arguments.dry_run
         asks = writes and not arguments.yes
         if asks or not arguments.json:
             shown = status if asks else console  # the output may be redirected
             _print_plan(shown, plan, decimals)
-            if on_sale:
+            if on_sale and not (closing and writes and arguments.yes):
                 shown.line(f"{'To take off' if closing else 'Still on'} sale: {' '.join(on_sale)}")
         if asks:
             require_yes(status, "command", "A cancellation cannot be undone.")
         try:
             if writes:
-                if closing:
-                    store.change_items([{"item": each, "on_sale": False} for each in closing])
+                if asks:
+                    _take_off_sale(store, closing, status)
                 job.apply(level)
             refunds = job.refunds()
         except (KeyboardInterrupt, StoreError):
@@ -106,6 +110,19 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
             "see the reasons above, then repeat the command",
         )
     return 0
+
+
+def _check_filter(store: Client, items: Sequence[str]) -> None:
+    """Raise StoreError if the search would be rejected, as for too many items."""
+    page = store.get(path_to("/v1/ledger", item=",".join(items), limit=1))
+    if "orders" not in page:
+        raise StoreError(f"cannot list the orders: {page.get('detail')}")
+
+
+def _take_off_sale(store: Client, items: Sequence[str], status: Console) -> None:
+    if items:
+        store.change_items([{"item": each, "on_sale": False} for each in items])
+        status.line(f"Taken off sale: {' '.join(items)}")
 
 
 def _active_users(store: Client, items: Sequence[str], *, holds_only: bool) -> list[str]:

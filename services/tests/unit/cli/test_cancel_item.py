@@ -281,3 +281,22 @@ def test_keep_deadline_needs_an_open_hold_and_a_new_hold(shop):
     shop.wired.wait(5_000)
     late = shop.place_order(BOTH, hold_seconds=5, replaces=2, keep_deadline=True)
     assert (late.reason, late.state) == ("order_state", "expired")
+
+
+def test_sales_end_before_the_search(shop, run, monkeypatch):
+    """It takes minutes for an old item of a large store."""
+    seen = []
+    monkeypatch.setattr(
+        "emporium.cli._item_cancellation.scan",
+        lambda *_: seen.append(shop.lookup("show").on_sale) or (),
+    )
+    run("cancel-item show --yes")
+    assert set(seen) == {False}
+
+
+def test_a_rejected_search_takes_nothing_off_sale(shop, run):
+    """A search takes at most 25 items."""
+    names = [f"day-{number}" for number in range(26)]
+    shop.create_items([{"item": name, "price": 1, "stock": 1} for name in names])
+    run(f"cancel-item {' '.join(names)} --yes", code=1)
+    assert shop.lookup(names[0]).on_sale
