@@ -16,9 +16,10 @@ from emporium.replication.effects import Persist
 from emporium.replication.outbox import Outbox
 from emporium.replication.state import ReplicaState
 
-SPREAD_MS: Final = 1_500.0
+SPREAD_MS: Final = 5_000.0
 """Larger batches would share more index pages, but lengthen the replay after a restart."""
-_STAGGER_MS: Final = 110.0  # for each replica id, so that a group does not write in lockstep
+_MAX_UNIT_MS: Final = 4.0  # a small batch ends sooner
+_STAGGER: Final = 0.07  # slower for each replica id, so that a group does not write in lockstep
 
 
 class WriteQueue:
@@ -44,7 +45,8 @@ class WriteQueue:
         self.pieces += others
         units = self.row_units + sum([piece.units for piece in others])
         self.due = self._replica.now
-        self._unit_ms = (SPREAD_MS + _STAGGER_MS * self._replica.id) / max(units, 1)
+        self._unit_ms = min(SPREAD_MS / max(units, 1), _MAX_UNIT_MS)
+        self._unit_ms *= 1 + _STAGGER * self._replica.id
 
     def write(self, limit: float) -> None:
         """Write pieces until this step has `limit` units. A larger piece gets a step of its own."""

@@ -35,7 +35,7 @@ class CoreSettings:
     batch_bytes: int = 512 * 1024  # and so many bytes of commands
     apply_entries: int = 64  # in one step, at most, and so many rows: some 5 ms
     snapshot_entries: int = 1_000  # applied entries between two snapshots, at least
-    snapshot_rows: int = 4_096  # or so many rows: a restart makes them again, in some 0.3 s
+    snapshot_rows: int = 4_096  # or so many rows: a restart makes them again
     keep_entries: int = 2_000  # entries kept before a snapshot, for catch-up by suffix
     keep_characters: int = 16 * 1024 * 1024  # of their commands, in memory: one may be of 16 KB
     batch_rows: int = BATCH_ROWS  # of a fetched state, in memory before they are written

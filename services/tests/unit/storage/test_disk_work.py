@@ -83,8 +83,8 @@ class Replica:
         return persist or Persist()
 
     def run(self, commands):
-        """Apply the commands, and stay idle for ten seconds. Returns each step's transaction."""
-        return [self.step(command) for command in [*commands, *[""] * 1_000]]
+        """Apply the commands, and stay idle for 20 seconds. Returns each step's transaction."""
+        return [self.step(command) for command in [*commands, *[""] * 2_000]]
 
     def check(self, count, keys):
         rows = self.machine.rows
