@@ -82,7 +82,7 @@ class Applier:
         are very many. Each is given when it is applied, with its outcome if it is a command."""
         replica, most = self.replica, self.replica.settings.apply_entries
         rows, most_rows = self.machine.rows, self.machine.rows.length + most
-        if self._queue.pieces and self._backlogged():  # a replay that never writes has no pieces
+        if self.staging and self._backlogged():  # a replay that never writes must not wait
             return
         limit = replica.applied + min(self.behind, most)
         while replica.applied < limit and rows.length < most_rows and self._room > 0:

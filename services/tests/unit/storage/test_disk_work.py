@@ -212,6 +212,16 @@ def test_entries_wait_for_a_disk_that_cannot_keep_up(tmp_path):
         replica.check(2_000, 2)
 
 
+def test_rows_do_not_pile_up_before_a_postponed_snapshot(tmp_path):
+    """Every step applies a large cart, which leaves it no time for the snapshot."""
+    replica = Replica(tmp_path, snapshot_entries=1)
+    replica.applier._changed = lambda _: iter(())
+    with closing(replica.journal):
+        for _ in range(20):
+            replica.step("2 2000 0")
+            assert replica.machine.rows.waiting_keys < 25_000
+
+
 def test_a_replay_without_writes_applies_every_entry(tmp_path):
     """A halted replica finds its last committed row that way."""
     replica = Replica(tmp_path, write_units=1)
