@@ -335,20 +335,20 @@ class Core:
     def _schedule(self) -> None:
         """Compute when work is due. A part's `idle_until` only lets it run in steps that happen
         anyway, while its `wake_at`, which is never earlier, causes a step."""
-        replica, write_due = self.replica, self.applier.wake_at()
+        replica, write_timer = self.replica, self.applier.wake_at()
         if replica.now >= self._supervision_due:
             self._schedule_supervision()
         if self.applier.behind > 0 or self.state_transfer.waiting is not None:
             self._step_due = replica.now
         elif not replica.leading:
-            self._step_due = min(self._supervision_timer, write_due, self.reads.wake_at())
+            self._step_due = min(self._supervision_timer, write_timer, self.reads.wake_at())
         else:
             replicator = self.replicator
             timers = (self.leadership.wake_at(), replicator.wake_at(), self.leases.wake_at())
-            self._step_due = min(self._supervision_timer, write_due, *timers)
+            self._step_due = min(self._supervision_timer, write_timer, *timers)
             if replica.visible_index == replica.commit:
                 self._replication_due = min(
-                    self._supervision_due, write_due, replicator.idle_until()
+                    self._supervision_due, self.applier.write_due, replicator.idle_until()
                 )
 
     def _schedule_supervision(self) -> None:
