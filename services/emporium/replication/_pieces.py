@@ -9,17 +9,19 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
-from itertools import accumulate, islice, repeat
+from heapq import heappop, heappush
+from itertools import accumulate, repeat
 from typing import Final, NamedTuple
 
 from emporium.replication.effects import Persist
 from emporium.replication.log import Log
 from emporium.replication.messages import Snapshot
-from emporium.replication.rows import INDEXED, Row
+from emporium.replication.rows import INDEXED, Row, index_entries, secondary_counts
 
 STEP_UNITS: Final = 128
 UNIT_CHARACTERS: Final = 2_048
 _RECORD_CHARACTERS: Final = 64  # the cost of a row or an entry, besides its text
+_ROW_NUMBERS: Final = 2**63
 _new_row: Callable[[tuple[int, str, str]], Row] = partial(tuple.__new__, Row)  # no Python frame
 
 
@@ -42,25 +44,50 @@ class Piece(NamedTuple):
             persist.compact_to = writes.compact_to
 
 
-def of_rows(
-    keys: Iterator[tuple[int, int]],
-    numbers: Sequence[int],
-    texts: Sequence[str],
-    secondary_counts: Mapping[int, int],
-    units: int,
-) -> Iterator[Piece]:
-    """The sorted index entries of some rows, and then the rows.
+class Batch:
+    """Rows that are written together. Their keys are hashed as the rows are added, and sorted as
+    they are written, so that no step handles all of them."""
 
-    Sorted keys share pages. They come first because a stored row must be found by its key, whereas
-    a key without its row means nothing.
-    """
-    while some := list(islice(keys, units)):
-        yield Piece(len(some), Persist(keys=some))
-    for start, end, cost in _runs(texts, units):
-        own = numbers[start:end]
-        rows = list(map(_new_row, zip(own, repeat(INDEXED), texts[start:end])))
-        counts = {number: secondary_counts[number] for number in secondary_counts.keys() & own}
-        yield Piece(cost, Persist(rows=rows, secondary_counts=counts))
+    def __init__(self) -> None:
+        self._keys: list[int] = []  # a heap; unlike tuples, integers cost the collector nothing
+        self._numbers, self._texts = list[int](), list[str]()
+        self._secondary_counts: dict[int, int] = {}
+        self.rows = self.keys = self.characters = 0  # that are in no piece yet
+
+    @property
+    def units(self) -> float:
+        """The cost of the remaining pieces."""
+        return self.keys + (self.characters + self.rows * _RECORD_CHARACTERS) / UNIT_CHARACTERS
+
+    def add(self, numbers: Sequence[int], keys: Sequence[str], texts: Sequence[str]) -> None:
+        """Add rows in ascending order, before the first piece is taken."""
+        entries = index_entries(zip(numbers, keys, strict=True))
+        for hashed, number in entries:
+            heappush(self._keys, hashed * _ROW_NUMBERS + number)
+        if len(entries) > len(keys):
+            self._secondary_counts |= secondary_counts(entries)
+        self._numbers += numbers
+        self._texts += texts
+        self.rows, self.keys = len(self._texts), len(self._keys)
+        self.characters += sum(map(len, texts))
+
+    def pieces(self, units: int) -> Iterator[Piece]:
+        """The sorted index entries, and then the rows.
+
+        Sorted keys share pages. They come first because a stored row must be found by its key,
+        whereas a key without its row means nothing.
+        """
+        while count := min(self.keys, units):
+            self.keys -= count
+            keys = [divmod(heappop(self._keys), _ROW_NUMBERS) for _ in range(count)]
+            yield Piece(count, Persist(keys=keys))
+        for start, end, cost in _runs(self._texts, units):
+            numbers, texts = self._numbers[start:end], self._texts[start:end]
+            self.rows -= len(texts)
+            self.characters -= sum(map(len, texts))
+            rows = list(map(_new_row, zip(numbers, repeat(INDEXED), texts)))
+            counts = {n: self._secondary_counts[n] for n in self._secondary_counts.keys() & numbers}
+            yield Piece(cost, Persist(rows=rows, secondary_counts=counts))
 
 
 def of_snapshot(snapshot: Snapshot, sections: Mapping[str, str]) -> Iterator[Piece]:

@@ -7,61 +7,98 @@ batch is written, the rows of the next one collect in memory, so the pace follow
 from __future__ import annotations
 
 import math
-from collections import deque
-from collections.abc import Iterable
+from collections.abc import Iterator
+from itertools import chain
 from typing import Final
 
-from emporium.replication._pieces import Piece
+from emporium.replication._pieces import Batch, Piece
 from emporium.replication.effects import Persist
 from emporium.replication.outbox import Outbox
+from emporium.replication.rows import Rows
 from emporium.replication.state import ReplicaState
 
-SPREAD_MS: Final = 5_000.0
+SPREAD_MS: Final = 12_000.0
 """Larger batches would share more index pages, but lengthen the replay after a restart."""
 _MAX_UNIT_MS: Final = 4.0  # a small batch ends sooner
 _STAGGER: Final = 0.07  # slower for each replica id, so that a group does not write in lockstep
+_BACKLOG_STEPS: Final = 512  # the unwritten rows may use as much memory as these steps' keys
+_KEY_BYTES: Final = 512  # in memory, with its share of the row's bookkeeping
 
 
 class WriteQueue:
-    """The unwritten pieces of one batch."""
+    """The batch that is being written, and the rows of the next one."""
 
     def __init__(self, replica: ReplicaState, outbox: Outbox) -> None:
         self._replica, self._outbox = replica, outbox
-        self.pieces: deque[Piece] = deque()
-        self.row_units = 0.0  # of the pieces with keys and rows, which come first
-        self.due = -math.inf  # of the next piece, or of the next batch
         self._unit_ms = 0.0
         self._transaction, self._written = Persist(), 0.0  # the last one with pieces, and its units
+        self.clear()
+
+    def clear(self) -> None:
+        """Drop both batches."""
+        self._current, self._next = Batch(), Batch()
+        self._pieces: Iterator[Piece] = iter(())
+        self.piece: Piece | None = None  # the next to write
+        self.due = -math.inf  # of that piece, or of the next batch
+        # The last row that is written, that the current batch covers, and that the next covers.
+        self._written_row = self._current_row = self._next_row = 0
 
     @property
     def busy(self) -> bool:
         """Whether pieces are waiting, or are in this step's transaction."""
-        return bool(self.pieces) or self._transaction is self._outbox.effects.persist
+        return self.piece is not None or self._transaction is self._outbox.effects.persist
 
-    def start(self, rows: Iterable[Piece], *others: Piece) -> None:
-        """Replace the batch. Its first piece is due at once."""
-        self.pieces = deque(rows)
-        self.row_units = sum([piece.units for piece in self.pieces])
-        self.pieces += others
-        units = self.row_units + sum([piece.units for piece in others])
-        self.due = self._replica.now
+    @property
+    def collected(self) -> bool:
+        """Whether rows wait for the next batch."""
+        return self._next_row > self._current_row
+
+    @property
+    def full(self) -> bool:
+        """Whether the unwritten rows have reached their memory limit."""
+        current, following = self._current, self._next
+        text = (current.characters + following.characters) / _KEY_BYTES
+        limit = _BACKLOG_STEPS * self._replica.settings.write_units
+        return current.keys + following.keys + text >= limit
+
+    def collect(self, rows: Rows) -> None:
+        """Add the waiting rows to the next batch."""
+        if rows.waiting:
+            self._next.add(*rows.take_columns())
+            self._next_row = rows.length
+
+    def release(self, rows: Rows) -> None:
+        """Drop the rows that earlier steps have written from memory."""
+        if self._transaction is not self._outbox.effects.persist:
+            rows.persisted(self._written_row if self.piece else self._current_row)
+
+    def start(self, rows: Rows, *others: Piece) -> None:
+        """Start a batch of all remaining rows, followed by `others`. Its first piece is due at
+        once. The previous batch must be complete."""
+        self.collect(rows)
+        self._current, self._next = self._next, Batch()
+        self._written_row, self._current_row = self._current_row, self._next_row
+        units = self._current.units + sum([piece.units for piece in others])
+        self._pieces = chain(self._current.pieces(self._replica.settings.write_units), others)
+        self.piece, self.due = next(self._pieces, None), self._replica.now
         self._unit_ms = min(SPREAD_MS / max(units, 1), _MAX_UNIT_MS)
         self._unit_ms *= 1 + _STAGGER * self._replica.id
 
     def write(self, limit: float) -> None:
         """Write pieces until this step has `limit` units. A larger piece gets a step of its own."""
-        replica, pieces = self._replica, self.pieces
+        replica = self._replica
         self.due = min(self.due, replica.now)  # writing early does not delay the next piece
-        while pieces:
+        while piece := self.piece:
             if (persist := self._outbox.persist()) is not self._transaction:
                 self._transaction, self._written = persist, 0
-            elif self._written + pieces[0].units > limit:
+            elif self._written + piece.units > limit:
                 return
-            piece = pieces.popleft()
+            self.piece = next(self._pieces, None)
             piece.add_to(persist)
             self._written += piece.units
-            self.row_units = max(self.row_units - piece.units, 0)
             self.due += piece.units * self._unit_ms
+            if piece.writes.rows:
+                self._written_row = piece.writes.rows[-1].number
             if piece.writes.snapshot is not None:
                 replica.snapshot = piece.writes.snapshot
                 self._outbox.report("snapshot_taken", f"index {replica.snapshot.index}")

@@ -8,8 +8,7 @@ and applies the entries after it again.
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Container, Iterable, Iterator, Sequence
-from operator import itemgetter
+from collections.abc import Callable, Container, Iterator, Sequence
 from typing import Final
 
 from msgspec.structs import replace
@@ -22,7 +21,6 @@ from emporium.replication.effects import Durable
 from emporium.replication.log import Log
 from emporium.replication.log_writer import raise_fence
 from emporium.replication.outbox import Outbox
-from emporium.replication.rows import index_entries, secondary_counts
 from emporium.replication.state import ReplicaState
 from emporium.replication.state_machine import Leveled, Outcome, Section, Sectioned, StateMachine
 
@@ -30,8 +28,6 @@ ROWS_A_WRITE: Final = 64
 """So many rows wait in memory before they are written. One by one they would cost more pages."""
 WRITE_CHARACTERS: Final = 16 * 1024
 """Fewer rows are written if they have this total size."""
-_BACKLOG_STEPS: Final = 128
-"""No entry is applied while the unwritten rows would take this many steps to write."""
 _PATIENCE_MS: Final = 150.0
 APPLY_CHARACTERS: Final = 32 * 1024
 """A step stops applying entries at this size, counting the larger of each command and its rows."""
@@ -82,7 +78,7 @@ class Applier:
         are very many. Each is given when it is applied, with its outcome if it is a command."""
         replica, most = self.replica, self.replica.settings.apply_entries
         rows, most_rows = self.machine.rows, self.machine.rows.length + most
-        if self.staging and self._backlogged():  # a replay that never writes must not wait
+        if self._queue.full:  # the disk cannot keep up
             return
         limit = replica.applied + min(self.behind, most)
         while replica.applied < limit and rows.length < most_rows and self._room > 0:
@@ -131,17 +127,19 @@ class Applier:
     @property
     def staging(self) -> bool:
         """Whether a snapshot or batch is under way, which continues even without new entries."""
-        return self._staging_steps > 0 or bool(self._queue.pieces)
+        return self._staging_steps > 0 or self._queue.piece is not None
 
     def write_state(self, *, at_once: bool) -> None:
         """Write the pieces that are due, and start the next batch after the last one. `at_once`
         asks for a snapshot without pauses, after a change of the voters: a replica that starts must
         know that the change is committed, or neither incarnation counts for it."""
-        replica, queue = self.replica, self._queue
+        replica, queue, rows = self.replica, self._queue, self.machine.rows
+        if rows.waiting >= ROWS_A_WRITE or rows.waiting_characters >= WRITE_CHARACTERS:
+            queue.collect(rows)
         if at_once:
             self._urgent = replica.applied
         urgent = self._urgent > (replica.snapshot.index if replica.snapshot else 0)
-        if hurry := urgent or self._backlogged():
+        if hurry := urgent or queue.full:
             queue.due = replica.now
         if not queue.busy and not self._start_batch(urgent=urgent):
             self.write_due = math.inf
@@ -152,15 +150,14 @@ class Applier:
 
     def _start_batch(self, *, urgent: bool) -> bool:
         """Start a batch if its time has come. Returns whether there is enough to write for one."""
-        rows = self.machine.rows
+        queue = self._queue
         if urgent or (self._head_due() and not self.replica.gets_state):
             if urgent or not self._postpone():
                 self._take_snapshot()
             return True
-        many = rows.waiting >= ROWS_A_WRITE or rows.waiting_characters >= WRITE_CHARACTERS
-        if many and self.replica.now >= self._queue.due:
-            self._queue.start(self._take_rows())
-        return many
+        if (collected := queue.collected) and self.replica.now >= queue.due:
+            queue.start(self.machine.rows)
+        return collected
 
     def wake_at(self) -> float:
         """When a due write gets a step of its own. Sharing another step is cheaper."""
@@ -170,29 +167,14 @@ class Applier:
         """Write the next pieces without a pause. Returns whether more is left to write."""
         queue = self._queue
         if not queue.busy:
-            queue.start(self._take_rows())
+            queue.start(self.machine.rows)
         queue.write(self.replica.settings.write_units)
         self.write_due = queue.due
-        return bool(queue.pieces or self.machine.rows.waiting)
+        return bool(queue.piece or queue.collected or self.machine.rows.waiting)
 
     def persisted(self) -> None:
-        """The last step's transaction is written. The rows of a complete batch leave the memory."""
-        if not self._queue.busy:
-            self.machine.rows.persisted()
-
-    def _backlogged(self) -> bool:
-        rows, queue = self.machine.rows, self._queue
-        text = rows.waiting_characters / _pieces.UNIT_CHARACTERS
-        units = queue.row_units + rows.waiting + rows.waiting_keys + text
-        return units >= _BACKLOG_STEPS * self.replica.settings.write_units
-
-    def _take_rows(self) -> Iterable[_pieces.Piece]:
-        numbers, keys, texts = self.machine.rows.take_columns()
-        entries = index_entries(zip(numbers, keys, strict=True))
-        counts = secondary_counts(entries) if len(entries) > len(keys) else {}
-        entries.sort(key=itemgetter(0))
-        units = self.replica.settings.write_units
-        return _pieces.of_rows(iter(entries), numbers, texts, counts, units)
+        """The last step's transaction is written, so its rows can leave the memory."""
+        self._queue.release(self.machine.rows)
 
     def _postpone(self) -> bool:
         """Whether the due snapshot is too much work for this step."""
@@ -254,7 +236,7 @@ class Applier:
         fetching = len(snapshot.sections) // 64 * 1_024
         base = max(snapshot.index - settings.keep_entries - fetching, start)
         self._queue.start(
-            self._take_rows(),
+            self.machine.rows,
             *_pieces.of_snapshot(snapshot, sections),
             *_pieces.of_compaction(log, base, settings.write_units),
         )
@@ -294,7 +276,7 @@ class Applier:
             persist.compact_to = snapshot.index
             persist.entries = []
             log.reset(snapshot.index, snapshot.epoch, snapshot.chain)
-        self._queue.start(())
+        self._queue.clear()
         replica.snapshot, sections = self._encode(snapshot, ())
         persist.snapshot = replica.snapshot
         persist.sections |= sections

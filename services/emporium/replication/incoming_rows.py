@@ -14,12 +14,11 @@ rows that are there are the first ones, without a gap, and what follows them is 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from heapq import merge
 from typing import Final
 
 from emporium.replication import _pieces
 from emporium.replication.effects import Persist
-from emporium.replication.rows import Rows, index_entries, secondary_counts
+from emporium.replication.rows import Rows
 
 BATCH_ROWS: Final = 100_000
 """So many rows are collected: some 40 MB."""
@@ -40,45 +39,35 @@ class IncomingRows:
         self._clear()
 
     def _clear(self) -> None:
-        self._first, self._texts = self.last + 1, list[str]()
-        self._characters = self._key_count = 0
-        self._secondary_counts: dict[int, int] = {}
-        self._pages: list[list[tuple[int, int]]] = []  # the keys of each page, in order
+        self._batch = _pieces.Batch()
         self._unwritten: Iterator[_pieces.Piece] | None = None
 
     def take(self, texts: Sequence[str]) -> None:
         """Take the next rows. Raises ValueError, and takes none, if they don't follow."""
         keys = self._rows.keys_of(self.text, texts)
-        entries = sorted(index_entries(enumerate(keys, self.last + 1)))
-        self._pages.append(entries)
-        self._secondary_counts |= secondary_counts(entries)
-        self._key_count += len(entries)
-        self._characters += sum(map(len, texts))
-        self._texts += texts
+        self._batch.add(range(self.last + 1, self.last + 1 + len(texts)), keys, texts)
         self.last, self.text = self.last + len(texts), texts[-1]
 
     @property
     def room(self) -> int:
         """How many more rows are taken before these are to be written. The last ones that come may
         be more."""
-        if self._characters >= BATCH_CHARACTERS or self._key_count >= BATCH_KEYS:
+        batch = self._batch
+        if self._unwritten or batch.characters >= BATCH_CHARACTERS or batch.keys >= BATCH_KEYS:
             return 0
-        return self._batch_rows - len(self._texts)
+        return self._batch_rows - batch.rows
 
     @property
     def waiting(self) -> bool:
         """Whether something that was taken is in no transaction yet."""
-        return bool(self._texts)
+        return self._batch.rows > 0
 
     def write(self, persist: Persist) -> None:
         """Add the next piece to a transaction."""
-        if not self._texts:
+        if not self.waiting:
             return
         if self._unwritten is None:
-            keys = iter(merge(*self._pages))  # a little with each piece: to sort them takes long
-            numbers, counts = range(self._first, self.last + 1), self._secondary_counts
-            self._unwritten = _pieces.of_rows(keys, numbers, self._texts, counts, self._units)
-        piece = next(self._unwritten)
-        piece.add_to(persist)
-        if piece.writes.rows and piece.writes.rows[-1].number == self.last:
+            self._unwritten = self._batch.pieces(self._units)
+        next(self._unwritten).add_to(persist)
+        if not self._batch.rows:
             self._clear()

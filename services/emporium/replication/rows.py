@@ -31,8 +31,8 @@ INDEXED: Final = ""
 """The key of a row that the index has already."""
 _ABSENT_KEYS: Final = 10_000
 """So many keys are known to be in no row of the table."""
-_CACHED_HASHES: Final = 16_384
-"""A key's hash is needed for its lookup, and again when its batch is written."""
+_CACHED_HASHES: Final = 4_096
+"""A key's hash is needed for its lookup, and again when its row joins a batch."""
 _IN_NUMBERS: Final = b"0123456789abcdefABCDEFxX_+ \t\n\v\f\r"  # all that `int` accepts
 _hash = hashlib.blake2b(digest_size=8).copy  # several times as fast as a new one
 
@@ -314,22 +314,23 @@ class Rows:
         new = list(map(ne, texts, chain(self.table.after(taken, len(texts)), repeat(""))))
         return list(compress(numbers, new)), list(compress(keys, new)), list(compress(texts, new))
 
-    def persisted(self) -> None:
-        """What was taken before this step is on the disk. A row leaves the memory only if the table
-        has it."""
-        if self._taken == self._on_disk or self.table.last < self._taken:
+    def persisted(self, last: int = 2**62) -> None:
+        """The taken rows up to row `last` are on the disk. A row leaves the memory only if the
+        table has it."""
+        last = min(last, self._taken)
+        if last <= self._on_disk or self.table.last < last:
             return
-        count, last = self._taken - self._on_disk, self._taken
-        self._on_disk = last
-        if self._absent:
-            self._absent.difference_update(self._primary[:count])
+        count, self._on_disk = last - self._on_disk, last
+        self._absent.difference_update(self._primary[:count])
+        for key in self._primary[:count]:
+            self._numbers.pop(key, None)
+        for key in self._secondary.keys() & "\n".join(self._keys[:count]).split("\n"):
+            numbers = self._secondary[key]
+            if numbers[-1] <= last:
+                del self._secondary[key]
+            else:
+                del numbers[: bisect_right(numbers, last)]
         del self._primary[:count], self._keys[:count], self._texts[:count]
-        self._numbers = dict(zip(self._primary, range(last + 1, self.length + 1), strict=True))
-        self._secondary = {
-            key: numbers[bisect_right(numbers, last) :]
-            for key, numbers in self._secondary.items()
-            if numbers[-1] > last
-        }
 
     # --- from a peer ---
 

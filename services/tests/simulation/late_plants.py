@@ -15,6 +15,7 @@ from emporium.contracts.shop_requests import Rejection
 from emporium.frontend.routing.tries import Tries
 from emporium.leases.holder import LeaseHolder
 from emporium.leases.manager import LeaseManager
+from emporium.replication._pieces import Batch
 from emporium.replication.applier import Applier
 from emporium.replication.election import Election
 from emporium.replication.events import TimeoutNowReceived
@@ -124,10 +125,12 @@ def _minimum_indexes_forgotten(original: Any) -> Any:
 
 def _head_before_rows(original: Any) -> Any:
     def take_snapshot(self: Any) -> None:
+        queue = self._queue
+        queue.collect(self.machine.rows)
+        kept = queue._next, queue._next_row
+        queue._next, queue._next_row = Batch(), queue._current_row
         original(self)
-        for piece in self._queue.pieces:
-            self.machine.rows._taken -= len(piece.writes.rows)  # they wait for a later batch
-            piece.writes.rows = []
+        queue._next, queue._next_row = kept  # they wait for a later batch
 
     return take_snapshot
 

@@ -6,6 +6,7 @@ import shutil
 from collections import Counter, defaultdict
 from contextlib import closing
 from hashlib import sha256
+from itertools import pairwise
 from random import Random
 
 import pytest
@@ -15,6 +16,7 @@ from emporium.replication import messages as m
 from emporium.replication.applier import Applier
 from emporium.replication.effects import Persist
 from emporium.replication.incoming_rows import IncomingRows
+from emporium.replication.rows import key_hash
 from emporium.replication.state_machine import Outcome
 from emporium.storage.journal import RESTORED_ROWS, Journal, connect
 from emporium.storage.row_table import check_rows, make_tables
@@ -83,8 +85,8 @@ class Replica:
         return persist or Persist()
 
     def run(self, commands):
-        """Apply the commands, and stay idle for 20 seconds. Returns each step's transaction."""
-        return [self.step(command) for command in [*commands, *[""] * 2_000]]
+        """Apply the commands, and stay idle for 30 seconds. Returns each step's transaction."""
+        return [self.step(command) for command in [*commands, *[""] * 3_000]]
 
     def check(self, count, keys):
         rows = self.machine.rows
@@ -200,16 +202,30 @@ def test_a_burst_is_written_evenly_and_not_in_lockstep(tmp_path):
     assert len(writing[0] & writing[1]) < len(writing[0]) / 2
 
 
+def test_no_step_handles_a_whole_batch(tmp_path):
+    """Hashing its keys, or dropping its rows from memory, would take as long as a large write."""
+    replica = Replica(tmp_path)
+    rows, counts = replica.machine.rows, []
+    replica.after_step = lambda: counts.append((sum(key_hash.cache_info()[:2]), rows.on_disk))
+    with closing(replica.journal):
+        steps = replica.run(["10 2 0"] * 1_500)
+        assert max(rows.length - on_disk for _, on_disk in counts[1_500:]) > 4_000
+    assert sum(len(persist.rows) for persist in steps) > 5_000
+    for (hashed, on_disk), (hashed_after, on_disk_after) in pairwise(counts):
+        assert hashed_after - hashed <= 200
+        assert on_disk_after - on_disk <= 1_000
+
+
 def test_entries_wait_for_a_disk_that_cannot_keep_up(tmp_path):
     """That bounds the rows in memory."""
     replica = Replica(tmp_path, write_units=4)
     rows, in_memory = replica.machine.rows, []
     with closing(replica.journal):
-        for command in ["50 2 0"] * 40 + [""] * 1_500:
+        for command in ["50 2 0"] * 120 + [""] * 4_500:
             replica.step(command, ms=0)
             in_memory.append(rows.length - rows.on_disk)
-        assert max(in_memory) < 1_000
-        replica.check(2_000, 2)
+        assert max(in_memory) < 3_000
+        replica.check(6_000, 2)
 
 
 def test_rows_do_not_pile_up_before_a_postponed_snapshot(tmp_path):
@@ -217,9 +233,9 @@ def test_rows_do_not_pile_up_before_a_postponed_snapshot(tmp_path):
     replica = Replica(tmp_path, snapshot_entries=1)
     replica.applier._changed = lambda _: iter(())
     with closing(replica.journal):
-        for _ in range(20):
+        for _ in range(40):
             replica.step("2 2000 0")
-            assert replica.machine.rows.waiting_keys < 25_000
+            assert replica.machine.rows.length - replica.machine.rows.on_disk < 40
 
 
 def test_a_replay_without_writes_applies_every_entry(tmp_path):
