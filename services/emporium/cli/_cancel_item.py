@@ -5,7 +5,8 @@ from __future__ import annotations
 import argparse
 import json
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from typing import Final
 
 from emporium.admin._importing.earlier_sales import level_of, sales_of
@@ -14,12 +15,12 @@ from emporium.cli._amounts import decimals_of
 from emporium.cli._confirmation import require_yes
 from emporium.cli._item_cancellation import ItemCancellation, Refund, Removal
 from emporium.cli._item_users import listed, users_of
+from emporium.cli._order_search import read_page
 from emporium.cli._selection.advice import complete
 from emporium.cli._selection.options import add_routes
 from emporium.cli.console import Console
 from emporium.cli.options import Commands, add_json
 from emporium.cli.store_client import nonempty_text, operator_of
-from emporium.client._paths import path_to
 from emporium.client.http_client import DEADLINE_S, Client, StoreError
 from emporium.contracts.events import CONFIRMED, HELD
 from emporium.contracts.prices import format_price
@@ -60,7 +61,7 @@ def register(commands: Commands) -> None:
 def run(arguments: argparse.Namespace, console: Console) -> int:
     """Show the orders, ask, change them, and print the refunds."""
     items, status = list(dict.fromkeys(arguments.items)), Console(sys.stderr)
-    with operator_of(arguments, DEADLINE_S) as store:
+    with operator_of(arguments, DEADLINE_S) as store, ExitStack() as stack:
         on_sale = [each for each in items if store.lookup(each).on_sale]
         level, decimals = level_of(store), decimals_of(store)
         _check_level(level)
@@ -68,7 +69,8 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
         _check_users(users, status, allowed=arguments.direct_only)
         closing = [] if arguments.holds_only else on_sale
         if arguments.yes and not arguments.dry_run:  # the search may take minutes
-            _check_filter(store, items)
+            read_page(store, "/v1/ledger", item=",".join(items), limit=1)  # validates the filter
+            stack.enter_context(_advising_repeat(status))
             _take_off_sale(store, closing, status)
         job = ItemCancellation(store, items, console.progress, holds_only=arguments.holds_only)
         plan = job.plan()
@@ -81,15 +83,11 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
                 shown.line(f"{'To take off' if closing else 'Still on'} sale: {' '.join(on_sale)}")
         if asks:
             require_yes(status, "command", "A cancellation cannot be undone.")
-        try:
-            if writes:
-                if asks:
-                    _take_off_sale(store, closing, status)
-                job.apply(level)
-            refunds = job.refunds()
-        except (KeyboardInterrupt, StoreError):
-            status.line("Not finished. Repeat the command to continue and to list all refunds.")
-            raise
+            stack.enter_context(_advising_repeat(status))
+            _take_off_sale(store, closing, status)
+        if writes:
+            job.apply(level)
+        refunds = job.refunds()
     if arguments.json:
         report = {
             "dry_run": arguments.dry_run,
@@ -112,11 +110,13 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
     return 0
 
 
-def _check_filter(store: Client, items: Sequence[str]) -> None:
-    """Raise StoreError if the search would be rejected, as for too many items."""
-    page = store.get(path_to("/v1/ledger", item=",".join(items), limit=1))
-    if "orders" not in page:
-        raise StoreError(f"cannot list the orders: {page.get('detail')}")
+@contextmanager
+def _advising_repeat(status: Console) -> Iterator[None]:
+    try:
+        yield
+    except (KeyboardInterrupt, StoreError):
+        status.line("Not finished. Repeat the command to continue and to list all refunds.")
+        raise
 
 
 def _take_off_sale(store: Client, items: Sequence[str], status: Console) -> None:

@@ -12,6 +12,14 @@ from emporium.client.http_client import Client, StoreError
 Progress = Callable[[str], None]
 
 
+def read_page(store: Client, route: str, **query: object) -> dict[str, Any]:
+    """One page of a list of orders. Raises StoreError, also if the query is rejected."""
+    page = store.get(path_to(route, **query))
+    if "orders" not in page:
+        raise StoreError(f"cannot list the orders: {page.get('detail')}")
+    return page
+
+
 def scan(
     store: Client,
     query: Mapping[str, object],
@@ -23,9 +31,7 @@ def scan(
     route, cursor = ("/v1/ledger", "before") if newest_first else ("/v1/orders", "after")
     given = {name: value for name, value in query.items() if value}
     while True:
-        page = store.get(path_to(route, **given))
-        if "orders" not in page:
-            raise StoreError(f"cannot list the orders: {page.get('detail')}")
+        page = read_page(store, route, **given)
         yield from page["orders"]
         if not (reached := page.get("next")):
             return

@@ -300,3 +300,15 @@ def test_a_rejected_search_takes_nothing_off_sale(shop, run):
     shop.create_items([{"item": name, "price": 1, "stock": 1} for name in names])
     run(f"cancel-item {' '.join(names)} --yes", code=1)
     assert shop.lookup(names[0]).on_sale
+
+
+def test_an_interrupted_search_asks_for_a_repeat(shop, run, monkeypatch):
+    """The item is already off sale, but its orders are unchanged."""
+
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("emporium.cli._item_cancellation.scan", interrupt)
+    assert "Repeat" not in run("cancel-item show --dry-run", code=130)
+    assert "Repeat" in run("cancel-item show --yes", code=130)
+    assert not shop.lookup("show").on_sale
