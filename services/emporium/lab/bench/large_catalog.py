@@ -22,6 +22,7 @@ from emporium.contracts.roles import GROUPS
 from emporium.contracts.shop_limits import MAX_LINES
 from emporium.editions.files import init_line
 from emporium.lab.bench import process_costs
+from emporium.lab.bench._histograms import buckets, longest_ms
 from emporium.lab.bench.failover import wait_healthy
 from emporium.lab.bench.held_store import write_held_store
 from emporium.lab.bench.measuring import Aim
@@ -42,7 +43,6 @@ CLIENTS: Final = 9
 IDLE_ROUNDS: Final = 5
 LARGEST_CARTS: Final = 5
 TIMEOUT_S: Final = 120.0
-_STEPS: Final = "emporium_step_processor_seconds_bucket "
 
 
 def run(effort: Effort, progress: Progress, stores: Sequence[str] = STORES) -> list[ScaleFigure]:
@@ -78,7 +78,7 @@ def _measure(
     with store as cluster:
         wait_healthy(cluster)
         startup = _steps(cluster)
-        yield ScaleFigure("longest step at first start, at most", _longest_ms(startup), "ms")
+        yield ScaleFigure("longest step at first start, at most", longest_ms(startup), "ms")
         if name == IMPORTED:
             yield _import(cluster, items, progress)
         wait_until(lambda: _audit(cluster, "?limit=1"), TIMEOUT_S, "the audit passes", poll_s=0.5)
@@ -93,7 +93,7 @@ def _measure(
         progress("  measuring the idle store")
         yield _idle(cluster, effort.seconds)
         steps = _steps(cluster) - startup
-        yield ScaleFigure("longest step, at most", _longest_ms(steps), "ms", at_most(50, "ms"))
+        yield ScaleFigure("longest step, at most", longest_ms(steps), "ms", at_most(50, "ms"))
         yield ScaleFigure("steps over 50 ms", max(steps.values()) - steps[SLOW_STEP], "steps")
         peak = max(each["emporium_peak_memory_bytes"] for each in _replica_metrics(cluster))
         yield ScaleFigure("peak replica memory", peak / 1e6, "MB", at_most(200, "MB"))
@@ -138,7 +138,7 @@ def _largest_carts(cluster: LocalCluster, items: Sequence[InitialItem]) -> Scale
             order = store.place_order({each.item: 1 for each in items[first::stride]}, "bulk", 60)
             if not isinstance(order, Order) or not isinstance(store.cancel(order.number), Order):
                 raise LocalError(f"a cart of {MAX_LINES:,} lines failed")
-    longest = _longest_ms(_steps(cluster) - before)
+    longest = longest_ms(_steps(cluster) - before)
     return ScaleFigure(
         "longest step of the largest carts, at most", longest, "ms", at_most(50, "ms")
     )
@@ -162,14 +162,4 @@ def _replica_metrics(cluster: LocalCluster) -> list[dict[str, float]]:
 
 def _steps(cluster: LocalCluster) -> Counter[str]:
     """The cumulative histogram of all replicas' steps, by the upper bound of their CPU time."""
-    steps: Counter[str] = Counter()
-    for metrics in _replica_metrics(cluster):
-        for name, count in metrics.items():
-            if name.startswith(_STEPS):
-                steps[name.removeprefix(_STEPS)] += int(count)
-    return steps
-
-
-def _longest_ms(steps: Counter[str]) -> float:
-    total = max(steps.values())
-    return 1000 * min(float(bound) for bound, count in steps.items() if count == total)
+    return buckets("emporium_step_processor_seconds", _replica_metrics(cluster))

@@ -17,6 +17,7 @@ from emporium.lab.bench._cloud_sale import buyers, systems
 from emporium.lab.bench._cloud_sale.comparison import reporting_errors
 from emporium.lab.bench._cloud_sale.workload import FULL as SALE
 from emporium.lab.bench._cloud_sale.workload import Options
+from emporium.lab.bench._histograms import buckets, longest_ms
 from emporium.lab.bench._rush_checks import CHART_LIMITS_MIB
 from emporium.lab.bench.scale import ScaleFigure
 from emporium.lab.bench.throughput import Progress
@@ -24,7 +25,6 @@ from emporium.local.errors import LocalError
 from emporium.ops.telemetry.scrape import read_metrics
 
 FULL: Final = replace(SALE, orders=10_000_000)
-_STEPS: Final = "emporium_step_seconds_bucket "
 
 
 def run(options: Options, progress: Progress) -> list[ScaleFigure]:
@@ -62,9 +62,7 @@ def run(options: Options, progress: Progress) -> list[ScaleFigure]:
 
 
 def _longest_step_ms(address: str) -> float:
-    """The upper bound of the last histogram bucket that has a step."""
-    counts = {name: n for name, n in read_metrics(address).items() if name.startswith(_STEPS)}
+    counts = buckets("emporium_step_seconds", [read_metrics(address)])
     if not counts:
         raise LocalError(f"the replica at {address} has stopped")
-    full = [name for name, count in counts.items() if count == max(counts.values())]
-    return 1000 * min(float(name.removeprefix(_STEPS)) for name in full)
+    return longest_ms(counts)
