@@ -1,5 +1,7 @@
 """The benchmark's sale against a real store, on ordinary directories."""
 
+import os
+import signal
 from dataclasses import replace
 from functools import partial
 
@@ -8,6 +10,7 @@ import pytest
 from emporium.lab.bench._cloud_disks import disks
 from emporium.lab.bench._cloud_sale import comparison, large_journal, systems
 from emporium.lab.bench._cloud_sale.workload import QUICK, RATE
+from emporium.lab.cluster.port import DeadlinePassedError
 from emporium.local.errors import LocalError
 
 
@@ -21,6 +24,17 @@ def test_a_generated_store_sells_the_units_of_its_checkouts(tmp_path, monkeypatc
     assert run.checkouts > RATE
     assert run.units_match()
     assert run.disks.problems
+
+
+@pytest.mark.slow
+def test_a_run_without_one_follower_is_not_counted(monkeypatch):
+    """The others would still sell, with less CPU time."""
+    monkeypatch.setattr(disks, "LINUX", False)
+    with disks.cloud_disks() as volumes, systems.store(None, QUICK, volumes) as system:
+        assert system.sold()
+        os.killpg(dict(zip(system.health, system.pids, strict=True))["order-1"], signal.SIGKILL)
+        with pytest.raises(DeadlinePassedError):
+            system.sold()
 
 
 @pytest.mark.slow

@@ -73,6 +73,7 @@ def reporting_errors() -> Iterator[None]:
 def run_one(start: Start, options: Options, progress: Progress) -> Run:
     """Start a system on new volumes, apply both loads, and remove it."""
     with cloud_disks() as disks, start(options, disks) as system:
+        first_epochs = {"elections": system.epochs()} if system.epochs else {}
         limits = disks.throttle()
         progress(limits.text() if limits.problems else f"  {limits.text()}")
         buy = partial(buyers.buy, system.address, system.token, progress=progress)
@@ -82,6 +83,8 @@ def run_one(start: Start, options: Options, progress: Progress) -> Run:
             (PEAK, options.peak_seconds, 0),
         ):
             before = _counters(system, disks)
+            if name == STEADY:  # an election during the warm-up counts too
+                before |= first_epochs
             done.append(buy(seconds, rate))
             used = {key: now - before[key] for key, now in _counters(system, disks).items()}
             loads[name] = _figures(done[-1], used)

@@ -15,6 +15,7 @@ from emporium.contracts.roles import GROUPS
 from emporium.lab.bench._cloud_disks.disks import cloud_disks
 from emporium.lab.bench._cloud_sale import buyers, systems
 from emporium.lab.bench._cloud_sale.comparison import reporting_errors
+from emporium.lab.bench._cloud_sale.results import Run
 from emporium.lab.bench._cloud_sale.workload import FULL as SALE
 from emporium.lab.bench._cloud_sale.workload import Options
 from emporium.lab.bench._histograms import buckets, longest_ms
@@ -48,6 +49,8 @@ def run(options: Options, progress: Progress) -> list[ScaleFigure]:
         before = {role: each.volumes[0].counters() for role, each in disks.items()}
         done = buyers.buy(system.address, system.token, options.peak_seconds, 0, progress)
         checkouts = len(done.latencies_ms)
+        if not Run({}, limits, checkouts, dict(done.failures), sold := system.sold()).units_match():
+            raise LocalError(f"the store sold {sold} in {checkouts} checkouts")
         figures = [
             ScaleFigure("checkouts", checkouts / done.seconds, "per s"),
             ScaleFigure("failed", done.failures.total(), "checkouts"),

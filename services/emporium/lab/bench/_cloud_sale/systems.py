@@ -35,6 +35,7 @@ from emporium.local.readiness import wait_until_answers
 from emporium.ops.config._token_files import token_to_send
 
 NODES: Final = ("primary", *rivals.STANDBYS)
+CATCH_UP_S: Final = 3.0
 MIN_HOLD_CONNECTIONS, MAX_HOLD_CONNECTIONS = 2, 8
 
 
@@ -106,13 +107,21 @@ def store_on(
             frontends_of(shop)[0],
             token_to_send(folder.sell_token_file),
             [each.pid for each in shop.members()],
-            partial(_sold_in_store, client),
+            partial(_sold_in_store, shop, client),
             partial(epoch_sum, shop),
             {each.name: each.health for each in shop.members()},
         )
 
 
-def _sold_in_store(client: Client) -> dict[str, int]:
+def _sold_in_store(shop: LocalCluster, client: Client) -> dict[str, int]:
+    """Raises DeadlinePassedError if a replica lags, as its skipped work would flatter the run."""
+
+    def caught_up() -> bool:
+        replicas = [each for role in GROUPS for each in shop.replicas(role)]
+        positions = {(each.role, each.applied) for each in replicas}
+        return all(each.serving for each in replicas) and len(positions) == len(GROUPS)
+
+    wait_until(caught_up, CATCH_UP_S, "every replica has kept up with the sale")
     items = {name: client.lookup(name, deadline_s=TIMEOUT_S) for name in (HALL, TICKET)}
     return {name: CAPACITY - item.stock - item.held for name, item in items.items()}
 
