@@ -36,6 +36,7 @@ from emporium.ops.errors import CallError, FatalError, Overloaded
 from emporium.ops.files import sync_file
 from emporium.ops.lifecycle import PROCESS
 from emporium.ops.telemetry import logs
+from emporium.replication._write_queue import BACKLOG_KEYS
 from emporium.replication.messages import CopiedRows, CopyRows
 from emporium.replication.rows import KeysOf
 from emporium.storage.row_copy import IN_FLIGHT, PART_ROWS, RowCopy
@@ -119,7 +120,8 @@ def _find_sources(connections: ConnectionManager, replicas: list[int]) -> deque[
     groups = Counter(each.group for each in found)
     found = [each for each in found if each.group == groups.most_common(1)[0][0]]
     newest = max((each.rows for each in found), default=0)
-    return deque(each for each in found if each.rows > newest - PART_ROWS)
+    # A healthy replica may still have its whole backlog in memory, and each row has a key.
+    return deque(each for each in found if each.rows > newest - BACKLOG_KEYS)
 
 
 class _Parts:

@@ -49,7 +49,8 @@ class Batch:
     they are written, so that no step handles all of them."""
 
     def __init__(self) -> None:
-        self._keys: list[int] = []  # a heap; unlike tuples, integers cost the collector nothing
+        # A heap of (hash, row number), packed into integers, which the garbage collector ignores.
+        self._keys: list[int] = []
         self._numbers, self._texts = list[int](), list[str]()
         self._secondary_counts: dict[int, int] = {}
         self.rows = self.keys = self.characters = 0  # that are in no piece yet
@@ -83,6 +84,7 @@ class Batch:
             yield Piece(count, Persist(keys=keys))
         for start, end, cost in _runs(self._texts, units):
             numbers, texts = self._numbers[start:end], self._texts[start:end]
+            self._texts[start:end] = repeat("", len(texts))  # so that written rows free memory
             self.rows -= len(texts)
             self.characters -= sum(map(len, texts))
             rows = list(map(_new_row, zip(numbers, repeat(INDEXED), texts)))

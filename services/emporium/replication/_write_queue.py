@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from itertools import chain
 from typing import Final
 
-from emporium.replication._pieces import Batch, Piece
+from emporium.replication._pieces import STEP_UNITS, Batch, Piece
 from emporium.replication.effects import Persist
 from emporium.replication.outbox import Outbox
 from emporium.replication.rows import Rows
@@ -19,10 +19,11 @@ from emporium.replication.state import ReplicaState
 
 SPREAD_MS: Final = 12_000.0
 """Larger batches would share more index pages, but lengthen the replay after a restart."""
-_MAX_UNIT_MS: Final = 4.0  # a small batch ends sooner
+_MAX_UNIT_MS: Final = 8.0  # a small batch ends sooner
 _STAGGER: Final = 0.07  # slower for each replica id, so that a group does not write in lockstep
-_BACKLOG_STEPS: Final = 512  # the unwritten rows may use as much memory as these steps' keys
-_KEY_BYTES: Final = 512  # in memory, with its share of the row's bookkeeping
+BACKLOG_KEYS: Final = 65_536
+"""No entry is applied while this many keys are unwritten. It scales with `write_units`."""
+_KEY_CHARACTERS: Final = 512  # unwritten text counts as keys, so it is limited to 32 MiB
 
 
 class WriteQueue:
@@ -57,8 +58,8 @@ class WriteQueue:
     def full(self) -> bool:
         """Whether the unwritten rows have reached their memory limit."""
         current, following = self._current, self._next
-        text = (current.characters + following.characters) / _KEY_BYTES
-        limit = _BACKLOG_STEPS * self._replica.settings.write_units
+        text = (current.characters + following.characters) / _KEY_CHARACTERS
+        limit = BACKLOG_KEYS * self._replica.settings.write_units / STEP_UNITS
         return current.keys + following.keys + text >= limit
 
     def collect(self, rows: Rows) -> None:

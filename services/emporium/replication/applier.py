@@ -25,9 +25,9 @@ from emporium.replication.state import ReplicaState
 from emporium.replication.state_machine import Leveled, Outcome, Section, Sectioned, StateMachine
 
 ROWS_A_WRITE: Final = 64
-"""So many rows wait in memory before they are written. One by one they would cost more pages."""
+"""Rows join the next batch in groups of this size. Fewer wait for more, or for a snapshot."""
 WRITE_CHARACTERS: Final = 16 * 1024
-"""Fewer rows are written if they have this total size."""
+"""Fewer rows join it if they have this total size."""
 _PATIENCE_MS: Final = 150.0
 APPLY_CHARACTERS: Final = 32 * 1024
 """A step stops applying entries at this size, counting the larger of each command and its rows."""
@@ -78,7 +78,7 @@ class Applier:
         are very many. Each is given when it is applied, with its outcome if it is a command."""
         replica, most = self.replica, self.replica.settings.apply_entries
         rows, most_rows = self.machine.rows, self.machine.rows.length + most
-        if self._queue.full:  # the disk cannot keep up
+        if self._queue.full:  # only `write_state` fills it, so a replay without writes never waits
             return
         limit = replica.applied + min(self.behind, most)
         while replica.applied < limit and rows.length < most_rows and self._room > 0:

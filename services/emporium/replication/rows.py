@@ -178,7 +178,7 @@ class Rows:
     def resume(self, length: int) -> None:
         """The state has the first `length` rows of the table."""
         self.length = self._taken = self._on_disk = length
-        self.waiting_characters = self.waiting_keys = 0  # the secondary keys
+        self.waiting_characters = 0
         # The rows after `_on_disk`, by column: an object for each would cost more than its write.
         self._primary, self._keys, self._texts = list[str](), list[str](), list[str]()
         self._numbers: dict[str, int] = {}
@@ -284,7 +284,6 @@ class Rows:
         primary, *secondary = key.split("\n")
         self._primary.append(primary)
         self._numbers[primary] = number
-        self.waiting_keys += len(secondary)
         for each in set(secondary):
             self._secondary.setdefault(each, []).append(number)
 
@@ -298,6 +297,11 @@ class Rows:
         """How many rows are in no batch yet."""
         return self.length - self._taken
 
+    @property
+    def waiting_keys(self) -> int:
+        """The number of secondary keys of the waiting rows."""
+        return sum(key.count("\n") for key in self._keys[self._taken - self._on_disk :])
+
     def take(self) -> list[Row]:
         """`take_columns`, as rows."""
         return list(map(Row, *self.take_columns()))
@@ -308,7 +312,7 @@ class Rows:
         taken, start = self._taken, self._taken - self._on_disk
         numbers = range(taken + 1, self.length + 1)
         keys, texts = self._keys[start:], self._texts[start:]
-        self._taken, self.waiting_characters, self.waiting_keys = self.length, 0, 0
+        self._taken, self.waiting_characters = self.length, 0
         if self.table.last <= taken:
             return numbers, keys, texts
         new = list(map(ne, texts, chain(self.table.after(taken, len(texts)), repeat(""))))
@@ -321,8 +325,9 @@ class Rows:
         if last <= self._on_disk or self.table.last < last:
             return
         count, self._on_disk = last - self._on_disk, last
-        self._absent.difference_update(self._primary[:count])
-        for key in self._primary[:count]:
+        written = self._primary[:count]
+        self._absent.difference_update(written)
+        for key in written:
             self._numbers.pop(key, None)
         for key in self._secondary.keys() & "\n".join(self._keys[:count]).split("\n"):
             numbers = self._secondary[key]

@@ -101,8 +101,8 @@ def group(table: Path, monkeypatch: pytest.MonkeyPatch) -> Group:
     monkeypatch.setattr(row_copying, "ConnectionManager", lambda *_: found)
     monkeypatch.setattr(row_copying, "probe", lambda *_: False)
     monkeypatch.setattr(row_copying, "FEWEST", 100)
-    for module in (row_copy, row_copying):
-        monkeypatch.setattr(module, "PART_ROWS", 64)
+    monkeypatch.setattr(row_copying, "BACKLOG_KEYS", 128)
+    monkeypatch.setattr(row_copy, "PART_ROWS", 64)
     return found
 
 
@@ -149,10 +149,10 @@ def test_parts_that_are_shorter_than_expected(
 def test_backups_that_lag_a_little_are_asked_all_the_same(
     group: Group, table: Path, tmp_path: Path
 ) -> None:
-    """What they lack comes with the entries."""
-    group.has(4, table, "a group", SALES - 9)
+    """A healthy replica may be a whole batch behind. Those rows are fetched afterwards."""
+    group.has(4, table, "a group", SALES - 99)
     group.has(3, table, "a group", 150)
-    assert copied(tmp_path / "copy", rows=SALES - 9) == SALES - 9
+    assert copied(tmp_path / "copy", rows=SALES - 99) == SALES - 99
     assert set(group.asked) == {4}
 
 
