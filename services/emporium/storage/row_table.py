@@ -100,6 +100,7 @@ WITH wanted(value) AS (VALUES {{}}) SELECT value, iif((
 ), 0)) FROM wanted
 """  # noqa: S608
 """For each hash, its greatest row number up to a limit; 0 for none, and -1 beside corruption."""
+_COUNT_KEYS = f"SELECT total(number <= ?), total(checksum IS NOT {_KEY_CHECKSUM}) FROM row_keys"  # noqa: S608
 _A_LOOKUP: Final = 32  # hashes; each count is a statement in the connection's cache
 _FIRST_MATCHES: Final = 3
 _AFTER = "SELECT number, text, checksum FROM rows WHERE number > ? ORDER BY number LIMIT ?"
@@ -360,8 +361,10 @@ def check_rows(
         except ValueError as error:
             raise Corrupt(str(error)) from error
         after, previous = after + len(rows), rows[-1]
-    keys = "SELECT count(*) FROM row_keys WHERE number <= ?"
-    if connection.execute(keys, (number,)).fetchone()[0] < expected_keys:
+    keys, corrupt = connection.execute(_COUNT_KEYS, (number,)).fetchone()
+    if corrupt:  # a read-only connection's integrity check ignores CHECK constraints
+        raise Corrupt("checksum mismatch in the row index")
+    if keys < expected_keys:
         raise Corrupt("keys are missing from the row index")
 
 

@@ -11,6 +11,7 @@ import pytest
 from emporium.ops.errors import Corrupt, JournalError
 from emporium.replication.rows import Row
 from emporium.storage.row_table import SqliteRows, check_rows, make_tables, put_rows
+from emporium.storage.sqlite_access import connect_read_only
 
 ROWS = [Row(number, f"key {number}", f"row {number}") for number in range(1, 151)]
 PAGE, HEADER = 4_096, 8  # bytes
@@ -71,6 +72,16 @@ def test_the_check_of_all_rows_finds_a_changed_key() -> None:
         connection.execute("PRAGMA ignore_check_constraints = OFF")
         with pytest.raises(Corrupt, match="CHECK constraint failed in row_keys"):
             check_rows(connection, len(ROWS), lambda _: None, follows)
+
+
+def test_a_read_only_check_finds_a_changed_key(tmp_path) -> None:
+    """`verify --all` opens a journal that way, and SQLite then ignores CHECK constraints."""
+    with contextlib.closing(table()) as connection:
+        connection.execute("PRAGMA ignore_check_constraints = ON")
+        connection.execute("UPDATE row_keys SET hash = hash + 1 WHERE number = 70")
+        (path := tmp_path / "journal").write_bytes(connection.serialize())
+    with contextlib.closing(connect_read_only(path)) as reader, pytest.raises(Corrupt):
+        check_rows(reader, len(ROWS), lambda _: None, follows)
 
 
 def test_the_check_of_all_rows_finds_one_that_is_whole_and_doesnt_follow() -> None:
