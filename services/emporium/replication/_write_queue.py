@@ -41,6 +41,7 @@ class WriteQueue:
         self._pieces: Iterator[Piece] = iter(())
         self.piece: Piece | None = None  # the next to write
         self.due = -math.inf  # of that piece, or of the next batch
+        self.full = False  # whether the unwritten rows have reached their memory limit
         # The last row that is written, that the current batch covers, and that the next covers.
         self._written_row = self._current_row = self._next_row = 0
 
@@ -54,24 +55,24 @@ class WriteQueue:
         """Whether rows wait for the next batch."""
         return self._next_row > self._current_row
 
-    @property
-    def full(self) -> bool:
-        """Whether the unwritten rows have reached their memory limit."""
+    def _check_backlog(self) -> None:
         current, following = self._current, self._next
         text = (current.characters + following.characters) / _KEY_CHARACTERS
         limit = BACKLOG_KEYS * self._replica.settings.write_units / STEP_UNITS
-        return current.keys + following.keys + text >= limit
+        self.full = current.keys + following.keys + text >= limit
 
     def collect(self, rows: Rows) -> None:
         """Add the waiting rows to the next batch."""
         if rows.waiting:
             self._next.add(*rows.take_columns())
             self._next_row = rows.length
+            self._check_backlog()
 
     def release(self, rows: Rows) -> None:
         """Drop the rows that earlier steps have written from memory."""
-        if self._transaction is not self._outbox.effects.persist:
-            rows.persisted(self._written_row if self.piece else self._current_row)
+        last = self._written_row if self.piece else self._current_row
+        if last > rows.on_disk and self._transaction is not self._outbox.effects.persist:
+            rows.persisted(last)
 
     def start(self, rows: Rows, *others: Piece) -> None:
         """Start a batch of all remaining rows, followed by `others`. Its first piece is due at
@@ -95,6 +96,7 @@ class WriteQueue:
             elif self._written + piece.units > limit:
                 return
             self.piece = next(self._pieces, None)
+            self._check_backlog()
             piece.add_to(persist)
             self._written += piece.units
             self.due += piece.units * self._unit_ms

@@ -66,6 +66,8 @@ format."""
 _CHECKPOINT_PAGES = 128  # a step waits for them, and each may be a disk operation of its own
 _PAGES_A_WRITE = 2  # that every append rewrites: the state row and the end of the entries
 _MAX_WAL_PAGES = 1_000  # between two checkpoints, about 4 MB
+_ROWS_AN_APPEND = 2  # one entry and the state
+_SMALL_ENTRY_CHARACTERS, _APPENDS_A_CHECK = 2_000, 16
 _PRUNED_SECTIONS = 8  # a transaction deletes this many more unused sections than it writes
 _READERS_WAIT_MS = 2_000  # how long an open waits for a reader of the file (verify, backup)
 _REMOVAL_MS = 200.0  # for a running `rm -r` to finish: a new file would make it fail
@@ -301,6 +303,7 @@ class Journal:
         if connection is None:
             raise JournalError("the journal is not open")
         try:
+            changes = connection.total_changes
             if persist.fetched:
                 retry_busy(partial(self._put_fetched, connection, persist))
                 self.check_files()
@@ -309,14 +312,24 @@ class Journal:
                 self._check_files(state)  # after the commit, so that no deletion slips in between
                 self._state = state
                 self._high_water.write(self._state)
-            pages = min(_CHECKPOINT_PAGES + self._shared_pages, _MAX_WAL_PAGES)
-            if self._wal is not None and self._wal.has_grown_by(pages):
+            if self._checkpoint_due(persist, connection.total_changes - changes):
                 self._checkpoint("PASSIVE")
         except (sqlite3.Error, OSError) as error:
             raise self._failed(error) from error
         except JournalError:
             self.close()
             raise
+
+    def _checkpoint_due(self, persist: Persist, changed_rows: int) -> bool:
+        """Reading the log's length takes two system calls, so most small appends skip it."""
+        small = (
+            changed_rows == _ROWS_AN_APPEND
+            and persist.entries
+            and len(persist.entries[0].command) < _SMALL_ENTRY_CHARACTERS
+        )
+        if self._wal is None or (small and self._state.counter % _APPENDS_A_CHECK):
+            return False
+        return self._wal.has_grown_by(min(_CHECKPOINT_PAGES + self._shared_pages, _MAX_WAL_PAGES))
 
     def mark_committed(self, committed: tuple[int, str]) -> None:
         """Record `Effects.committed`, without a sync. Raises as `write` does."""
