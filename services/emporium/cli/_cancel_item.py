@@ -194,7 +194,8 @@ def _print_refunds(console: Console, refunds: Sequence[Refund], decimals: int) -
             ]
             console.table(Refund._fields[:-1], rows)
     if refunds:
-        console.line("The store moves no money. Refund each of these orders once.")
+        total = _total(refunds, decimals)
+        console.line(f"The store moves no money. Refund each listed order once: {total}.")
 
 
 def _print_result(console: Console, job: ItemCancellation, *, written: bool) -> None:

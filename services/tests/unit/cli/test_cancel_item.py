@@ -312,3 +312,12 @@ def test_an_interrupted_search_asks_for_a_repeat(shop, run, monkeypatch):
     assert "Repeat" not in run("cancel-item show --dry-run", code=130)
     assert "Repeat" in run("cancel-item show --yes", code=130)
     assert not shop.lookup("show").on_sale
+
+
+def test_the_output_ends_with_the_total_of_both_lists(shop, run):
+    """The refunds of an interrupted run may have scrolled off the screen."""
+    sell(shop)
+    shop.cancel(1)
+    last_lines = "".join(run("cancel-item show --yes").out.splitlines()[-3:])
+    total = sum(refunds(run("cancel-item show --yes --json")).values())
+    assert f"{total / 100:.2f} in 2 orders" in last_lines
