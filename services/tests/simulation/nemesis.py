@@ -195,6 +195,7 @@ class Nemesis:
             victim in self._spares.without_disk
             or not victim.alive
             or self._spares.left(victim.role) < 1
+            or self._spares.is_only_witness(victim)
         ):
             return
         if not self.store.formed(victim.role):

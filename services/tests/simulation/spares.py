@@ -39,6 +39,12 @@ class Spares:
         small that each crash stops it, and it has to go on when the replica is back."""
         return self.left(role) > 0 or self.fewest(role) <= SMALL
 
+    def is_only_witness(self, replica: Replica) -> bool:
+        """Whether no other running replica knows that a voter's replacement is committed. Until
+        then that voter counts as failed, so this replica must keep its disk (PROTOCOL 1.13)."""
+        group = self.store.replicas[replica.role]
+        return any(self._witnesses(each) == [replica] for each in group if each is not replica)
+
     def settled(self, role: str) -> bool:
         """Whether every replica is a voter, and all of them know that."""
         group, store = self.store.replicas[role], self.store
@@ -49,6 +55,7 @@ class Spares:
         everyone = tuple((replica.replica, replica.incarnation) for replica in group)
         return all(
             replica.alive
+            and replica.rolled_back_under is None  # it has not noticed that it lost its vote
             and replica.state.voters.at(replica.state.applied) == everyone
             and not replica.state.voters.changing(replica.state.commit)
             for replica in group
@@ -70,8 +77,13 @@ class Spares:
         die."""
         if replica.rolled_back_under is not None:
             return False
-        states = [r.state for r in self.store.replicas[replica.role] if r.node is not None]
-        number, name = replica.replica, replica.incarnation
-        known = [state.voters.counts(number, name, state.commit) for state in states]
-        leaders = [state.leading for state in states]
-        return replica.alive and any(k and not r for k, r in zip(known, leaders, strict=True))
+        return replica.alive and any(not each.state.leading for each in self._witnesses(replica))
+
+    def _witnesses(self, replica: Replica) -> list[Replica]:
+        """The running replicas that count this replica's vote."""
+        return [
+            each
+            for each in self.store.replicas[replica.role]
+            if each.node is not None
+            and each.state.voters.counts(replica.replica, replica.incarnation, each.state.commit)
+        ]
