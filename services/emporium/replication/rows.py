@@ -178,7 +178,7 @@ class Rows:
     def resume(self, length: int) -> None:
         """The state has the first `length` rows of the table."""
         self.length = self._taken = self._on_disk = length
-        self.waiting_characters = 0
+        self.waiting_characters = self.waiting_keys = 0  # the secondary keys
         # The rows after `_on_disk`, by column: an object for each would cost more than its write.
         self._primary, self._keys, self._texts = list[str](), list[str](), list[str]()
         self._numbers: dict[str, int] = {}
@@ -284,6 +284,7 @@ class Rows:
         primary, *secondary = key.split("\n")
         self._primary.append(primary)
         self._numbers[primary] = number
+        self.waiting_keys += len(secondary)
         for each in set(secondary):
             self._secondary.setdefault(each, []).append(number)
 
@@ -297,11 +298,6 @@ class Rows:
         """How many rows are in no batch yet."""
         return self.length - self._taken
 
-    @property
-    def waiting_keys(self) -> int:
-        """The number of secondary keys of the waiting rows."""
-        return sum(key.count("\n") for key in self._keys[self._taken - self._on_disk :])
-
     def take(self) -> list[Row]:
         """`take_columns`, as rows."""
         return list(map(Row, *self.take_columns()))
@@ -312,7 +308,7 @@ class Rows:
         taken, start = self._taken, self._taken - self._on_disk
         numbers = range(taken + 1, self.length + 1)
         keys, texts = self._keys[start:], self._texts[start:]
-        self._taken, self.waiting_characters = self.length, 0
+        self._taken, self.waiting_characters, self.waiting_keys = self.length, 0, 0
         if self.table.last <= taken:
             return numbers, keys, texts
         new = list(map(ne, texts, chain(self.table.after(taken, len(texts)), repeat(""))))
