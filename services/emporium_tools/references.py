@@ -21,12 +21,12 @@ from pathlib import Path
 from typing import Final
 from unittest import mock
 
-from emporium.cli._option_groups import ITEM_FILE
 from emporium.cli._selection.options import TITLE
-from emporium.cli._usage import arguments, subcommands
+from emporium.cli._shared.option_groups import ITEM_FILE
+from emporium.cli._shared.setting_options import option_of
+from emporium.cli._shared.usage import arguments, subcommands
 from emporium.cli.commands import GROUPS
 from emporium.cli.main import build_parser
-from emporium.cli.setting_options import option_of
 from emporium.contracts._health.kinds import SEVERITY
 from emporium.contracts.roles import ROLES
 from emporium.contracts.store_health import HealthProblem

@@ -13,9 +13,9 @@ import sys
 from collections.abc import Sequence
 
 from emporium.cli._selection import advice, scope
-from emporium.cli._usage import UsageParser
+from emporium.cli._shared.console import Console
+from emporium.cli._shared.usage import UsageParser
 from emporium.cli.commands import CommandSet
-from emporium.cli.console import Console
 from emporium.local.errors import LocalError
 from emporium.ops.telemetry.meanings import VERSION
 from emporium.ops.terminal import show_everything

@@ -8,10 +8,10 @@ from dataclasses import asdict
 from functools import partial
 from typing import Any
 
+from emporium.cli._shared.console import Console
+from emporium.cli._shared.parser import CommandParser
+from emporium.cli._status.table import ProcessReport
 from emporium.cli.commands import CommandSet
-from emporium.cli.console import Console
-from emporium.cli.parser import CommandParser
-from emporium.cli.status import ProcessReport
 
 __all__ = [
     "bench_main",

@@ -22,23 +22,23 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "catalog.outcomes": {"Settled": "Outcomes"},
     "catalog.service": {"CatalogDesk": "CatalogService"},
     "catalog.state_machine": {"mark_of": "fingerprint_of"},
-    "cli.bench": {
+    "cli._commands.lab.bench": {
         "main": "compat.commands:bench_main",
         "build_parser": "compat.commands:bench_parser",
     },
-    "cli.console": {"Screen": "Console", "plural": "ops.terminal:plural"},
-    "cli.demo": {"HAND_BACK_S": "FAILBACK_S"},
-    "cli.evaluate": {
+    "cli._shared.console": {"Screen": "Console", "plural": "ops.terminal:plural"},
+    "cli._commands.lab.demo": {"HAND_BACK_S": "FAILBACK_S"},
+    "cli._commands.lab.evaluate": {
         "main": "compat.commands:evaluate_main",
         "build_parser": "compat.commands:evaluate_parser",
     },
-    "cli.options": {"whole": "ops.config.arguments:whole_number"},
-    "cli.status": {
+    "cli._shared.options": {"whole": "ops.config.arguments:whole_number"},
+    "cli._status.table": {
         "Report": "ProcessReport",
         "reports": "read_reports",
         "as_json": "compat.commands:status_json",
     },
-    "cli.up_arguments": {
+    "cli._up.arguments": {
         "HOST": "local.layout:HOST",
         "Wanted": "RequestedStore",
         "wanted_by": "requested_store",
@@ -257,17 +257,17 @@ MEMBERS: Final[dict[str, dict[str, dict[str, str]]]] = {
         "ReplayedState": {"books": "inventory", "length": "sales.length", "ledger": "sales.chain"},
     },
     "catalog.state_machine": {"CatalogState": {"settled": "outcomes", "books": "inventory"}},
-    "cli.status": {
+    "cli._status.table": {
         "ProcessReport": {"reigning": "leading", "name": "compat.commands:process_name"}
     },
-    "cli.supervisor": {
+    "cli._up.supervisor": {
         "Supervisor": {
             "look_at_processes": "_check_processes",
             "look_at_reigns": "_check_primaries",
             "screen": "console",
         }
     },
-    "cli.up_arguments": {"RequestedStore": {"old": "existing"}},
+    "cli._up.arguments": {"RequestedStore": {"old": "existing"}},
     "contracts.activity": {"InitialItem": {"line": "editions.files:init_line()"}},
     "contracts.failures": {"NotLeader": {"primary": "leader"}},
     "contracts.leaders": {"LeaderWatch": {"heard": "observe", "primary": "leader"}},
@@ -345,19 +345,19 @@ KEYWORDS: Final[dict[str, dict[str, str]]] = {
     "catalog.desk": {"port": "context"},
     "catalog.ledger": {"released": "visible_index"},
     "catalog.settled": {"mark": "fingerprint"},
-    "cli.bench": {"screen": "console", "outcomes": "results"},
-    "cli.console": {"screen": "console"},
-    "cli.data": {"screen": "console"},
-    "cli.demo": {"screen": "console"},
-    "cli.evaluate": {"screen": "console"},
-    "cli.group": {"screen": "console"},
-    "cli.pods": {"screen": "console"},
-    "cli.proof": {"screen": "console"},
-    "cli.replicas": {"screen": "console"},
-    "cli.status": {"reigning": "leading", "screen": "console", "found": "reports"},
-    "cli.store": {"screen": "console"},
-    "cli.supervisor": {"screen": "console"},
-    "cli.up_arguments": {"old": "existing", "wanted": "requested"},
+    "cli._commands.lab.bench": {"screen": "console", "outcomes": "results"},
+    "cli._shared.console": {"screen": "console"},
+    "cli._commands.data.backup": {"screen": "console"},
+    "cli._commands.lab.demo": {"screen": "console"},
+    "cli._commands.lab.evaluate": {"screen": "console"},
+    "cli._commands.data.group": {"screen": "console"},
+    "cli._commands.data.pods": {"screen": "console"},
+    "cli._commands.lab.scenarios": {"screen": "console"},
+    "cli._commands.store.replicas": {"screen": "console"},
+    "cli._status.table": {"reigning": "leading", "screen": "console", "found": "reports"},
+    "cli._commands.store.up": {"screen": "console"},
+    "cli._up.supervisor": {"screen": "console"},
+    "cli._up.arguments": {"old": "existing", "wanted": "requested"},
     "lab.bench.cost_by_tier": {"lives": "lifetimes", "tell": "progress"},
     "lab.bench.failover": {
         "drill": "fault",

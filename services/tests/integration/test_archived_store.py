@@ -21,7 +21,7 @@ from emporium.admin._archive import restore_replica as restore_replica_module
 from emporium.admin._archive.bases import Retention
 from emporium.admin._backup import store_backup
 from emporium.admin._backup.object_store import StorageError, open_target
-from emporium.cli.console import Console
+from emporium.cli._shared.console import Console
 from emporium.cli.main import build_parser, main
 from emporium.client.addresses import direct_request
 from emporium.contracts._archive import ROWS_PATH
@@ -346,7 +346,7 @@ def test_a_finished_restore_outlasts_a_closed_output(tmp_path):
 
 def test_status_and_down_do_not_import_the_archive():
     """Of the commands in their module, only `up` needs it."""
-    program = "import sys, emporium.cli.store; print(*sys.modules)"
+    program = "import sys, emporium.cli._commands.store.up; print(*sys.modules)"
     modules = subprocess.check_output([sys.executable, "-c", program], text=True).split()
     assert restore_replica_module.__package__ not in modules
 

@@ -8,8 +8,8 @@ import sys
 
 import pytest
 
-from emporium.cli._lossy_output import MAX_WAITING, lossy_output
-from emporium.cli.console import Console
+from emporium.cli._shared.console import Console
+from emporium.cli._up.lossy_output import MAX_WAITING, lossy_output
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from tests.support.sampling import sampled

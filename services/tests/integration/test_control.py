@@ -10,7 +10,7 @@ from typing import cast
 
 import pytest
 
-from emporium.cli.options import chosen_names
+from emporium.cli._shared.options import chosen_names
 from emporium.frontend.monitor.fault_watch import FaultWatch
 from emporium.frontend.monitor.history import ObservedChange
 from emporium.frontend.monitor.supervisor import SupervisorClient

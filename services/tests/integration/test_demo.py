@@ -16,8 +16,8 @@ from pathlib import Path
 import psutil
 import pytest
 
-from emporium.cli import demo
 from emporium.cli import main as cli
+from emporium.cli._commands.lab import demo
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local import _forks
 from emporium.local.launcher import Launcher

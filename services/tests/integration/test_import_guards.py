@@ -9,7 +9,7 @@ from contextlib import nullcontext
 import pytest
 
 from emporium.admin._importing.item_export import exported_pages
-from emporium.cli import item_import
+from emporium.cli._commands.shop import import_items
 from emporium.frontend.monitor.audit import FRESH_MS
 from emporium.replication import levels
 from tests.integration.test_season import WiredStore
@@ -28,7 +28,7 @@ class Shop:
         store = WiredStore()
         store.wired = self.wired = WiredFrontend(level=level)
         self.client, self.path, self.run, self.patch = store.client, path, run, monkeypatch
-        monkeypatch.setattr(item_import, "operator_of", lambda *_: nullcontext(self.client))
+        monkeypatch.setattr(import_items, "operator_of", lambda *_: nullcontext(self.client))
 
     def load(self, text, options="--set-stock", code=0):
         """The output. A failed import must write nothing."""

@@ -14,8 +14,8 @@ import pytest
 from emporium.admin._backup import pods
 from emporium.admin._backup.store_backup import read_store_backup
 from emporium.admin._recovery import force_new
+from emporium.cli._up.arguments import requested_store
 from emporium.cli.main import build_parser, main
-from emporium.cli.up_arguments import requested_store
 from emporium.contracts.catalog_requests import OrdersRegistered, Register, RegisterOrders
 from emporium.contracts.shop_requests import SettleOrder
 from emporium.local.errors import LocalError

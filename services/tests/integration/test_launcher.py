@@ -18,8 +18,8 @@ from pathlib import Path
 import psutil
 import pytest
 
-from emporium.cli.console import Console
-from emporium.cli.supervisor import Supervisor
+from emporium.cli._shared.console import Console
+from emporium.cli._up.supervisor import Supervisor
 from emporium.local import ports, processes
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_json

@@ -13,8 +13,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium.cli import bench, evaluate
-from emporium.cli.console import Console
+from emporium.cli._commands.lab import bench, evaluate
+from emporium.cli._shared.console import Console
 from emporium.cli.main import build_parser
 from emporium.lab.bench import (
     _archiving,

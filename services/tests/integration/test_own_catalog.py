@@ -13,7 +13,7 @@ from emporium.local.errors import CommandLineError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from tests.support.up_process import Up, config_text, run_apart
-from tests.unit.cli.test_up_arguments import requested
+from tests.unit.cli.up.test_up_arguments import requested
 
 EXPORT = """\
 Handle,Title,Type,Option1 Value,Variant Inventory Qty,Variant Price,Image Src

@@ -8,7 +8,7 @@ from emporium.admin._archive.archiver import Archiver
 from emporium.admin._archive.bases import Retention
 from emporium.admin._archive.source import CatalogLeader
 from emporium.admin._backup.object_store import open_target
-from emporium.cli.up_settings import record_settings
+from emporium.cli._up.settings import record_settings
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local._private_format import fenced
 from emporium.local.folder import StoreFolder, read_json

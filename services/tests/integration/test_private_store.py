@@ -11,8 +11,8 @@ import pytest
 
 from emporium import Client
 from emporium.admin import smoke
+from emporium.cli._up.settings import record_settings
 from emporium.cli.main import main
-from emporium.cli.up_settings import record_settings
 from emporium.client.addresses import direct_request
 from emporium.contracts._archive import ROWS_PATH
 from emporium.editions import find_edition

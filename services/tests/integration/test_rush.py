@@ -7,8 +7,8 @@ import json
 
 import pytest
 
-from emporium.cli import bench
-from emporium.cli.console import Console
+from emporium.cli._commands.lab import bench
+from emporium.cli._shared.console import Console
 from emporium.cli.main import build_parser
 from emporium.lab.bench import _rush
 from emporium.lab.workload._crowd import Size

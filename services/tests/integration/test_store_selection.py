@@ -20,10 +20,10 @@ import requests
 from emporium.admin._backup.pods import Pods
 from emporium.cli._selection import advice
 from emporium.cli._selection.release import running_pods
+from emporium.cli._selection.store_client import add_store_options, operator_of
 from emporium.cli._selection.tunnel import Tunnel
+from emporium.cli._up.settings import ignored_settings
 from emporium.cli.main import build_parser, main
-from emporium.cli.store_client import add_store_options, operator_of
-from emporium.cli.up_settings import ignored_settings
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder

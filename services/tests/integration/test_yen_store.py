@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from emporium.cli import up_arguments
+from emporium.cli._up import arguments as up_arguments
 from emporium.cli.main import build_parser
 from emporium.lab.cluster.local import LocalCluster, temporary_plan
 from emporium.local.errors import LocalError

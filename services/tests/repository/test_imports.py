@@ -17,7 +17,7 @@ from tests.support.repository import modules, package_modules, refuse, shown
 ROLES = ("catalog", "order", "cache", "frontend")
 ENTRY_POINTS = re.compile(
     r"(.*\.)?(__init__|__main__|conftest|wsgi)|.*\.test_[a-z0-9_]+"
-    r"|emporium\.cli\.\w+"  # loaded by name from the command table
+    r"|emporium\.cli\._commands\.[\w.]+"  # loaded by name from the command table
     rf"|emporium\.editions\.[a-z0-9_]+\.routes_({'|'.join(ROLES)})"
 )
 

@@ -11,8 +11,8 @@ from emporium.admin._ca_option import ca_file_of
 from emporium.admin.upgrade import Frontends
 from emporium.cli._selection import release
 from emporium.cli._selection.options import TOKEN_VARIABLES, given_urls, is_remote, use_of
-from emporium.cli.console import Console
-from emporium.cli.options import folder_of
+from emporium.cli._shared.console import Console
+from emporium.cli._shared.options import folder_of
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.launcher import Launcher
 from emporium.ops.config._token_files import token_to_send

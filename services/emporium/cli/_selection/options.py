@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from emporium.admin._ca_option import VARIABLE as CA_VARIABLE
-from emporium.cli.console import Console
+from emporium.cli._shared.console import Console
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.folder import default_root
 from emporium.ops.config._store_variable import STORE_VARIABLE

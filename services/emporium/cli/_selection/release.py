@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
 from emporium.cli._selection.options import is_remote, use_of
-from emporium.cli.console import Console
+from emporium.cli._shared.console import Console
 from emporium.local.errors import CommandLineError, LocalError
 
 if TYPE_CHECKING:

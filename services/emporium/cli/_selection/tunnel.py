@@ -29,7 +29,7 @@ from typing import Final
 from emporium.admin._backup.pods import Pods
 from emporium.cli._selection.credentials import trust_of
 from emporium.cli._selection.release import Pod, name_of, pods_hint, running_pods
-from emporium.cli.console import Console
+from emporium.cli._shared.console import Console
 from emporium.client._tls import handshake, verifying_context
 from emporium.local.errors import LocalError
 

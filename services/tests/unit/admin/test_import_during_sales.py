@@ -8,7 +8,7 @@ import pytest
 
 from emporium import ReadItem, RejectedError, StoreError
 from emporium.admin._importing.item_import import ItemImport
-from emporium.cli import item_import
+from emporium.cli._commands.shop import import_items
 from emporium.cli.main import main
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.drafts import ReadOptions
@@ -63,7 +63,7 @@ def test_warnings_precede_the_first_write(
     store.set("b", stock=4, held=1)
     store.has_audit = has_audit
     store.before_write = lambda: errors.append(capsys.readouterr().err)
-    monkeypatch.setattr(item_import, "operator_of", lambda *_: nullcontext(store))
+    monkeypatch.setattr(import_items, "operator_of", lambda *_: nullcontext(store))
     path.write_text("sku,stock,on_sale\na,5,\nb,9,\nc,5,false\n")
     assert main(["import", str(path), "--set-stock", "--json", *dry_run]) == 0
     out, rest = capsys.readouterr()
@@ -88,7 +88,7 @@ def test_an_unfinalized_store_gets_no_part_of_a_file_with_uses(tmp_path, capsys,
     """It would accept the first batch and reject the second."""
     store, path = FakeStore(), tmp_path / "new.csv"
     store.before_write = pytest.fail
-    monkeypatch.setattr(item_import, "operator_of", lambda *_: nullcontext(store))
+    monkeypatch.setattr(import_items, "operator_of", lambda *_: nullcontext(store))
     path.write_text("sku,price,uses\na,2,\nb,2,a:1\n")
     assert main(["import", str(path)]) == 1
     assert "finalize" in capsys.readouterr().err

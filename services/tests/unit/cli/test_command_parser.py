@@ -9,7 +9,7 @@ import sys
 
 import pytest
 
-from emporium.cli._usage import subcommands
+from emporium.cli._shared.usage import subcommands
 from emporium.cli.commands import GROUPS, MODULE_OF
 from emporium.cli.main import build_parser, main
 
@@ -122,7 +122,7 @@ def test_a_shop_command_imports_neither_the_harness_nor_flask(tmp_path):
     program = "import sys; from emporium.cli.main import main; main(); print(*sys.modules)"
     command = [sys.executable, "-c", program, "items", "--data", tmp_path]
     modules = set(subprocess.check_output(command, text=True).split())
-    assert "emporium.cli.shop" in modules
+    assert "emporium.cli._commands.shop.items" in modules
     assert not modules & {"emporium.lab", "flask"}
 
 

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium.cli.console import Console
+from emporium.cli._shared.console import Console
 from emporium.cli.main import main
 from emporium.local.folder import StoreFolder
 from emporium.ops import _progress
@@ -103,14 +103,14 @@ def test_an_interrupted_command_erases_its_progress(monkeypatch):
         console.progress("working")
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("emporium.cli.data.verify_store", interrupted)
+    monkeypatch.setattr("emporium.cli._commands.data.backup.verify_store", interrupted)
     assert on_terminal(monkeypatch, lambda: main(["verify"])).endswith(f"working{ERASE}")
 
 
 @pytest.mark.parametrize("redirection", ["2>&-", "2</dev/null"])
 def test_unwritable_progress_does_not_fail_a_command(redirection):
     """Nor does it change the exit status, as text left in a buffer would."""
-    program = "from emporium.cli.console import Console; Console().progress('x', keep=True)"
+    program = "from emporium.cli._shared.console import Console; Console().progress('x', keep=True)"
     subprocess.run(
         ["/bin/sh", "-c", f'"$0" -c "$1" {redirection}', sys.executable, program], check=True
     )

@@ -3,7 +3,7 @@
 import argparse
 import re
 
-from emporium.cli._usage import arguments, subcommands
+from emporium.cli._shared.usage import arguments, subcommands
 from emporium.cli.main import build_parser
 from emporium_tools import references
 

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 import emporium
-from emporium.cli.console import Console
-from emporium.cli.shop_output import print_items
+from emporium.cli._shared.console import Console
+from emporium.cli._shared.shop_output import print_items
 from emporium.contracts._attributes import ITEM_ATTRIBUTES
 from emporium.contracts._extended import item_values
 from emporium.editions.files import FileError, items_as_lines, read_items

@@ -13,7 +13,7 @@ import pytest
 
 from emporium.admin import smoke
 from emporium.cli import main as cli
-from emporium.cli import status
+from emporium.cli._status import table
 from emporium.client.http_client import Client
 from emporium.contracts._archive import ROLLED_BACK
 from emporium.contracts._bugs import EntryFailed
@@ -69,7 +69,7 @@ class Store:
         pages = {"/v1/cluster": self.cluster, "/v1/items": {"items": []}}
         monkeypatch.setattr(smoke, "getter", lambda *_: pages.get)
         monkeypatch.setattr(Client, "get", lambda _, path: pages[path])
-        monkeypatch.setattr(status, "status_of", lambda each: self.statuses[each.name])
+        monkeypatch.setattr(table, "status_of", lambda each: self.statuses[each.name])
         monkeypatch.setattr(Launcher, "running", self.launcher)
 
     @staticmethod

@@ -6,8 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from emporium.cli import bench
-from emporium.cli.console import Console
+from emporium.cli._commands.lab import bench
+from emporium.cli._shared.console import Console
 from emporium.cli.main import build_parser
 from emporium.lab.bench._cloud_disks.disks import Limits
 from emporium.lab.bench._cloud_sale import comparison, systems

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from emporium.cli.console import Console
-from emporium.cli.customers import run_client
+from emporium.cli._commands.lab.client import run_client
+from emporium.cli._shared.console import Console
 from emporium.cli.main import build_parser
 from emporium.client.http_client import HttpAnswer, StoreError
 from emporium.client.shops import read_answer

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from emporium.cli import bench
-from emporium.cli.console import Console
+from emporium.cli._commands.lab import bench
+from emporium.cli._shared.console import Console
 from emporium.compat.reports import markdown_table
 from emporium.lab.bench.cost_by_tier import (
     BUY,

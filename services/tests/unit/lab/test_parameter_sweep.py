@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from emporium.admin._inspect.findings import Finding
-from emporium.cli.console import Console
+from emporium.cli._commands.lab.sweep import run_parameter_sweep
+from emporium.cli._shared.console import Console
 from emporium.cli.main import build_parser
-from emporium.cli.parameter_sweep import run_parameter_sweep
 from emporium.lab.bench.parameter_sweep import (
     MeasuredPoint,
     ParameterSweep,

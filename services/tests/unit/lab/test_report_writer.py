@@ -8,7 +8,7 @@ from html import escape
 import pytest
 
 from emporium.admin._inspect.findings import Finding
-from emporium.cli.console import Console
+from emporium.cli._shared.console import Console
 from emporium.lab.report import writer
 from emporium.lab.report.document import (
     Bullets,

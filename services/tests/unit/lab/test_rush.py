@@ -9,8 +9,8 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from emporium.cli import bench
-from emporium.cli.console import Console
+from emporium.cli._commands.lab import bench
+from emporium.cli._shared.console import Console
 from emporium.cli.main import build_parser
 from emporium.client.http_client import Order
 from emporium.contracts.events import ItemState

@@ -1,0 +1,52 @@
+"""Reads filtered lists of orders for the commands, with progress."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any
+
+from emporium.admin._items.item_users import listed, users_of
+from emporium.client._paths import path_to
+from emporium.client.http_client import Client, StoreError
+
+Progress = Callable[[str], None]
+
+
+def read_page(store: Client, route: str, **query: object) -> dict[str, Any]:
+    """One page of a list of orders. Raises StoreError, also if the query is rejected."""
+    page = store.get(path_to(route, **query))
+    if "orders" not in page:
+        raise StoreError(f"cannot list the orders: {page.get('detail')}")
+    return page
+
+
+def scan(
+    store: Client,
+    query: Mapping[str, object],
+    progress: Progress = lambda _: None,
+    *,
+    newest_first: bool = False,
+) -> Iterator[dict[str, Any]]:
+    """The orders of a list, read on demand. Empty parameters are omitted. Raises StoreError."""
+    route, cursor = ("/v1/ledger", "before") if newest_first else ("/v1/orders", "after")
+    given = {name: value for name, value in query.items() if value}
+    while True:
+        page = read_page(store, route, **given)
+        yield from page["orders"]
+        if not (reached := page.get("next")):
+            return
+        given[cursor] = reached
+        left = reached - 1 if newest_first else page["watermark"] - reached
+        progress(f"Searching the orders: {left:,} left")
+
+
+def indirect_orders(store: Client, items: Sequence[str]) -> dict[str, str]:
+    """A warning for each of these items that other items use. Raises StoreError, also for an
+    unknown item."""
+    known = [store.lookup(item).item for item in items]
+    users = users_of(known, store.items() if known else ())
+    return {
+        item: f"orders that only use {item} are not included; it is used by {listed(names)}"
+        for item in known
+        if (names := [name for name, used in users.items() if item in used])
+    }

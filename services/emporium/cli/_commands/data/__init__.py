@@ -1,0 +1,1 @@
+"""Commands that manage a store's data and replica groups."""

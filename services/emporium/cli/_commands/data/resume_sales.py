@@ -1,0 +1,60 @@
+"""`resume-sales`."""
+
+from __future__ import annotations
+
+import argparse
+
+from emporium.admin.upgrade import Frontends
+from emporium.cli._selection import advice
+from emporium.cli._selection.connection import frontends_of
+from emporium.cli._selection.options import ONE_URL, add_routes
+from emporium.cli._shared.confirmation import require_yes
+from emporium.cli._shared.console import Console
+from emporium.cli._shared.options import Commands
+from emporium.client import responses
+from emporium.contracts._missing_orders import PROCEDURE, source_text
+from emporium.local.errors import LocalError
+
+
+def register(commands: Commands) -> None:
+    """Add the parser."""
+    parser = commands.add_parser(
+        "resume-sales",
+        help="sell without the orders that a rollback has lost",
+        description="Resume the sales of a store that has stopped because orders are missing. Their"
+        " stock and order numbers are used again. `emporium status` shows how to recover the"
+        " orders instead.",
+    )
+    parser.add_argument("--yes", action="store_true", help="do not ask (default: ask)")
+    add_routes(parser, "operator", url=ONE_URL)
+    parser.set_defaults(run=run)
+
+
+def run(arguments: argparse.Namespace, console: Console) -> int:
+    """Give up the missing orders, after a confirmation."""
+    frontends = frontends_of(arguments)
+    sources = _sources(frontends, "POST" if arguments.yes else "GET")
+    if sources and not arguments.yes:
+        warning = (
+            f"the store lacks orders or changes of {sources}; it would sell their stock again, and"
+            " expire the holds that were confirmed only there"
+        )
+        require_yes(console, "resume-sales", warning)
+        sources = _sources(frontends, "POST")
+    if sources:
+        console.line(f"The store accepts writes again, without the later changes of {sources}.")
+        console.line(f"Nothing was deleted. To reconcile those orders, {PROCEDURE}.")
+    else:
+        text = "No missing orders stop this store, so nothing was changed. See `emporium status`."
+        console.line(advice.complete(text))
+    return 0
+
+
+def _sources(frontends: Frontends, method: str) -> str:
+    problems: list[str] = []
+    for name, response in frontends.responses_to(method, "/v1/cluster/resume-sales", problems):
+        if "sources" in response.body:
+            return " and ".join(map(source_text, response.body["sources"]))
+        hint = "check --url and --token-file; the store must run release 0.6.0 or later"
+        raise LocalError(f"{name}: {responses.describe(response)}", hint)
+    raise LocalError("; ".join(problems), "see `emporium status`; the command is safe to repeat")

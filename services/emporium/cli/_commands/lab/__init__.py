@@ -1,0 +1,1 @@
+"""Commands that inject faults, measure performance and run course exercises."""

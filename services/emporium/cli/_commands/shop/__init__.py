@@ -1,0 +1,1 @@
+"""Commands that manage items and orders."""

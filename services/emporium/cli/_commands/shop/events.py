@@ -1,0 +1,98 @@
+"""`events`: print the store's event feed."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import sys
+from collections.abc import Iterator
+from dataclasses import asdict
+
+from emporium.cli._selection.options import add_routes
+from emporium.cli._selection.store_client import operator_of
+from emporium.cli._shared.amounts import decimals_of
+from emporium.cli._shared.attribute_options import set_texts
+from emporium.cli._shared.console import Console
+from emporium.cli._shared.options import Commands
+from emporium.cli._shared.shop_output import order_document
+from emporium.client.http_client import CursorInvalidError, Event, NoAnswerError
+from emporium.contracts._attributes import LATER_SHOWN_ITEM_ATTRIBUTES, ORDER_ATTRIBUTES
+from emporium.contracts.prices import format_price
+from emporium.local.errors import LocalError
+
+MAX_LINES_SHOWN = 3
+
+
+def register(commands: Commands) -> None:
+    """Add the parser."""
+    parser = commands.add_parser("events", help="print the feed of order and item events")
+    add_routes(parser, "read")
+    parser.add_argument(
+        "--after",
+        default="",
+        metavar="CURSOR",
+        help="resume at a cursor from an earlier run (default: the start of the feed)",
+    )
+    parser.add_argument("-f", "--follow", action="store_true", help="keep printing new events")
+    parser.add_argument(
+        "--json", action="store_true", help="print one JSON object per event, with its cursor"
+    )
+    parser.set_defaults(run=show_events)
+
+
+def show_events(arguments: argparse.Namespace, console: Console) -> int:
+    """Print the events, then the cursor on standard error."""
+    cursor = arguments.after
+    with operator_of(arguments) as store:
+        decimals = decimals_of(store)
+        feed = store.events(cursor, follow=arguments.follow)
+        try:
+            for event in _through_outages(feed) if arguments.follow else feed:
+                text = _as_json(event, feed.cursor) if arguments.json else _as_text(event, decimals)
+                console.line(text)
+                cursor = feed.cursor
+        except CursorInvalidError as error:
+            raise LocalError(str(error), "omit --after to read from the start") from None
+        except KeyboardInterrupt:
+            _print_cursor(cursor)
+            raise
+    _print_cursor(feed.cursor)
+    return 0
+
+
+def _through_outages(feed: Iterator[Event]) -> Iterator[Event]:
+    while True:
+        try:
+            yield from feed
+        except NoAnswerError as error:
+            Console(sys.stderr).line(f"warning: {error}; retrying", "yellow")
+
+
+def _print_cursor(cursor: str) -> None:
+    if cursor:
+        Console(sys.stderr).line(f"Resume with --after={cursor}")
+
+
+def _as_json(event: Event, cursor: str) -> str:
+    order = event.order and order_document(event.order)
+    return json.dumps(asdict(event) | {"order": order, "cursor": cursor})
+
+
+def _as_text(event: Event, decimals: int) -> str:
+    parts = []
+    if order := event.order:
+        lines = [f"{line.item}:{line.quantity}" for line in order.lines[:MAX_LINES_SHOWN]]
+        if len(order.lines) > len(lines):
+            lines.append(f"and {len(order.lines) - len(lines)} more")
+        total = format_price(order.total, decimals)
+        parts = [f"order {order.number}", " ".join(lines), f"total {total}"]
+        if order.used:
+            parts.append(" ".join(["uses", *(f"{e.item}:{e.quantity}" for e in order.used)]))
+        parts += map(" ".join, set_texts(order, ORDER_ATTRIBUTES).items())
+    elif item := event.item:
+        price = format_price(item.price, decimals)
+        parts = [f"item {item.item}", f"price {price}", f"stock {item.stock}"]
+        parts += [f"limit {item.limit_per_customer}"] if item.limit_per_customer else []
+        parts += map(" ".join, set_texts(item, LATER_SHOWN_ITEM_ATTRIBUTES).items())
+        parts += [item.title] if item.on_sale else ["not on sale", item.title]
+    return f"{event.at or '-':24}  {event.type:15}  {', '.join(parts)}"

@@ -1,0 +1,96 @@
+"""`catalog`, `order`, `frontend`, `cache`: one process of a store in the foreground, by hand.
+
+The options are the settings, made from their table: `--cache-mode off` is EMPORIUM_CACHE_MODE=off,
+and wins over the environment. `--like` gives what both leave open. The process takes this one's
+place, so that signals and the exit code are its own.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import sys
+from typing import Any, Final
+
+from emporium.admin._inspect.standalone import DEFAULT_ROOT, prepare_directory
+from emporium.cli._shared.console import Console
+from emporium.cli._shared.option_groups import COURSE, SHORT_USAGE, TOPICS, topic_of
+from emporium.cli._shared.options import Commands, check_settings
+from emporium.cli._shared.setting_options import add_setting, option_of
+from emporium.contracts.roles import GROUPS, ROLES
+from emporium.editions import designs, find_edition
+from emporium.local.launcher import SERVE
+from emporium.local.layout import config_endpoints, with_third_voters
+from emporium.ops.config.setting_kinds import PREFIX, Setting
+from emporium.ops.config.settings import RECORDS, SETTINGS, ReplicaSettings, settings_of
+
+ID: Final[Setting[Any]] = SETTINGS["replica"]
+DATA_DIR: Final[Setting[Any]] = SETTINGS["data_dir"]
+
+
+def register(commands: Commands) -> None:
+    """Add the parser of each role."""
+    for role in ROLES:
+        parser = commands.add_parser(
+            role,
+            help=f"run one {role} process in the foreground",
+            usage=SHORT_USAGE,
+            epilog="Options override environment variables: --cache-mode overrides"
+            " EMPORIUM_CACHE_MODE, and so on. Both override --like.",
+        )
+        groups = {title: parser.add_argument_group(title) for title in TOPICS}
+        for field, setting in settings_of(RECORDS[role]).items():
+            if field != "role":
+                aliases = ["--data"] if field == "data_dir" else []
+                add_setting(groups[topic_of(setting)], setting, *aliases)
+        groups[COURSE].add_argument(
+            "--like",
+            choices=designs(),
+            help="take the addresses, items, mode, cache and dialect from this preset (default:"
+            " none)",
+        )
+        parser.set_defaults(run=serve)
+
+
+def _designed(design: str) -> dict[str, str]:
+    """The environment of a process of that course design, without its role and id."""
+    edition = find_edition(designs()[design], design)
+    lines = [(each.role, each.host, each.port, each.where) for each in edition.processes]
+    endpoints = with_third_voters(config_endpoints(lines), lambda _host, _port: True)
+    defaults = edition.defaults
+    usual_mode = "server" if any(each.role == "cache" for each in endpoints) else "off"
+    settings = {
+        "EDITION": edition.name,
+        "DIALECT": defaults.dialect,
+        "ITEMS_FILE": edition.items_file,
+        "ORDER_MODE": defaults.order_mode,
+        "CACHE_MODE": defaults.cache_mode or usual_mode,
+        "CACHE_ITEMS": str(defaults.cache_items or ""),
+        **{
+            role.upper(): ",".join(each.address for each in endpoints if each.role == role)
+            for role in ROLES
+        },
+    }
+    return {f"{PREFIX}{name}": text for name, text in settings.items()}
+
+
+def serve(arguments: argparse.Namespace, _console: Console) -> int:
+    """Become the process. Without `--data` a replica keeps its data in `data/ROLE-ID` here. Raises
+    CommandLineError for settings that don't fit together."""
+    role: str = arguments.command
+    options = {name: text for name, text in vars(arguments).items() if name.startswith(PREFIX)}
+    given = {name: text for name, text in options.items() if text is not None}
+    designed = _designed(arguments.like) if arguments.like else {}
+    environ = designed | os.environ | given
+    if role in GROUPS and not environ.get(DATA_DIR.variable):
+        replica = ID.kind.parse(environ.get(ID.variable) or ID.default)
+        environ[DATA_DIR.variable] = str(DEFAULT_ROOT / f"{role}-{replica}")
+    names = {each.variable: option_of(each) for each in SETTINGS.values()}
+    from_outside = {name for name in names if environ.get(name) and not given.get(name)}
+    found = check_settings(environ, role, {n: o for n, o in names.items() if n not in from_outside})
+    if isinstance(found, ReplicaSettings):
+        try:
+            prepare_directory(found, arguments.like or "")
+        except OSError as error:  # the replica decides whether it can run in that directory
+            Console(sys.stderr).line(f"emporium: cannot prepare {found.data_dir}: {error.strerror}")
+    os.execve(SERVE[0], [*SERVE, role], environ)  # noqa: S606 (no shell is wanted)

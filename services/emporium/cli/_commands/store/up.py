@@ -1,0 +1,330 @@
+"""`up`, `status`, `down`: the store as a whole."""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import json
+import signal
+import sys
+import time
+from dataclasses import asdict
+
+from emporium.admin._inspect.replay import has_sales
+from emporium.cli._commands.shop.check_items import add_item_options
+from emporium.cli._selection import advice
+from emporium.cli._selection.connection import frontends_of, remote_urls
+from emporium.cli._selection.options import ONE_URL, add_routes
+from emporium.cli._shared.console import Console
+from emporium.cli._shared.option_groups import COURSE, SHORT_USAGE
+from emporium.cli._shared.options import Commands, add_data, folder_of
+from emporium.cli._status import health as status_health
+from emporium.cli._status import remote, table
+from emporium.cli._up.arguments import (
+    RequestedStore,
+    create_missing_table,
+    record_store,
+    requested_store,
+)
+from emporium.cli._up.lossy_output import lossy_output
+from emporium.cli._up.settings import add_setting_options, record_settings
+from emporium.cli._up.shop_hints import first_steps
+from emporium.cli._up.supervisor import Supervisor
+from emporium.contracts.edition import SHOP
+from emporium.contracts.roles import GROUPS
+from emporium.editions import designs
+from emporium.lab.control import Control, ControlServer
+from emporium.local import _https, processes
+from emporium.local.errors import LocalError
+from emporium.local.interrupts import stop_signals_interrupt
+from emporium.local.launcher import GRACE_S, KILL_WAIT_S, Launcher
+from emporium.local.modes import add_mode
+from emporium.local.readiness import lacks_orders, status_of, wait_until_answers
+from emporium.ops.config.arguments import whole_number
+from emporium.ops.config.settings import SETTINGS, Address
+from emporium.ops.deprecated_names import with_aliases
+from emporium.ops.terminal import plural
+
+READY_S = 60.0
+REFRESH_S = 1.0
+DATA_STAYS = "; the data is kept."
+
+
+def register(commands: Commands) -> None:
+    """Add the parsers."""
+    _register_up(commands.add_parser("up", help="run a store on this machine, in the foreground"))
+    look = commands.add_parser(
+        "status", help="show whether the store can sell, and the state of each process"
+    )
+    add_routes(look, "", url=ONE_URL)
+    look.add_argument("--watch", action="store_true", help="refresh every second")
+    look.add_argument("--json", action="store_true", help="print one JSON array per refresh")
+    look.set_defaults(run=show_status)
+    down = commands.add_parser("down", help="stop the store and keep its data")
+    add_data(down)
+    down.set_defaults(run=down_store)
+
+
+def _register_up(parser: argparse.ArgumentParser) -> None:
+    parser.usage = SHORT_USAGE
+    add_data(parser)
+    stored = parser.add_argument_group("edition, replicas and initial catalog")
+    stored.add_argument(
+        "--edition",
+        metavar="NAME",
+        help=f"{SETTINGS['edition'].meaning} (default: the existing store's, or bookstore)",
+    )
+    for role in GROUPS:
+        stored.add_argument(
+            f"--{role}",
+            type=whole_number(1, 5),
+            metavar="N",
+            help=f"number of {role} replicas: 1, 3 or 5; 2 is raised to 3 (default: the existing"
+            " store's, or 3)",
+        )
+    add_mode(stored, "the existing store's, or primary-backup")
+    stored.add_argument(
+        "--items",
+        metavar="FILE",
+        help="initial catalog: a CSV file, an .xlsx or .ods workbook, or init lines (default: the"
+        " edition's items)",
+    )
+    add_item_options(parser)
+    add_setting_options(parser)
+    _add_exercises(parser)
+    parser.add_argument(
+        "--restart",
+        action=argparse.BooleanOptionalAction,
+        default=True,
+        help="restart crashed processes with exponential backoff, except those stopped by"
+        " `emporium kill` (default: true)",
+    )
+    parser.set_defaults(run=up)
+
+
+def _add_exercises(parser: argparse.ArgumentParser) -> None:
+    course = parser.add_argument_group(COURSE)
+    course.add_argument(
+        "--like",
+        choices=designs(),
+        help="take the items, processes, ports, cache and dialect from this preset (default: the"
+        " existing store's, or none)",
+    )
+    course.add_argument(
+        "--dialect",
+        metavar="NAME",
+        help="response format of the edition's own routes (default: the existing store's, or"
+        " course)",
+    )
+    course.add_argument(
+        "--faults",
+        action="store_true",
+        help=SETTINGS["faults"].meaning,
+    )
+    course.add_argument(
+        "--store-delay-ms",
+        type=whole_number(0, 60_000),
+        metavar="N",
+        help="simulated storage latency in ms (default: 0)",
+    )
+    course.add_argument(
+        "--fail-store",
+        metavar="order-ID@order=N",
+        help="simulate one disk failure when that order replica writes order N (default: none)",
+    )
+
+
+def up(arguments: argparse.Namespace, console: Console) -> int:
+    """Start a store, wait until it answers, watch it, stop it."""
+    from emporium.cli._commands.data import archive  # noqa: PLC0415 - it would slow `status` and `down`
+
+    folder = folder_of(arguments)
+    requested = requested_store(arguments, folder)
+    launcher = Launcher(folder, requested.plan)
+    with (
+        contextlib.ExitStack() as output,
+        stop_signals_interrupt(),
+        folder.removed_on_failure(keep=lambda: has_sales(folder)),
+    ):
+        launcher.prepare(restart=arguments.restart)
+        control = Control(launcher)
+        server = ControlServer(control, folder.token())
+        ending, archiving = ".", contextlib.ExitStack()
+        try:
+            folder.archive_result_file.unlink(missing_ok=True)
+            launcher.record_setting("SUPERVISOR", server.address)
+            server.start()
+            for line in (*record_store(folder, requested), *requested.notes):
+                console.line(line)
+            # Only now, so that a change that could not be printed is reported by the next run.
+            for line in record_settings(folder, requested.remembered, requested.run):
+                console.line(line)
+            output.enter_context(lossy_output(console))
+            if target := dict(launcher.plan.settings).get("ARCHIVE"):
+                archive.place_archive_end(target, folder, console)
+            _start(launcher, console, requested)
+            archiving.enter_context(archive.while_up(launcher, requested.design, console))
+            console.line(f"Ctrl-C or {folder.command('down')} stops the store.")
+            Supervisor(
+                launcher, console, restart=arguments.restart, on_states=control.update
+            ).watch()
+        except KeyboardInterrupt:
+            ending = DATA_STAYS
+            console.line()
+            console.line("Stopping …")
+        finally:
+            server.stop()
+            with contextlib.suppress(KeyboardInterrupt):  # a second Ctrl-C skips the wait
+                archiving.close()
+            _stop(launcher, console, ending)
+    return 0
+
+
+def _start(launcher: Launcher, console: Console, requested: RequestedStore) -> None:
+    started = time.monotonic()
+    count = plural(len(launcher.plan.endpoints), "process", "processes")
+    console.line(f"Starting {count}; data in {launcher.folder.root}")
+    launcher.start_all(fork=True)
+    absent = wait_until_answers(
+        launcher,
+        READY_S,
+        lambda reason: console.line(f"  waiting: {reason}", "dim"),
+        reopening=requested.existing is not None,
+    )
+    create_missing_table(requested)
+    if lacks_orders(launcher):
+        console.line("The store has started, but serves only reads.", "red")
+        reports = table.read_reports(launcher)
+        problems = status_health.assess(reports, launcher.folder.command).problems
+        for each in problems[:1]:
+            console.line(f"  - {each.severity}: {each.text}")
+            console.line(f"    {each.remedy}", "bold")
+        return
+    console.line(f"The store is ready after {time.monotonic() - started:.1f} s.", "green")
+    for name, how_far in absent.items():
+        if how_far:
+            console.line(f"{name} is still recovering: {how_far}.", "yellow")
+        else:
+            see = launcher.folder.command("status")
+            console.line(f"{name} is not ready, so the store runs without it; see {see}.", "yellow")
+    console.line()
+    table.show_short(console, table.read_reports(launcher))
+    console.line()
+    for endpoint in launcher.plan.of("frontend")[:1]:
+        console.line(f"  web UI          {endpoint.url}/")
+    if offset := _https.offset(launcher.plan, launcher.folder):
+        secure = [Address(each.host, each.port + offset) for each in launcher.plan.of("frontend")]
+        console.line(f"  HTTPS           {' '.join(f'https://{each}/' for each in secure)}")
+        console.line(f"{'':18}commands with --data and the archiver use plain HTTP on loopback")
+    for rank, path in launcher.folder.token_files.items():
+        console.line(f"  {rank + ' token':<16}{path}")
+    console.line(f"  logs            {launcher.folder.root / 'logs'}")
+    is_shop = launcher.plan.edition == SHOP
+    console.line(f"  {'CSV tables' if is_shop else 'activity logs':<16}{launcher.folder.output}")
+    if is_shop and "ARCHIVE" not in dict(launcher.plan.settings):
+        console.line(
+            "  archive         none, so a lost disk loses the orders; see --archive", "yellow"
+        )
+    if launcher.plan.faults:
+        console.line(
+            "  faults          operator and fault routes are open without a token", "yellow"
+        )
+    console.line()
+    for line in first_steps(launcher) if is_shop else ():
+        console.line(line)
+
+
+def _stop(launcher: Launcher, console: Console, ending: str = DATA_STAYS) -> None:
+    killed = launcher.stop()
+    if killed:
+        console.line(f"Killed after {GRACE_S:g} s: {', '.join(killed)}", "yellow")
+    console.line(f"All processes have stopped{ending}")
+
+
+def show_status(arguments: argparse.Namespace, console: Console) -> int:
+    """Print the table once, or every second until an interrupt. Exit code 1 when a problem needs an
+    operator."""
+    while True:
+        store, reports, health = _read_status(arguments)
+        if arguments.watch and not arguments.json:
+            console.clear()
+            console.line(f"{store}  {time.strftime('%H:%M:%S')}", "dim")
+        if arguments.json:
+            # Released programs expect an array of processes, so every row carries the verdict.
+            verdict = {"store_health": asdict(health)}
+            rows = [with_aliases("process report", asdict(report) | verdict) for report in reports]
+            for row in rows:
+                row.update(row.pop("gauges") or {})
+            console.line(json.dumps(rows, indent=None if arguments.watch else 1))
+        else:
+            table.show(console, reports)
+            status_health.show(console, health)
+        if not arguments.watch:
+            return 1 if health.failed else 0
+        time.sleep(REFRESH_S)
+
+
+def _read_status(
+    arguments: argparse.Namespace,
+) -> tuple[str, list[table.ProcessReport], status_health.StoreHealth]:
+    """The store's URL or directory, its processes and its health."""
+    if not (urls := remote_urls(arguments)):
+        launcher = Launcher.running(folder_of(arguments))
+        folder, reports = launcher.folder, table.read_reports(launcher)
+        return str(folder.root), reports, status_health.assess(reports, folder.command)
+    while True:
+        try:
+            reports = remote.read_reports(urls[0], lambda: frontends_of(arguments))
+        except LocalError as error:
+            if not (arguments.watch and vars(arguments).get("namespace")):
+                raise
+            Console(sys.stderr).line(
+                advice.without_tunnels(f"warning: {error}; retrying"), "yellow"
+            )
+            time.sleep(REFRESH_S)
+        else:
+            return advice.without_tunnels(urls[0]), reports, status_health.assess(reports)
+
+
+def down_store(arguments: argparse.Namespace, console: Console) -> int:
+    """Ask `up` to stop. Where `up` was killed, stop the processes that it left."""
+    folder = folder_of(arguments)
+    launcher = Launcher.running(folder, any_format=True)
+    supervisor = launcher.supervisor()
+    warning = _archive_warning(launcher, is_orphaned=supervisor is None)
+    if supervisor is None:
+        _stop(launcher, console)
+    else:
+        _stop_supervisor(launcher, supervisor)
+        console.line(f"The store has stopped{DATA_STAYS}")
+    if warning:
+        result = ""
+        with contextlib.suppress(OSError, UnicodeError):
+            result = folder.archive_result_file.read_text()
+        console.line(result or warning)
+    return 0
+
+
+def _archive_warning(launcher: Launcher, *, is_orphaned: bool) -> str:
+    """What to say if the archiver does not report at the end. Empty without an archive."""
+    if not (target := dict(launcher.plan.settings).get("ARCHIVE")):
+        return ""
+    lacks = "may lack the latest changes"
+    for replica in launcher.plan.of("catalog") if is_orphaned else ():
+        if rows := (status_of(replica) or {}).get("archive_lag_rows"):
+            lacks = f"lacks about {plural(rows, 'ledger row')}"
+    return (
+        f"Warning: the archiver did not finish, so the archive in {target} {lacks}."
+        f" It catches up after {launcher.folder.command('up')}."
+    )
+
+
+def _stop_supervisor(launcher: Launcher, supervisor: processes.ProcessKey) -> None:
+    processes.signal_leader(supervisor, signal.SIGTERM)
+    deadline = time.monotonic() + GRACE_S + 2 * KILL_WAIT_S
+    while processes.runs(supervisor) and time.monotonic() < deadline:
+        time.sleep(processes.POLL_S)
+    if processes.runs(supervisor):
+        raise LocalError(f"`emporium up` (pid {supervisor.pid}) did not stop in time")
+    if launcher.folder.run_file.exists():  # `up` was killed while it stopped the others
+        launcher.stop()

@@ -1,0 +1,37 @@
+"""Finds the journals for the commands that work without a store's processes."""
+
+from __future__ import annotations
+
+import argparse
+import sys
+from typing import Any
+
+from emporium.admin._inspect.standalone import (
+    DEFAULT_ROOT,
+    StandaloneFolder,
+    find_standalone,
+    replica_directories,
+)
+from emporium.cli._shared.console import Console
+from emporium.cli._shared.options import folder_of, store_in
+from emporium.local.folder import StoreFolder
+from emporium.ops._paths import exists
+
+
+def data_of(arguments: argparse.Namespace) -> StoreFolder:
+    """The store that `up` has made in the data directory, otherwise the replicas that were started
+    by hand there, or without `--data` in ./data."""
+    folder = folder_of(arguments)
+    if not exists(folder.store_file):
+        return find_standalone(folder.root if arguments.data else DEFAULT_ROOT) or folder
+    if not arguments.data and replica_directories(DEFAULT_ROOT):
+        Console(sys.stderr).line(
+            f"Using {folder.root}. For manually started services, add --data {DEFAULT_ROOT}.",
+            "yellow",
+        )
+    return folder
+
+
+def description_of(folder: StoreFolder) -> dict[str, Any]:
+    """The store.json, or its equivalent. Raises LocalError."""
+    return folder.description() if isinstance(folder, StandaloneFolder) else store_in(folder)

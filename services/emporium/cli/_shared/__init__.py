@@ -1,0 +1,1 @@
+"""Argument parsing and output that several commands share."""

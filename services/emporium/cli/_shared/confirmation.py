@@ -1,0 +1,18 @@
+"""The question before a change that cannot be undone."""
+
+from __future__ import annotations
+
+import sys
+
+from emporium.cli._shared.console import Console
+from emporium.local.errors import CommandLineError
+
+
+def require_yes(console: Console, command: str, warning: str) -> None:
+    """Show the warning and ask. Raises CommandLineError without a terminal or a `yes`."""
+    if not (sys.stdin and sys.stdin.isatty()):
+        raise CommandLineError(warning, "nothing was changed; add --yes to confirm")
+    console.line(warning, "yellow")
+    console.line("Type `yes` to continue:")
+    if sys.stdin.readline().strip().lower() != "yes":
+        raise CommandLineError(f"{command} canceled", "nothing was changed")

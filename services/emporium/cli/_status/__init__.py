@@ -1,0 +1,1 @@
+"""The parts of `emporium status`: the process table and the health verdict."""

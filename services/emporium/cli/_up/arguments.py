@@ -1,0 +1,370 @@
+"""From the command line of `up` to a plan, checked before any process starts.
+
+A missing file, a bad line, impossible numbers and the data of another store are reported here.
+The items are copied into the data folder: a replica that starts later reads the same ones.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import time
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import Any
+
+from emporium.admin._inspect.superseded import require_current_majorities
+from emporium.cli._commands.shop.check_items import read_item_file, write_new
+from emporium.cli._shared.options import check_settings
+from emporium.cli._up.last_run import Run, next_run
+from emporium.cli._up.options import CONFIG, FRONTENDS, OPTIONS, chosen_text
+from emporium.cli._up.settings import chosen_settings, ignored_settings
+from emporium.contracts._price_decimals import DEFAULT_DECIMALS, decimals_in, decimals_record
+from emporium.contracts.activity import InitialItem
+from emporium.contracts.edition import COURSE, ConfiguredProcess, Edition, StoreDefaults
+from emporium.contracts.roles import GROUPS
+from emporium.editions import DEFAULT, designs, find_edition
+from emporium.editions.files import (
+    FileError,
+    items_as_lines,
+    items_as_table,
+    parse_config,
+    parse_items,
+    read_config,
+)
+from emporium.local import _https, lost_data, modes, ports
+from emporium.local.errors import CommandLineError, LocalError
+from emporium.local.folder import StoreFolder, read_json, read_store, write_json, write_private
+from emporium.local.layout import (
+    DEFAULT_COUNTS,
+    Endpoint,
+    Plan,
+    check_config,
+    check_counts,
+    config_endpoints,
+    default_endpoints,
+    in_order,
+    next_endpoint,
+    with_cache,
+    with_third_voters,
+)
+from emporium.migrations import store_files
+from emporium.migrations.replica_directory import ORIGINAL
+from emporium.ops.config.setting_kinds import PREFIX
+from emporium.ops.files import FORMAT_1_MARKER
+
+_DECIMALS = "PRICE_DECIMALS"
+_FILE_OPTIONS = (
+    "column ignore-column sheet strict round-prices apply-discounts skip-invalid decimal-mark"
+    " encoding".split()
+)
+
+
+@dataclass(frozen=True, slots=True)
+class RequestedStore:
+    """The store that `up` is to start. `items` is the text of the items file, empty for the
+    edition's own; `existing` is the store.json of data that the folder already has."""
+
+    plan: Plan
+    items: str
+    existing: dict[str, Any] | None
+    notes: tuple[str, ...] = ()  # what a user should know before it starts
+    design: str = ""  # the course design that it is like
+    missing_table: str = ""  # the `--items` file to create once the store runs
+    remembered: dict[str, str] = field(default_factory=dict, compare=False)  # for the next run
+    run: Run | None = field(default=None, compare=False)
+
+
+def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> RequestedStore:
+    """The store that the command line asks for. Raises LocalError."""
+    existing = read_store(folder)
+    before = existing or {}
+    if arguments.edition not in (None, before.get("edition")):
+        before = {}
+    design = arguments.like or str(before.get("like", ""))
+    name = arguments.edition or designs().get(design) or before.get("edition") or DEFAULT
+    try:
+        edition = find_edition(name, design)
+        designed = edition.defaults.dialect if arguments.like else before.get("dialect")
+        dialect = arguments.dialect or designed
+        find_edition(name, dialect=dialect or COURSE)
+        chosen = chosen_settings(arguments, os.environ, folder)
+        remembered = chosen | _chosen_layout(arguments, folder)
+        endpoints, has_cache = _endpoints(arguments, remembered, edition.processes, existing)
+    except FileError as error:
+        raise LocalError(str(error)) from None
+    except ValueError as error:  # no such edition, design or dialect
+        raise CommandLineError(str(error)) from None
+    decimals = _decimals(chosen.pop(_DECIMALS, ""), existing, folder)
+    items, notes = _items(arguments, edition, decimals, is_new=existing is None)
+    usual_mode = edition.defaults.cache_mode or ("server" if has_cache else "off")
+    cache_mode = chosen.pop("CACHE_MODE", usual_mode)
+    endpoints = with_third_voters(endpoints, ports.is_free)
+    usual = {"order_mode": edition.defaults.order_mode}
+    settings = dict(modes.settings_of(modes.recorded(existing or usual) | arguments.mode))
+    settings |= _settings(arguments, edition.defaults, dialect or "")
+    settings |= chosen | ({} if decimals == DEFAULT_DECIMALS else {_DECIMALS: str(decimals)})
+    if existing and (arguments.items or arguments.stock is not None) and not items:
+        notes.append(
+            "  Initial items and stock apply only to a new store and are ignored; use"
+            f" {folder.command('import FILE')}."
+        )
+    notes += ignored_settings(os.environ) + _notes(
+        cache_mode, settings, len(items or edition.items)
+    )
+    has_items_file = folder.items_file.exists() if existing else bool(items)
+    plan = Plan(
+        edition.name,
+        cache_mode,
+        with_cache(endpoints, cache_mode, ports.is_free),
+        str(folder.items_file) if has_items_file else "",
+        arguments.faults,
+        tuple(settings.items()),
+    )
+    _https.check(plan, folder, os.environ)
+    _check_settings(plan, folder)
+    _check_same_store(existing, describe(plan) | _like(arguments.like), folder)
+    if existing:
+        require_current_majorities(folder, existing)
+    missing = arguments.items if not existing and _is_missing_table(arguments, edition) else ""
+    text = items_as_lines(items, decimals)
+    run, changes = next_run(
+        folder,
+        plan,
+        restart=getattr(arguments, "restart", True),
+        names_archive=bool(getattr(arguments, "archive", "")),
+        existing=existing,
+    )
+    return RequestedStore(
+        plan, text, existing, (*notes, *changes), design, missing, remembered, run
+    )
+
+
+def _decimals(chosen: str, existing: dict[str, Any] | None, folder: StoreFolder) -> int:
+    """The decimal places of prices. Raises LocalError if they would change."""
+    recorded = decimals_in(existing or {})
+    if existing and chosen and int(chosen) != recorded:
+        raise LocalError(
+            f"the prices in {folder.root} have {recorded} decimal places; --price-decimals"
+            f" {chosen} would change the value of every item and order",
+            f"omit the option and {PREFIX}{_DECIMALS}, or create a new store with --data DIR",
+        )
+    return int(chosen or recorded)
+
+
+def _settings(
+    arguments: argparse.Namespace, defaults: StoreDefaults, dialect: str
+) -> dict[str, str]:
+    """The settings that come from the edition or last for one run, by their short names."""
+    found = {
+        "DIALECT": dialect or None,
+        "CACHE_ITEMS": defaults.cache_items or None,
+        "STORE_DELAY_MS": arguments.store_delay_ms,
+        "FAIL_STORE": arguments.fail_store,
+    }
+    return {name: str(value) for name, value in found.items() if value is not None}
+
+
+def _notes(cache_mode: str, settings: dict[str, str], items: int) -> list[str]:
+    """What isn't as a user may expect it."""
+    copies = int(settings.get("CACHE_ITEMS", 0))
+    if cache_mode == "off" or not 0 < items <= copies:
+        return []
+    return [f"The cache never evicts: its capacity is {copies} and there are {items} items."]
+
+
+def _items(
+    arguments: argparse.Namespace, edition: Edition, decimals: int, *, is_new: bool
+) -> tuple[tuple[InitialItem, ...], list[str]]:
+    """The initial items, none if the edition's own need no file, and notes for the user. An
+    existing store has its items in the log, so the file is not read. Raises LocalError."""
+    path, stock, notes = arguments.items, arguments.stock, []
+    for option in _FILE_OPTIONS:
+        if not path and getattr(arguments, option.replace("-", "_"), None):
+            raise CommandLineError(f"--{option} needs --items FILE")
+    if path and is_new:
+        if not _is_missing_table(arguments, edition):
+            found = read_item_file(arguments, edition.name, decimals=decimals, capacities=True)
+            return found.items, found.summary()
+        notes.append(
+            f"Warning: {path} does not exist. It will be created with the edition's"
+            f" {len(edition.items)} items once the store is running."
+        )
+    if stock is not None:
+        if is_new and not edition.items:
+            raise CommandLineError(f"--stock needs --items FILE in the edition {edition.name}")
+        return tuple(replace(each, stock=stock) for each in edition.items), notes
+    return (edition.items if path or arguments.like else ()), notes
+
+
+def _is_missing_table(arguments: argparse.Namespace, edition: Edition) -> bool:
+    """Whether `--items` names a table that `up` creates, as the toy store designs do."""
+    path = Path(arguments.items or "")
+    by_name = bool(edition.items) and all(each.item == each.title for each in edition.items)
+    return by_name and path.suffix == ".csv" and path.parent.is_dir() and not path.exists()
+
+
+def create_missing_table(requested: RequestedStore) -> None:
+    """Write the `--items` file that did not exist. Raises LocalError."""
+    if requested.missing_table:
+        write_new(Path(requested.missing_table), items_as_table(parse_items(requested.items)))
+
+
+def _check_settings(plan: Plan, folder: StoreFolder) -> None:
+    """Raise CommandLineError for an option that a replica would reject."""
+    settings = (
+        dict(plan.settings) | _https.files(plan, folder) | {"FAULTS": str(plan.faults).lower()}
+    )
+    environ = {f"{PREFIX}{name}": text for name, text in settings.items()}
+    addresses = ",".join(endpoint.address for endpoint in plan.of("order"))
+    environ |= {f"{PREFIX}ORDER": addresses, f"{PREFIX}DATA_DIR": str(folder.replica("order-0"))}
+    for role in GROUPS:
+        check_settings(environ | {f"{PREFIX}EDITION": plan.edition}, role, OPTIONS)
+
+
+def _chosen_layout(arguments: argparse.Namespace, folder: StoreFolder) -> dict[str, str]:
+    """--frontend and --config, from the options or the last run. The lines of a config file are
+    remembered instead of its path, because it may be temporary. Raises FileError and LocalError."""
+    recorded = read_json(folder.settings_file) or {}
+    found = {each.name: chosen_text(each, arguments, {}, recorded) for each in (FRONTENDS, CONFIG)}
+    if arguments.config:
+        endpoints, _ = _from_lines(read_config(arguments.config), arguments.config)
+        found = {CONFIG.name: "\n".join(f"{each.role},{each.address}" for each in endpoints)}
+    return {name: text for name, text in found.items() if text}
+
+
+def _resized(endpoints: tuple[Endpoint, ...], counts: dict[str, int]) -> tuple[Endpoint, ...]:
+    """The endpoints with these numbers of processes. New ones get ports as in `group add`."""
+    result = list(with_third_voters(endpoints, ports.is_free))
+    for role, count in counts.items():
+        result = [each for each in result if each.role != role or each.replica < count]
+        for _ in range(sum(each.role == role for each in result), count):
+            result.append(next_endpoint(result, role, ports.is_free))
+    return in_order(result)
+
+
+def _endpoints(
+    arguments: argparse.Namespace,
+    chosen: dict[str, str],
+    designed: tuple[ConfiguredProcess, ...],
+    existing: dict[str, Any] | None,
+) -> tuple[tuple[Endpoint, ...], bool]:
+    """The processes and whether a cache is one of them: from a config file, from the edition's
+    design, or by numbers on the default ports."""
+    counts = {role: getattr(arguments, role) for role in GROUPS}
+    counts["frontend"] = int(chosen.get(FRONTENDS.name, 0))
+    defaults, has_cache = DEFAULT_COUNTS, True
+    recorded = {role: int(existing[role]) for role in GROUPS} if existing else {}
+    if lines := chosen.get(CONFIG.name):
+        name = f"{CONFIG.name} in settings.json"
+        endpoints, has_cache = _from_lines(parse_config(lines, name), name)
+        if not arguments.config:  # `group add` or `restore` may have changed the sizes since
+            counts = recorded | {role: count for role, count in counts.items() if count}
+            check_counts(defaults | counts)
+            endpoints = _resized(endpoints, counts)
+        return endpoints, has_cache
+    if designed:
+        endpoints, has_cache = _from_lines(designed, "the preset")
+        endpoints = with_third_voters(endpoints, ports.is_free)
+        defaults = {role: sum(each.role == role for each in endpoints) for role in DEFAULT_COUNTS}
+        if not any(counts.values()) and (arguments.like or recorded.items() <= defaults.items()):
+            return endpoints, has_cache
+    if not arguments.like:
+        defaults = defaults | recorded
+    counts = {role: counts[role] or defaults[role] for role in DEFAULT_COUNTS}
+    check_counts(counts)
+    counts["cache"] = 1 if has_cache or chosen.get("CACHE_MODE") == "server" else 0
+    return default_endpoints(counts), has_cache
+
+
+def _from_lines(
+    lines: tuple[ConfiguredProcess, ...], name: str
+) -> tuple[tuple[Endpoint, ...], bool]:
+    endpoints = config_endpoints([(line.role, line.host, line.port, line.where) for line in lines])
+    check_config(endpoints, name)
+    return endpoints, any(endpoint.role == "cache" for endpoint in endpoints)
+
+
+# --- data that the folder already has ---
+
+
+def _like(design: str | None) -> dict[str, str]:
+    """The part of store.json that names the design."""
+    return {"like": design} if design else {}
+
+
+def _check_same_store(
+    existing: dict[str, Any] | None, requested: dict[str, Any], folder: StoreFolder
+) -> None:
+    """Refuse data of other numbers of replicas, of another edition or of another design: voters and
+    items are in the logs. Raises LocalError."""
+    if existing is None:
+        return
+    if existing.get("format") == store_files.FORMAT:  # it did not record the preset
+        existing = _like(requested.get("like")) | existing
+    existing = {"like": "none"} | modes.as_record(modes.recorded(existing)) | existing
+    different = [name for name in requested if existing.get(name) != requested[name]]
+    if different:
+        ways = []
+        if not {"edition", "like"} & set(different):  # otherwise no command makes it the same
+            ways = [modes.OTHER_MODE] if any(name.endswith("_mode") for name in different) else []
+            ways += [
+                _way_to(folder, role, existing, requested) for role in GROUPS if role in different
+            ]
+        raise LocalError(
+            f"the store in {folder.root} has {_listed(existing, different)}, but the options"
+            f" specify {_listed(requested, different)}",
+            "; ".join(["use matching options, or choose another directory with --data", *ways]),
+        )
+
+
+def _way_to(
+    folder: StoreFolder, role: str, existing: dict[str, Any], requested: dict[str, Any]
+) -> str:
+    """The commands that change the number of replicas of a role."""
+    has, wanted = int(existing[role]), int(requested[role])
+    action, ids = ("add", range(has, wanted)) if wanted > has else ("remove", range(wanted, has))
+    commands = [folder.command(f"group {action} {role} {replica}") for replica in ids]
+    return f"to change to {wanted}, start the store and run {', then '.join(commands)}"
+
+
+def _listed(content: dict[str, Any], names: list[str]) -> str:
+    return ", ".join(
+        f"{'preset' if name == 'like' else name} {content.get(name)}" for name in names
+    )
+
+
+def describe(plan: Plan) -> dict[str, Any]:
+    """The part of a plan that its data depends on."""
+    counts = plan.counts()
+    return {
+        "edition": plan.edition,
+        **{role: counts[role] for role in GROUPS},
+        **modes.as_record(plan.modes()),
+    }
+
+
+def record_store(folder: StoreFolder, requested: RequestedStore) -> list[str]:
+    """Write store.json and the items file into a fresh folder. Returns the lines that tell a user
+    which existing data is used instead."""
+    if requested.existing is not None:
+        made = str(requested.existing.get("made", "earlier"))
+        origin = "restored from" if made.startswith("the backup") else "created"
+        lines = [f"Using the existing store in {folder.root} ({origin} {made})"]
+        if any(folder.root.glob(f"replicas/*/{FORMAT_1_MARKER}")):
+            lines.append(
+                f"  Migrating from journal format 1; the originals stay in replicas/*/{ORIGINAL}."
+            )
+        if requested.items:
+            lines.append("  Initial items and stock apply only to a new store and are ignored.")
+        return lines
+    more = {"made": time.strftime("%Y-%m-%d %H:%M:%S")}
+    if dialect := dict(requested.plan.settings).get("DIALECT"):
+        more["dialect"] = dialect
+    more |= _like(requested.design)
+    more |= decimals_record(int(dict(requested.plan.settings).get(_DECIMALS, DEFAULT_DECIMALS)))
+    write_json(folder.store_file, describe(requested.plan) | more | {lost_data.TRACKED: True})
+    folder.items_file.unlink(missing_ok=True)
+    if requested.items:
+        write_private(folder.items_file, requested.items)
+    return []

@@ -1,0 +1,89 @@
+"""The settings that `up` takes from an option or from its environment.
+
+The data directory remembers them, so that a plain restart does not make private orders public.
+The scope of each setting is in the settings table.
+"""
+
+from __future__ import annotations
+
+import argparse
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Final
+
+from emporium.cli._shared.option_groups import TOPICS, topic_of
+from emporium.cli._up.last_run import Run
+from emporium.cli._up.options import CONFIG, FRONTENDS, OPTIONS, REMEMBERED, add_option, chosen_text
+from emporium.local._private_format import fenced, is_private
+from emporium.local.errors import CommandLineError
+from emporium.local.folder import StoreFolder, read_json, write_json
+from emporium.ops.config._archive_target import TARGET, is_url
+from emporium.ops.config._store_variable import STORE_VARIABLE
+from emporium.ops.config.setting_kinds import PREFIX
+from emporium.ops.config.settings import SETTINGS
+from emporium.storage._private_file import PRIVATE_FILE
+
+_ACCEPTED: Final = (*REMEMBERED, SETTINGS["price_decimals"])  # which store.json keeps
+
+
+def add_setting_options(parser: argparse.ArgumentParser) -> None:
+    """Add an option for each setting."""
+    parser.epilog = (
+        "If a remembered option is omitted, its environment variable applies (EMPORIUM_CURRENCY for"
+        " --currency, and so on), then its value from the last run, then the default. An empty"
+        " option value resets it. --frontend and --config have no variable."
+    )
+    groups = {title: parser.add_argument_group(f"{title} (remembered)") for title in TOPICS}
+    for setting in sorted((*_ACCEPTED, FRONTENDS, CONFIG), key=lambda each: OPTIONS[each.variable]):
+        add_option(groups[topic_of(setting)], setting)
+
+
+def chosen_settings(
+    arguments: argparse.Namespace, environ: Mapping[str, str], folder: StoreFolder
+) -> dict[str, str]:
+    """The values by short name: from the option, its variable or the last run. Raises
+    LocalError."""
+    recorded = read_json(folder.settings_file) or {}
+    chosen = {
+        setting.name: text
+        for setting in _ACCEPTED
+        if (text := chosen_text(setting, arguments, environ, recorded))
+    }
+    for name in chosen.keys() & {"HTTPS_CERT_FILE", "HTTPS_KEY_FILE"}:
+        chosen[name] = str(Path(chosen[name]).absolute())  # a renewal may replace a symbolic link
+    if "ARCHIVE" in chosen:
+        chosen["ARCHIVE"] = _archive_target(chosen["ARCHIVE"], folder)
+    return chosen
+
+
+def _archive_target(text: str, folder: StoreFolder) -> str:
+    """The target in a form that holds in any working directory. Raises CommandLineError."""
+    target = TARGET.parse(text)
+    if not is_url(target) and Path(target).resolve().is_relative_to(folder.root.resolve()):
+        raise CommandLineError(f"--archive {text} must be outside the data directory {folder.root}")
+    return target
+
+
+def record_settings(
+    folder: StoreFolder, settings: Mapping[str, str], run: Run | None = None
+) -> list[str]:
+    """Remember these settings and this run for the next run. Returns a line that shows them."""
+    names = [each.name for each in (*REMEMBERED, FRONTENDS, CONFIG)]
+    kept = {name: settings[name] for name in names if name in settings}
+    write_json(folder.settings_file, fenced(kept) | (run.record(folder) if run else {}))
+    if not is_private(kept):  # it was turned off, so restored replicas must not insist on it
+        for marker in folder.root.glob(f"replicas/*/{PRIVATE_FILE}"):
+            marker.unlink()
+    shown = [f"{each.variable}={kept[each.name]}" for each in REMEMBERED if each.name in kept]
+    return ["Settings: " + " ".join(shown)] if shown else []
+
+
+def ignored_settings(environ: Mapping[str, str]) -> list[str]:
+    """A warning about the variables that `up` does not pass on, if any are set."""
+    used = {setting.variable for setting in _ACCEPTED} | {STORE_VARIABLE}
+    names = sorted(
+        name for name in environ.keys() - used if name.startswith(PREFIX) and environ[name]
+    )
+    if not names:
+        return []
+    return [f"Warning: `up` ignores {', '.join(names)}; `emporium up --help` lists its options."]

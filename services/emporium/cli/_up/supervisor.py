@@ -1,0 +1,183 @@
+"""`emporium up` in the foreground: it watches the processes and reports what changes.
+
+A crashed process is started again (`restarts` has the delays), unless `--no-restart` is given. A
+process that `emporium kill` ended stays dead, so that a user can see what the protocol does. Both
+are reported on the console, a restart also in the log of the process. The supervisor rotates the
+logs, too.
+"""
+
+from __future__ import annotations
+
+import math
+import threading
+import time
+from collections.abc import Callable, Iterable
+
+from emporium.cli._shared.console import Console
+from emporium.cli._up.restarts import Restarts
+from emporium.contracts.roles import GROUPS
+from emporium.local.errors import LocalError
+from emporium.local.launcher import Launcher
+from emporium.local.layout import Endpoint
+from emporium.local.modes import DEFAULT_MODE
+from emporium.local.processes import ProcessKey, process_state
+from emporium.local.readiness import status_of
+from emporium.ops._watched_files import identity
+from emporium.ops.files import HIGH_WATER_MARK
+from emporium.storage.high_water_mark import read_slots
+
+CHECK_S = 0.25
+PRIMARY_CHECKS = 4  # checks of the processes for each check of the primaries
+
+
+class Supervisor:
+    """Watches the processes of a store that has been started."""
+
+    def __init__(
+        self,
+        launcher: Launcher,
+        console: Console,
+        *,
+        restart: bool = False,
+        on_states: Callable[[dict[str, str]], None] = lambda _: None,
+    ) -> None:
+        """Report on `console`; with `restart`, start crashed processes again. `on_states` gets the
+        states of all processes after each check."""
+        self.launcher = launcher
+        self.console = console
+        self.states = {endpoint.name: "up" for endpoint in launcher.plan.endpoints}
+        self.primaries: dict[str, tuple[int, int]] = {}  # by role: epoch and id
+        self._restart = restart
+        self._on_states = on_states
+        self._restarts = Restarts()
+        self._keys: list[ProcessKey | None] = []  # of `states`; empty after a failed check
+        self._run_file: tuple[int, ...] = ()  # its identity when it was last read
+
+    def watch(self) -> None:
+        """Check four times a second, until an interrupt."""
+        pause = threading.Event()
+        checks, reported = 0, ""
+        while True:
+            try:
+                self.check(primaries=checks % PRIMARY_CHECKS == 0)
+                reported = ""
+            except LocalError as error:  # a broken run file: the processes are watched all the same
+                if str(error) != reported:
+                    reported = str(error)
+                    self.console.line(reported, "red")
+            checks += 1
+            pause.wait(CHECK_S)
+
+    def check(self, *, primaries: bool) -> None:
+        """Check the processes once, and the primaries where asked to. Raises LocalError."""
+        if not self._still_up() or (primaries and self._run_file_changed()):
+            self._check_processes()
+        self._restart_due()
+        self._on_states(self.states)
+        if primaries:
+            self._check_primaries()
+            self.launcher.reap()
+            self.launcher.rotate_logs()
+
+    def _run_file_changed(self) -> bool:
+        return not self._run_file or self._run_file != identity(self.launcher.folder.run_file)
+
+    def _still_up(self) -> bool:
+        """Whether all known processes were and are running, without reading the run file."""
+        were_up = bool(self._keys) and all(state == "up" for state in self.states.values())
+        return were_up and all(key and process_state(key) == "up" for key in self._keys)
+
+    def _check_processes(self) -> None:
+        """Report each process that ended, came back, was paused or resumed since the last check.
+        `emporium group` may have changed which processes there are."""
+        self._keys, self._run_file = [], identity(self.launcher.folder.run_file)
+        self.launcher.read_plan()
+        names = [endpoint.name for endpoint in self.launcher.plan.endpoints]
+        self.states = {name: self.states.get(name, "dead") for name in names}
+        self._keys = list(map(self.launcher.keys().get, names))
+        for name, now in self.launcher.states(names).items():
+            before = self.states[name]
+            if now == before:
+                continue
+            self.states[name] = now
+            if now == "dead":
+                self._report_exit(name)
+            elif before == "dead":
+                self._restarts.started(name, time.monotonic())
+                self.console.line(
+                    f"{name} was started (pid {self.launcher.keys()[name].pid})", "green"
+                )
+            else:
+                self.console.line(f"{name} {'is paused' if now == 'paused' else 'has resumed'}")
+
+    def _report_exit(self, name: str) -> None:
+        if why := self.launcher.unsupported_data(name):
+            command = self.launcher.folder.command(f"start {name}")
+            self.console.line(f"{name}: {why}", "red")
+            self.console.line(f"{name} stays stopped; after upgrading, run {command}", "red")
+            return
+        reason = self.launcher.exit_reason(name)
+        if why := self.launcher.last_words(name):
+            self.console.line(f"{name}: {why}", "red")
+        killed = name in self.launcher.killed_on_purpose()
+        # After `killed` was read: where `emporium start` was quicker than this report, it runs.
+        if not self._restart or killed or self.launcher.state(name) != "dead":
+            command = self.launcher.folder.command(f"start {name}")
+            self.console.line(f"{name} {reason}; restart it with {command}", "red")
+            return
+        delay = self._restarts.crashed(name, time.monotonic())
+        self.console.line(f"{name} {reason}; restarting in {delay:g} s", "red")
+        self.launcher.log_event(
+            name, f"the process {reason} unexpectedly", starts_again_in_s=f"{delay:g}"
+        )
+
+    def _restart_due(self) -> None:
+        """Start the crashed processes whose delay is over."""
+        for name in self._restarts.due(time.monotonic()):
+            try:
+                key = self.launcher.restart_unless_killed(name)
+            except LocalError as error:
+                delay = self._restarts.crashed(name, time.monotonic())
+                self.console.line(f"cannot restart {name}: {error}; retrying in {delay:g} s", "red")
+                if error.hint:
+                    self.console.line(f"  {error.hint}")
+                continue
+            self._restarts.started(name, time.monotonic())
+            if key is not None:  # `emporium kill` hasn't ended it meanwhile
+                self.states[name] = "up"
+                self.console.line(f"{name} was restarted (pid {key.pid})", "green")
+
+    def _check_primaries(self) -> None:
+        """Report a new primary of a group. Requests are costly, so they wait for an election."""
+        for role in GROUPS:
+            known, endpoints = self.primaries.get(role), self.launcher.plan.of(role)
+            running = [each for each in endpoints if self.states.get(each.name) == "up"]
+            if known and max(map(self._voted_epoch, running), default=0) == known[0]:
+                continue
+            found = self._leaders(endpoints)
+            if not found or max(found) == known:
+                continue
+            epoch, replica = max(found)
+            if role in self.primaries:
+                mode = self.launcher.plan.modes().get(role, DEFAULT_MODE)
+                name = "primary" if mode == DEFAULT_MODE else "leader"
+                self.console.line(f"{role}-{replica} is the new {name} (epoch {epoch})", "bold")
+            self.primaries[role] = (epoch, replica)
+
+    def _voted_epoch(self, endpoint: Endpoint) -> float:
+        """The epoch of the last vote in a replica's durability marker; infinity if unknown."""
+        try:
+            slots = read_slots(self.launcher.folder.replica(endpoint.name) / HIGH_WATER_MARK)
+        except OSError:
+            return math.inf
+        return max((slot.voted_epoch for slot in slots), default=math.inf)
+
+    def _leaders(self, endpoints: Iterable[Endpoint]) -> list[tuple[int, int]]:
+        """The epoch and id of each of these replicas that reports itself as the leader."""
+        return [
+            (int(status.get("epoch", 0)), endpoint.replica)
+            for endpoint in endpoints
+            if self.states[endpoint.name] == "up"
+            for status in [status_of(endpoint)]
+            if status and status.get("leading")
+        ]

@@ -1,0 +1,323 @@
+"""`cancel-item` and the filters of `orders`, with a real store in this process."""
+
+import io
+import json
+
+import pytest
+
+from emporium import Client
+from emporium.cli._selection import store_client
+from emporium.client._operations import Operations
+from emporium.client.responses import HttpAnswer
+from tests.support.frontend import TOKEN
+from tests.support.sampling import sampled
+from tests.support.wired_frontend import WiredFrontend
+
+BOTH = {"show": 2, "cap": 1}
+
+
+class Shop(Client):
+    """A show costs 30.00 and uses a hall. `before` and `after` run at the next order write."""
+
+    def __init__(self, level):
+        super().__init__("shop.invalid:1", token=TOKEN, retry_s=5)
+        self.wired, self.before, self.after = WiredFrontend(level=level), [], []
+        self.create_item("hall", price=0, stock=50)
+        self.create_item("cap", price=500, stock=50)
+        self.create_item("show", price=3000, stock=50, uses={"hall": 1} if level >= 5 else None)
+        self.level = level
+
+    def _new_call(self):
+        return Operations(self._shared, self._transport, self._fetch)
+
+    async def _fetch(self, _call, method, url, headers=None, body=None):
+        is_write = method == "POST" and "/orders" in url
+        if is_write and self.before:
+            self.before.pop()()
+        headers = {"Authorization": self._shared.authorization, **headers}
+        response = self.wired.client.open(url, method=method, headers=headers, json=body)
+        if is_write and self.after:
+            self.after.pop()()
+        return HttpAnswer(response.status_code, response.json, response.headers)
+
+    def live(self):
+        """The state and the lines of each order that has seats."""
+        orders = [each for each in self.orders() if each.state in ("held", "confirmed")]
+        return [(each.state, {x.item: x.quantity for x in each.lines}) for each in orders]
+
+
+@pytest.fixture
+def shop(request, monkeypatch):
+    """The store that the commands reach."""
+    made = Shop(getattr(request, "param", 7))
+    monkeypatch.setattr(store_client, "_connect", lambda *_: made)
+    return made
+
+
+@pytest.fixture
+def run(run):
+    """Runs a command, checks its exit code, and returns its JSON or all its text."""
+
+    def command(words, code=0):
+        output = run(*words.split(), code=code)
+        return json.loads(output.out) if "--json" in words else output
+
+    return command
+
+
+def refunds(report):
+    """The amount of each order."""
+    return {each["order"]: each["amount"] for each in report["refunds"]}
+
+
+def sell(shop):
+    """Orders 1 and 2 are paid, 3 and 4 are held, and 5 has no show."""
+    for seconds in None, 60:
+        shop.place_order({"show": 1}, "ada", seconds)
+        shop.place_order(BOTH, "bob", seconds)
+    shop.place_order({"cap": 3})
+
+
+def test_other_lines_keep_their_state_price_customer_and_deadline(shop, run):
+    """Only paid orders are refunded, and the freed seats are not sold again."""
+    sell(shop)
+    deadline = shop.order(4).expires_at
+    shop.change("cap", price=900, on_sale=False)
+    shop.wired.wait(20_500)
+    assert refunds(run("cancel-item show --yes --json")) == {1: 3000, 2: 6000}
+    kept = [(x.replaces, x.state, x.total, x.customer, x.expires_at) for x in shop.orders(after=5)]
+    assert kept == [(4, "held", 500, "bob", deadline), (2, "confirmed", 500, "bob", None)]
+    assert shop.lookup("hall").stock == 50
+    assert shop.place_order({"show": 1}).reason == "not_on_sale"
+    shop.wired.wait(40_000)
+    assert shop.order(6).state == "expired"
+
+
+@pytest.mark.parametrize(("words", "answer"), [("--dry-run --yes", None), ("", None), ("", "no")])
+def test_nothing_changes_without_consent(shop, run, monkeypatch, words, answer):
+    """The amounts are shown first."""
+    sell(shop)
+    monkeypatch.setattr("sys.stdin", stdin := io.StringIO(answer or "yes"))
+    stdin.isatty = lambda: bool(answer)
+    before = shop.wired.shop.feed()
+    assert "90.00" in run(f"cancel-item show {words}", 0 if words else 2)
+    assert shop.wired.shop.feed() == before
+
+
+def test_an_order_during_the_question_is_cancelled_too(shop, run, monkeypatch):
+    """The item is still on sale then."""
+    monkeypatch.setattr("sys.stdin", stdin := io.StringIO())
+    stdin.isatty, stdin.readline = lambda: True, lambda: shop.place_order(BOTH) and "yes\n"
+    assert refunds(run("cancel-item show cap --json")) == {1: 6500}
+    assert shop.live() == []
+
+
+@pytest.mark.parametrize("writes", sampled([3, 1, 4], 1))
+def test_every_run_lists_all_refunds(shop, run, writes):
+    """Also a refund whose response an interrupted run never saw."""
+
+    def interrupt():
+        raise KeyboardInterrupt
+
+    sell(shop)
+    shop.after = [interrupt] + [lambda: None] * (writes - 1)
+    run("cancel-item show --yes", 130)
+    for words, earlier in ("--yes", max(writes - 2, 0)), ("", 2), ("--dry-run", 2):
+        report = run(f"cancel-item show --json {words}")
+        assert refunds(report) == {1: 3000, 2: 6000}
+        assert sum(each["earlier"] for each in report["refunds"]) == earlier
+
+
+@pytest.mark.parametrize("writes", [0, 2, 3])
+def test_two_runs_at_once_change_each_order_once(shop, run, writes):
+    """Both list all refunds, but each change is claimed by one run."""
+    sell(shop)
+    reports = []
+
+    def cancel():
+        reports.append(run("cancel-item show --yes --json"))
+
+    shop.before = [cancel] + [lambda: None] * writes
+    cancel()
+    assert list(map(refunds, reports)) == [{1: 3000, 2: 6000}] * 2
+    assert sorted(x["order"] for each in reports for x in each["orders"]) == [1, 2, 3, 4]
+    new = [x["order"] for each in reports for x in each["refunds"] if not x["earlier"]]
+    assert sorted(new) == [1, 2]
+    assert len(shop.orders()) == 7
+
+
+def test_a_cancellation_during_the_question_is_no_new_refund(shop, run, monkeypatch):
+    """Whoever made it may have paid the refund. The answer is read as in other commands."""
+    sell(shop)
+    monkeypatch.setattr("sys.stdin", stdin := io.StringIO())
+    stdin.isatty, stdin.readline = lambda: True, lambda: shop.cancel(1) and "Yes\n"
+    listed = run("cancel-item show --json")["refunds"]
+    assert [(each["order"], each["earlier"]) for each in listed] == [(1, True), (2, False)]
+
+
+def test_a_transfer_or_an_even_swap_is_no_refund(shop, run):
+    """The refunds of a chain of orders add up to its payment."""
+    shop.place_order({"show": 3})
+    shop.place_order({"show": 2}, replaces=1)
+    shop.place_order({"show": 2}, "eve", replaces=2)
+    shop.place_order({"cap": 6}, replaces=shop.place_order({"show": 1}).number)
+    assert refunds(run("cancel-item show --yes --json")) == {1: 3000, 3: 6000}
+
+
+def test_an_exchange_for_a_cheaper_named_item_is_a_refund(shop, run):
+    """The number of units stays the same."""
+    shop.place_order({"cap": 2}, replaces=shop.place_order({"show": 2}).number)
+    assert refunds(run("cancel-item show cap --yes --json")) == {1: 5000, 2: 1000}
+
+
+def test_a_line_that_cannot_grow_gets_advice(shop, run):
+    """The new price alone would explain nothing, because the buyer has offered it."""
+    shop.place_order({"show": 2})
+    shop.change("show", price=3500)
+    assert "separate order" in run("buy show:3@35.00 --replaces 1", 1)
+    assert "separate order" not in run("buy show:3@30.00", 1)
+
+
+@pytest.mark.acceptance
+@pytest.mark.parametrize("mode", ["", "--holds-only"])
+@pytest.mark.parametrize("lines", [{"show": 2}, BOTH])
+@pytest.mark.parametrize("event", sampled(["paid", "expired", "extended", "paid late"], 3))
+def test_a_hold_changes_just_before_the_write(shop, run, mode, lines, event):
+    """No hold is revived or becomes paid, and --holds-only spares what has been paid."""
+    shop.place_order(lines, hold_seconds=60)
+    events = {
+        "paid": lambda: shop.confirm(1),
+        "expired": lambda: shop.wired.wait(61_000),
+        "extended": lambda: shop.place_order(lines, hold_seconds=600, replaces=1),
+        "paid late": lambda: (shop.wired.wait(61_000), shop.place_order(lines, replaces=1)),
+    }
+    shop.before = [events[event]]
+    report, is_paid = run(f"cancel-item show --yes --json {mode}"), "paid" in event
+    if is_paid and mode:
+        assert shop.live() == [("confirmed", lines)]
+    elif event == "expired" or "cap" not in lines:
+        assert shop.live() == []
+    else:
+        assert shop.live() == [("confirmed" if is_paid else "held", {"cap": 1})]
+    assert sum(refunds(report).values()) == 6000 * (is_paid and not mode)
+    assert shop.lookup("show").on_sale == bool(mode)
+
+
+def test_a_late_payment_during_the_run_is_not_reported_as_done(shop, run):
+    """It can replace an expired hold although the item is off sale."""
+    shop.place_order(BOTH, hold_seconds=1)
+    shop.place_order(BOTH)
+    shop.wired.wait(2_000)
+    shop.before = [lambda: shop.place_order(BOTH, replaces=1)]
+    assert [each["order"] for each in run("cancel-item show --yes --json", 1)["remaining"]] == [3]
+    assert refunds(run("cancel-item show --yes --json")) == {2: 6000, 3: 6000}
+
+
+def test_a_used_item_names_its_users(shop, run):
+    """A hall is an error. On request, a part loses its own lines, and its bundles stay."""
+    shop.create_item("pack", price=100, stock=5, uses={"cap": 1})
+    shop.place_order({"show": 1, "cap": 1, "pack": 1})
+    assert "show" in run("cancel-item hall --yes", 1)
+    assert "show" in run("orders --item hall")
+    assert "nope" in run("cancel-item show nope --yes", 1)
+    assert run("cancel-item cap --yes --direct-only --json")["used_by"] == ["pack"]
+    assert shop.live() == [("confirmed", {"show": 1, "pack": 1})]
+    assert shop.lookup("hall").on_sale
+
+
+@pytest.mark.parametrize("had_own_order", sampled([True, False], 1))
+@pytest.mark.parametrize("user", ["open", "paid", "held"])
+def test_an_active_user_stops_the_command(shop, run, user, had_own_order):
+    """The hall's own orders make no difference. Only holds matter to --holds-only."""
+    if had_own_order:
+        shop.cancel(shop.place_order({"hall": 1}, hold_seconds=9).number)
+    if user != "open":
+        shop.place_order({"show": 1}, hold_seconds=60 if user == "held" else None)
+        shop.change("show", on_sale=False)
+    before = shop.wired.shop.feed()
+    assert "show" in run("cancel-item hall --yes", 1)
+    run("cancel-item hall --yes --holds-only", int(user == "held"))
+    assert shop.wired.shop.feed() == before
+    run("cancel-item hall show --yes")
+    assert shop.live() == []
+
+
+def test_a_closed_user_without_live_orders_is_ignored(shop, run):
+    """Nobody has a seat through it, or can buy one."""
+    shop.cancel(shop.place_order({"show": 1}).number)
+    shop.change("show", on_sale=False)
+    assert run("cancel-item hall --yes --json")["off_sale"] == ["hall"]
+
+
+def test_orders_are_listed_by_item_and_state(shop, run):
+    """The command lists the newest first."""
+    sell(shop)
+    for words, numbers in {
+        "--item cap --state confirmed": [5, 2],
+        "--item cap --item show --last 3": [5, 4, 3],
+        "--state held --customer ada": [3],
+    }.items():
+        assert [each["number"] for each in run(f"orders --json {words}")] == numbers
+    assert [each.number for each in shop.orders(item=["cap", "hall"], state="held")] == [4]
+    run("orders 1 --state held", 2)
+
+
+@pytest.mark.parametrize("shop", [4, 6], indirect=True)
+def test_a_lower_level_does_only_what_is_safe(shop, run):
+    """Level 6 cannot keep a hold's deadline, and level 4 has no conditions at all."""
+    sell(shop)
+    assert "finalize" in run("cancel-item show --yes", 1)
+    left = [state for state, lines in shop.live() if "show" in lines]
+    assert left == (["held"] if shop.level == 6 else ["confirmed"] * 2 + ["held"] * 2)
+
+
+def test_keep_deadline_needs_an_open_hold_and_a_new_hold(shop):
+    """It never confirms an order, and a shorter hold stays shorter."""
+    old = shop.place_order(BOTH, hold_seconds=60)
+    for options in {"replaces": 1}, {"hold_seconds": 5}:
+        assert shop.place_order(BOTH, keep_deadline=True, **options).reason == "malformed"
+    new = shop.place_order(BOTH, hold_seconds=5, replaces=1, keep_deadline=True)
+    assert new.expires_at < old.expires_at
+    shop.wired.wait(5_000)
+    late = shop.place_order(BOTH, hold_seconds=5, replaces=2, keep_deadline=True)
+    assert (late.reason, late.state) == ("order_state", "expired")
+
+
+def test_sales_end_before_the_search(shop, run, monkeypatch):
+    """It takes minutes for an old item of a large store."""
+    seen = []
+    monkeypatch.setattr(
+        "emporium.admin._items.item_cancellation.scan",
+        lambda *_: seen.append(shop.lookup("show").on_sale) or (),
+    )
+    run("cancel-item show --yes")
+    assert set(seen) == {False}
+
+
+def test_a_rejected_search_takes_nothing_off_sale(shop, run):
+    """A search takes at most 25 items."""
+    names = [f"day-{number}" for number in range(26)]
+    shop.create_items([{"item": name, "price": 1, "stock": 1} for name in names])
+    run(f"cancel-item {' '.join(names)} --yes", code=1)
+    assert shop.lookup(names[0]).on_sale
+
+
+def test_an_interrupted_search_asks_for_a_repeat(shop, run, monkeypatch):
+    """The item is already off sale, but its orders are unchanged."""
+
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("emporium.admin._items.item_cancellation.scan", interrupt)
+    assert "Repeat" not in run("cancel-item show --dry-run", code=130)
+    assert "Repeat" in run("cancel-item show --yes", code=130)
+    assert not shop.lookup("show").on_sale
+
+
+def test_the_output_ends_with_the_total_of_both_lists(shop, run):
+    """The refunds of an interrupted run may have scrolled off the screen."""
+    sell(shop)
+    shop.cancel(1)
+    last_lines = "".join(run("cancel-item show --yes").out.splitlines()[-3:])
+    total = sum(refunds(run("cancel-item show --yes --json")).values())
+    assert f"{total / 100:.2f} in 2 orders" in last_lines

@@ -1,0 +1,238 @@
+"""What `up` remembers, reports and refuses from one run to the next. No process is started."""
+
+import json
+import shutil
+from types import SimpleNamespace
+
+import pytest
+
+from emporium.admin._backup import store_backup
+from emporium.admin._backup.store_backup import portable_settings
+from emporium.cli._commands.store import up as store
+from emporium.cli.main import main
+from emporium.local.event_file import add_event
+from emporium.local.folder import StoreFolder, read_json, write_json
+from emporium.local.launcher import Launcher
+from emporium.local.modes import recorded
+from emporium.ops.config import settings
+
+PRESCRIBED = [
+    ("--acknowledge", "order_acknowledge", "recorded", "order-0"),
+    ("--reads", "reads", "round", "catalog-0"),
+    ("--clock-reset", "clock_reset", "manual", "catalog-0"),
+    ("--cache", "cache_mode", "off", "frontend-0"),
+    ("--heartbeat-ms", "heartbeat_interval_ms", 125, "order-0"),
+    ("--failure-timeout-ms", "failure_timeout_ms", 3000, "frontend-0"),
+    ("--request-timeout-ms", "request_timeout_ms", 9000, "frontend-0"),
+    ("--lease-ms", "lease_ms", 150, "catalog-0"),
+    ("--threads", "threads", 32, "frontend-0"),
+    ("--restock", "restock_interval_ms", 0, "catalog-0"),
+]
+CONFIG = "frontend,127.0.0.1:7000\ncatalog,[::1]:7100\norder,127.0.0.1:7200\n"
+
+
+@pytest.fixture
+def data(tmp_path):
+    """The data directory."""
+    return tmp_path / "data"
+
+
+@pytest.fixture
+def up(data, monkeypatch, capsys):
+    """Runs `up` until it would start the processes."""
+    monkeypatch.setattr("emporium.local.ports.is_free", lambda *_: True)
+    monkeypatch.setattr(Launcher, "check_ports", lambda *_: None)
+    monkeypatch.setattr("emporium.local.lost_data.check_catalog", lambda *_, **__: None)
+
+    def run(*words, root=data, code=0):
+        found = SimpleNamespace()
+
+        def start_all(launcher, **_):
+            plan = found.plan = launcher.plan
+            found.of = lambda name: settings.read(launcher.environment(plan.endpoint(name)))
+            found.archive = found.of("catalog-0").archive
+            (launcher.folder.replica("catalog-0") / "journal").mkdir(parents=True, exist_ok=True)
+            add_event(launcher.folder.events_file, "start", "catalog-0")
+            raise KeyboardInterrupt
+
+        monkeypatch.setattr(Launcher, "start_all", start_all)
+        status = main(["up", "--data", str(root), *map(str, words)])
+        found.text = "".join(capsys.readouterr()).replace(str(data.parent), "")
+        assert status == code, found.text
+        return found
+
+    server = SimpleNamespace(address="127.0.0.1:1", start=lambda: None, stop=lambda: None)
+    monkeypatch.setattr(store, "ControlServer", lambda *_: server)
+    return run
+
+
+def edit(path, **changes):
+    """Change some keys of a JSON file."""
+    write_json(path, read_json(path) | changes)
+
+
+@pytest.mark.parametrize(("option", "field", "value", "process"), PRESCRIBED)
+def test_a_setting_lasts_until_it_is_reset(up, monkeypatch, option, field, value, process):
+    """The option or the variable sets it, and only a run that changes it reports the old value."""
+    variable, default = settings.SETTINGS[field].variable, getattr(up().of(process), field)
+    with monkeypatch.context() as patch:
+        patch.setenv(variable, str(value))
+        assert getattr(up().of(process), field) == value
+        reset = up(option, "")
+    assert getattr(reset.of(process), field) == default
+    assert any(variable in line and str(value) in line for line in reset.text.splitlines())
+    assert variable not in up().text
+    up(option, value)
+    assert getattr(up().of(process), field) == value
+
+
+def test_options_of_one_run_are_reported_when_they_end(up, monkeypatch):
+    """A variable never opens the fault routes."""
+    up("--faults", "--store-delay-ms", 77, "--no-restart")
+    second = up()
+    assert all(word in second.text for word in ("FAULTS", "STORE_DELAY_MS", "--restart"))
+    assert (second.plan.faults, second.of("order-0").store_delay_ms) == (False, 0)
+    monkeypatch.setenv("EMPORIUM_FAULTS", "true")
+    assert not up().plan.faults
+
+
+def test_unused_variables_are_named_without_their_values(up, monkeypatch):
+    """A value may be a secret."""
+    for name in ("EMPORIUM_TOKEN", "EMPORIUM_SECRET_FILE"):
+        monkeypatch.setenv(name, "hush")
+        text = up().text
+        assert name in text and "hush" not in text
+
+
+@pytest.mark.parametrize(
+    "words",
+    ["--threads 1", "--lease-ms 900", "--restock-below 500", "--failure-timeout-ms 900"],
+)
+def test_an_invalid_value_changes_nothing(up, data, words):
+    """The rules between settings count too, in every role."""
+    up(*words.split(), code=2)
+    assert not data.exists()
+    up()
+    before = (data / "settings.json").read_text()
+    assert words.split()[0] in up("--currency", "$", *words.split(), code=2).text
+    assert (data / "settings.json").read_text() == before
+
+
+@pytest.mark.parametrize("last_run", [None, [], {"settings": 1}])
+def test_an_unknown_last_run_warns_once_about_the_acknowledgement(up, data, last_run):
+    """Earlier releases write no record of a run, and drop that of a later release."""
+    assert "--acknowledge" not in up().text
+    edit(data / "settings.json", last_run=last_run)
+    assert "--acknowledge" in up().text
+    assert "--acknowledge" not in up().text
+
+
+@pytest.mark.parametrize("version", [8, 9])
+def test_only_an_old_backup_leaves_the_options_unknown(up, data, monkeypatch, version):
+    """Releases that write version 9 remember every option."""
+    part = SimpleNamespace(version=version)
+    sizes = {"catalog": 3, "order": 3}
+    backup = store_backup.StoreBackup("shop", "2026-01-02", sizes, part, part, recorded({}), list)
+    monkeypatch.setattr(
+        store_backup, "_replace_groups", lambda *_, **__: (data / "restoring").touch()
+    )
+    store_backup.restore(StoreFolder(data), backup, {}, print)
+    (data / "replicas/catalog-0/journal").mkdir(parents=True)
+    text = up().text
+    assert ("Warning" in text) == (version == 8)
+    assert "from the backup of 2026-01-02" in text
+
+
+def test_leaving_raft_mode_reports_the_lower_acknowledgement(up, data):
+    """`restore --mode` changes the mode."""
+    up("--mode", "raft")
+    edit(data / "store.json", order_mode="leader")
+    assert "--acknowledge recorded" in up().text
+
+
+def test_ports_and_frontends_are_remembered(up, data, tmp_path):
+    """They need no config file later, and follow the group sizes of `group add` and `restore`."""
+    (config := tmp_path / "config").write_text(CONFIG)
+    first = up("--config", config).plan
+    config.unlink()
+    assert up().plan == first
+    edit(data / "store.json", order=3)
+    up("--frontend", 2)
+    assert [each.port for each in up().plan.endpoints] == [7000, 7001, 7100, 7200, 7201, 7202]
+    up("--order", 5, code=1)
+    edit(data / "store.json", order=1)
+    assert up("--frontend", "").plan == first
+    assert "7000" in up("--config", "", "--frontend", 3).text
+    assert [each.port for each in up().plan.of("frontend")] == [8000, 8010, 8020]
+
+
+def test_a_backup_carries_only_chosen_settings_that_hold_on_any_machine(up, data, tmp_path):
+    """The edition's cache size is not a choice."""
+    (config := tmp_path / "config").write_text(CONFIG)
+    local = ("--config", config, "--archive", tmp_path / "archive", "--https-offset", 5, "--faults")
+    up("--edition", "stocks", "--acknowledge", "recorded", *local)
+    assert portable_settings(StoreFolder(data)) == {"ORDER_ACKNOWLEDGE": "recorded"}
+
+
+@pytest.fixture
+def target(up, tmp_path):
+    """The archive of the store in `data`."""
+    return up("--archive", tmp_path / "archive").archive
+
+
+@pytest.mark.parametrize("choice", ["", "s3://drill"])
+def test_a_copy_never_inherits_the_target(up, data, target, monkeypatch, choice):
+    """Nor does it take the target from a variable, even after it has run."""
+    copy = shutil.copytree(data, data.with_name("copy"))
+    assert "--archive" in up(root=copy, code=2).text
+    up("--archive", choice, root=copy)
+    assert up(root=copy).archive == choice
+    monkeypatch.setenv("EMPORIUM_ARCHIVE", target)
+    up(root=copy, code=2)
+    assert up().archive == target
+
+
+def test_a_copy_cannot_repeat_the_command_line_of_its_original(up, data, target):
+    """It can once it has replaced the original."""
+    copy = shutil.copytree(data, data.with_name("copy"))
+    up("--archive", target, root=copy, code=2)
+    data.rename(data.with_name("retired"))
+    assert up("--archive", target, root=copy).archive == target
+
+
+def test_a_renamed_directory_keeps_archiving(up, data, target):
+    """A copy that takes its old path does not."""
+    moved = data.rename(data.with_name("moved"))
+    shutil.copytree(moved, data)
+    assert up(root=moved).archive == target
+    up(code=2)
+
+
+def test_a_move_to_another_file_system_is_confirmed_once(up, data, target, monkeypatch):
+    """It cannot be told from a copy."""
+    monkeypatch.setenv("EMPORIUM_ARCHIVE", target)
+    moved = shutil.copytree(data, data.with_name("moved"))
+    shutil.rmtree(data)
+    up(root=moved, code=2)
+    up("--archive", target, root=moved)
+    assert up(root=moved).archive == target
+
+
+@pytest.mark.parametrize(("changed", "code"), [("device", 0), ("device path", 2), ("machine", 2)])
+@pytest.mark.usefixtures("target")
+def test_a_reboot_is_told_from_a_snapshot(up, data, changed, code):
+    """Both keep the inode, but a snapshot is mounted at another path or on another machine."""
+    last_run = read_json(data / "settings.json")["last_run"]
+    last_run["place"] |= dict.fromkeys(changed.split(), "other")
+    edit(data / "settings.json", last_run=last_run)
+    up(code=code)
+
+
+def test_a_copy_from_an_earlier_release_is_recognized(up, data, target):
+    """The original keeps archiving without a question."""
+    write_json(data / "settings.json", {"ARCHIVE": target})
+    copy = shutil.copytree(data, data.with_name("copy"))
+    event = json.loads((data / "events").read_text())
+    (copy / "events").write_text(json.dumps(event | {"at": event["at"] - 60_000}) + "\n")
+    up(root=copy, code=2)
+    assert up().archive == target
