@@ -6,9 +6,9 @@ import json
 from dataclasses import replace
 from typing import Any, Final
 
-from emporium.catalog import outcomes, refusals
-from emporium.catalog._overflow import BRIEF_MS, MAX_BRIEF
-from emporium.catalog.inventory import details_of
+from emporium.catalog._idempotency import outcomes, refusals
+from emporium.catalog._idempotency.overflow import BRIEF_MS, MAX_BRIEF
+from emporium.catalog._items.inventory import details_of
 from emporium.contracts._attribute_kinds import MAX_USES
 from emporium.contracts._attributes import ItemAttributes
 from emporium.contracts._extended import extended

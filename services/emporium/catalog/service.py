@@ -18,20 +18,21 @@ from typing import Any
 
 from msgspec import Struct
 
-from emporium.catalog import _overflow, audit_queries
-from emporium.catalog._archive_feed import ArchiveFeed
-from emporium.catalog._clock_reset import ClockFollower, reset_clock
-from emporium.catalog._figures import figures_of
-from emporium.catalog._queued_order import QueuedOrder
-from emporium.catalog._sales_stop import SalesStop
-from emporium.catalog.cache_keys import merged
-from emporium.catalog.expirer import Expirer
-from emporium.catalog.fingerprints import KeyedRequest
-from emporium.catalog.inventory import Item
-from emporium.catalog.ledger_feed import LedgerFeed
-from emporium.catalog.order_batcher import OrderBatcher
-from emporium.catalog.refusals import COST_BYTES
-from emporium.catalog.restocker import Restocker, RestockPlan
+from emporium.catalog._idempotency import overflow
+from emporium.catalog._idempotency.fingerprints import KeyedRequest
+from emporium.catalog._idempotency.refusals import COST_BYTES
+from emporium.catalog._items.cache_keys import merged
+from emporium.catalog._items.figures import figures_of
+from emporium.catalog._items.inventory import Item
+from emporium.catalog._items.restocker import Restocker, RestockPlan
+from emporium.catalog._orders.expirer import Expirer
+from emporium.catalog._orders.order_batcher import OrderBatcher
+from emporium.catalog._orders.queued_order import QueuedOrder
+from emporium.catalog._replica import audit_queries
+from emporium.catalog._replica.archive_feed import ArchiveFeed
+from emporium.catalog._replica.clock_reset import ClockFollower, reset_clock
+from emporium.catalog._replica.ledger_feed import LedgerFeed
+from emporium.catalog._replica.sales_stop import SalesStop
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts import limits, shop_limits
 from emporium.contracts import shop_requests as shop
@@ -131,7 +132,7 @@ class CatalogService:
         refusal_bytes: int = REFUSAL_BYTES,
         restock: RestockPlan | None = None,
         max_batched: int = OPEN_LIMIT,
-        brief_refusal_ms: int = _overflow.BRIEF_MS,
+        brief_refusal_ms: int = overflow.BRIEF_MS,
         archived: StoreInfo | None = None,
         follow_clocks: bool = False,
     ) -> None:
@@ -146,7 +147,7 @@ class CatalogService:
         self._sides = sides
         self._refusal_bytes = refusal_bytes
         kept = refusal_bytes // COST_BYTES
-        self._limits = LimitRejections(kept, max(kept, _overflow.MAX_BRIEF), brief_refusal_ms)
+        self._limits = LimitRejections(kept, max(kept, overflow.MAX_BRIEF), brief_refusal_ms)
         self._limiting = False  # they are proposed
         self._early = False  # an order came before its sale, so the second table is needed
         self._shares = Shares(10 * shop_limits.MAX_CREATED_ITEMS)
@@ -361,7 +362,7 @@ class CatalogService:
         rule, stamp = state.ordering.rule, command.stamp + state.clock_shift
         basket = rule.basket(cart, stamp)
         rejected = rule.rejection(cart, basket, side, sells_within_stock=state.sells_within_stock)
-        if rejected and _overflow.is_early(rejected):
+        if rejected and overflow.is_early(rejected):
             self._early = True
         used_lines = 0 if rejected else len(basket.uses)
         if self._used_lines + used_lines > _MAX_USED_LINES:

@@ -19,27 +19,27 @@ import itertools
 from collections.abc import Callable, Container, Iterator, Sequence
 from typing import Any
 
-from emporium.catalog import snapshots
-from emporium.catalog._capacity import Capacity
-from emporium.catalog._earlier_levels import EarlierLevels
-from emporium.catalog._overflow import Overflow, is_early
-from emporium.catalog._sale_rule import Basket
-from emporium.catalog._supply import apply_edit, supply_rejection
-from emporium.catalog.cache_keys import cache_keys, merged
-from emporium.catalog.data_sets import (
+from emporium.catalog._idempotency.fingerprints import KeyedRequest, fingerprint_of, located, ranked
+from emporium.catalog._idempotency.outcomes import Outcomes
+from emporium.catalog._idempotency.overflow import Overflow, is_early
+from emporium.catalog._idempotency.refusals import Refusals
+from emporium.catalog._items.cache_keys import cache_keys, merged
+from emporium.catalog._items.capacity import Capacity
+from emporium.catalog._items.data_sets import (
     DATA_KEYS,
     check_items,
     data_set,
     first_row,
     sells_within_stock_of,
 )
-from emporium.catalog.fingerprints import KeyedRequest, fingerprint_of, located, ranked
-from emporium.catalog.holds import Holds
-from emporium.catalog.inventory import Inventory, Item, details_of, view_of
-from emporium.catalog.item_writes import ItemWrites
-from emporium.catalog.ordering import Ordering
-from emporium.catalog.outcomes import Outcomes
-from emporium.catalog.refusals import Refusals
+from emporium.catalog._items.inventory import Inventory, Item, details_of, view_of
+from emporium.catalog._items.item_writes import ItemWrites
+from emporium.catalog._items.supply import apply_edit, supply_rejection
+from emporium.catalog._orders.holds import Holds
+from emporium.catalog._orders.ordering import Ordering
+from emporium.catalog._orders.sale_rule import Basket
+from emporium.catalog._replica import snapshots
+from emporium.catalog._replica.earlier_levels import EarlierLevels
 from emporium.contracts import limits, shop_limits
 from emporium.contracts import shop_requests as shop
 from emporium.contracts._clock import MIN_RESET_MS, ClockShifted, ShiftClock

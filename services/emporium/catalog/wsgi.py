@@ -7,8 +7,8 @@ from functools import partial
 
 from flask import Flask
 
-from emporium.catalog._overflow import BRIEF_MS
-from emporium.catalog.restocker import RestockPlan
+from emporium.catalog._idempotency.overflow import BRIEF_MS
+from emporium.catalog._items.restocker import RestockPlan
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState, data_set
 from emporium.contracts._archive import StoreInfo

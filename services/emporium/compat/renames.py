@@ -18,8 +18,8 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "wait_until_whole": "wait_until_healthy",
     },
     "cache.service": {"CacheDesk": "CacheService"},
-    "catalog.inventory": {"Book": "Item", "Books": "Inventory"},
-    "catalog.outcomes": {"Settled": "Outcomes"},
+    "catalog._items.inventory": {"Book": "Item", "Books": "Inventory"},
+    "catalog._idempotency.outcomes": {"Settled": "Outcomes"},
     "catalog.service": {"CatalogDesk": "CatalogService"},
     "catalog.state_machine": {"mark_of": "fingerprint_of"},
     "cli._commands.lab.bench": {

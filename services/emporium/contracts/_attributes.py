@@ -53,7 +53,7 @@ class ItemAttributes(Attributes, frozen=True):
         Total, About("units that left the stock for earlier orders", level=6, given=False)
     ] = 0
     balances: Annotated[
-        Balances, About("see `catalog/_capacity.py`", level=6, given=False, shown=False)
+        Balances, About("see `catalog/_items/capacity.py`", level=6, given=False, shown=False)
     ] = ()
     if_revision: Annotated[
         Label, About("change the item only at this `revision` of /v1/sales", level=6, shown=False)
@@ -65,7 +65,7 @@ class ItemAttributes(Attributes, frozen=True):
         Occupancy, About("the held and confirmed units of a capacity", level=7, given=False)
     ] = None
     forgotten_balance: Annotated[
-        Balance, About("see `catalog/_capacity.py`", level=7, given=False, shown=False)
+        Balance, About("see `catalog/_items/capacity.py`", level=7, given=False, shown=False)
     ] = 0
 
 

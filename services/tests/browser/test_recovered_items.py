@@ -4,7 +4,7 @@ import contextlib
 
 import pytest
 
-from emporium.catalog import item_writes
+from emporium.catalog._items import item_writes
 from emporium.cli import main as cli
 from emporium.local.folder import StoreFolder, write_json
 from tests.browser.browsing import says

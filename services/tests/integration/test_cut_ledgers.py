@@ -9,9 +9,9 @@ from emporium.admin._backup.object_store import open_target
 from emporium.admin._inspect.rules import broken_rules
 from emporium.admin._recovery.catalog_catch_up import records
 from emporium.admin._recovery.force_new import make_plan
-from emporium.catalog import item_writes
-from emporium.catalog._capacity import Capacity
-from emporium.catalog._figures import figures_of
+from emporium.catalog._items import item_writes
+from emporium.catalog._items.capacity import Capacity
+from emporium.catalog._items.figures import figures_of
 from emporium.cli import main as cli
 from emporium.contracts import shop_requests as shop
 from emporium.contracts._extended import attributes_of, later_of

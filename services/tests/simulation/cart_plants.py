@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from emporium.catalog._overflow import Overflow
+from emporium.catalog._idempotency.overflow import Overflow
 from tests.simulation.planting import Plant
 from tests.simulation.plants import PLANTS
 

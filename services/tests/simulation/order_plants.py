@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from emporium.catalog._earlier_levels import EarlierLevels
-from emporium.catalog.ledger_feed import LedgerFeed
+from emporium.catalog._replica.earlier_levels import EarlierLevels
+from emporium.catalog._replica.ledger_feed import LedgerFeed
 from emporium.contracts.catalog_requests import FollowLedger
 from emporium.node.pending_requests import HeldReply, Steps
 from emporium.order.lookups import OrderLookups

@@ -7,7 +7,7 @@ import json
 from dataclasses import dataclass, field
 from random import Random
 
-from emporium.catalog.restocker import RestockPlan
+from emporium.catalog._items.restocker import RestockPlan
 from emporium.contracts.events import EVENTS_LEVEL
 from emporium.order.known_orders import answers_when_sold
 from emporium.replication import levels

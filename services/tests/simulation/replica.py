@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from msgspec import structs
 
-from emporium.catalog.refusals import COST_BYTES
+from emporium.catalog._idempotency.refusals import COST_BYTES
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts.failures import Overloaded

@@ -40,10 +40,10 @@ if TYPE_CHECKING:
 BOOTSTRAP_MS = 60.0
 SMALL_LIMITS = {
     "emporium.contracts.shop_limits.MAX_OPEN_HOLDS": 4,
-    "emporium.catalog.expirer._ENTRY_LINES": 2,
-    "emporium.catalog.holds.PAGE_ORDERS": 4,
-    "emporium.catalog.item_writes.ROW_CHARACTERS": 1,
-    "emporium.catalog.ordering.MAX_EXPIRED_HOLDS": 1,
+    "emporium.catalog._orders.expirer._ENTRY_LINES": 2,
+    "emporium.catalog._orders.holds.PAGE_ORDERS": 4,
+    "emporium.catalog._items.item_writes.ROW_CHARACTERS": 1,
+    "emporium.catalog._orders.ordering.MAX_EXPIRED_HOLDS": 1,
     "emporium.ledger.event_feed.PAGE_ROWS": 5,
     "emporium.ledger.order_book.CACHED_UNITS": 2,
     "emporium.ledger.order_book.PAGE_BYTES": 1_500,
@@ -177,7 +177,9 @@ def run_seed(
             for name, value in SMALL_LIMITS.items() if plan.small_limits else ():
                 stack.enter_context(mock.patch(name, value))
             if plan.conference and seed % 2:  # so that requests meet overdue holds
-                stack.enter_context(mock.patch("emporium.catalog.expirer.MIN_INTERVAL_MS", 300.0))
+                stack.enter_context(
+                    mock.patch("emporium.catalog._orders.expirer.MIN_INTERVAL_MS", 300.0)
+                )
             _run(store, script)
     except SimulationFailure as error:
         failure = str(error)

@@ -8,11 +8,13 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from emporium.catalog import _sale_rule, _stock, item_writes, ledger_feed
-from emporium.catalog.cache_keys import cache_keys, list_keys
-from emporium.catalog.expirer import Expirer
-from emporium.catalog.fingerprints import fingerprint_of
-from emporium.catalog.ordering import Ordering
+from emporium.catalog._idempotency.fingerprints import fingerprint_of
+from emporium.catalog._items import item_writes
+from emporium.catalog._items.cache_keys import cache_keys, list_keys
+from emporium.catalog._orders import sale_rule, stock
+from emporium.catalog._orders.expirer import Expirer
+from emporium.catalog._orders.ordering import Ordering
+from emporium.catalog._replica import ledger_feed
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts._extended import later_of
 from emporium.contracts._used_items import as_ordered
@@ -253,7 +255,7 @@ SHOP_PLANTS = (
     _plant(
         "a cancelled hold does not return its units",
         "6.3",
-        (_stock, "stock_effect"),
+        (stock, "stock_effect"),
         _cancelled_hold_stays_bought,
         "",
     ),
@@ -355,11 +357,11 @@ SHOP_PLANTS = (
                 *(_unconditional, "no request could have caused it", 1),
             ),
             (
-                *("a sale before its window", "6.10", (_sale_rule, "_unoffered")),
+                *("a sale before its window", "6.10", (sale_rule, "_unoffered")),
                 *(_at_another_time(max), "should have got Rejection(reason='not_on_sale'", 1),
             ),
             (
-                *("a sale after its window", "6.10", (_sale_rule, "_unoffered")),
+                *("a sale after its window", "6.10", (sale_rule, "_unoffered")),
                 *(_at_another_time(min), "should have got Rejection(reason='not_on_sale'", 1),
             ),
         )

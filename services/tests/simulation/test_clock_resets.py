@@ -3,7 +3,7 @@ holds but no sale windows."""
 
 import pytest
 
-from emporium.catalog import _clock_reset
+from emporium.catalog._replica import clock_reset
 from emporium.contracts._clock import ResetClock
 from emporium.replication import levels
 from tests.simulation import verdict, watch
@@ -18,8 +18,8 @@ DAY_MS, SLEEP_MS = 86_400_000, 600_000
 def test_every_guarantee_holds_while_the_clocks_step(seed, monkeypatch):
     """All wall clocks step three times, and the leader follows them. With odd seeds, the second
     step is forward. With every third seed, the operator also keeps asking for a reset."""
-    monkeypatch.setattr(_clock_reset, "AGREED_MS", 100.0)
-    monkeypatch.setattr(_clock_reset, "SAMPLE_MS", 10.0)
+    monkeypatch.setattr(clock_reset, "AGREED_MS", 100.0)
+    monkeypatch.setattr(clock_reset, "SAMPLE_MS", 10.0)
     forward_ms = seed % 2 * SLEEP_MS  # a replica that restarts takes it for an outage
     # A reset reads the clocks from heartbeats, so log time can then gain their age.
     monkeypatch.setattr(watch, "WALL_START_MS", watch.WALL_START_MS + 1_000 + forward_ms)

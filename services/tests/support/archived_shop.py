@@ -5,7 +5,7 @@ import gzip
 from emporium.admin._archive.archiver import Archiver
 from emporium.admin._archive.bases import Retention
 from emporium.admin._archive.restore import read_archive
-from emporium.catalog._archive_feed import page_of
+from emporium.catalog._replica.archive_feed import page_of
 from emporium.catalog.state_machine import CatalogState, data_set
 from emporium.contracts import shop_requests as shop
 from emporium.contracts._archive import ReadRows, StoreInfo

@@ -3,7 +3,7 @@
 import os
 import sys
 
-from emporium.catalog.inventory import Inventory
+from emporium.catalog._items.inventory import Inventory
 from emporium.http import serve
 
 if __name__ == "__main__":

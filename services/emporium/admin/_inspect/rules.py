@@ -11,8 +11,8 @@ from typing import Final
 
 from emporium.admin._inspect.findings import Finding
 from emporium.admin._inspect.occupancy import miscounted
-from emporium.catalog.inventory import Inventory, Item
-from emporium.catalog.item_writes import ROW_CHARACTERS
+from emporium.catalog._items.inventory import Inventory, Item
+from emporium.catalog._items.item_writes import ROW_CHARACTERS
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES
 from emporium.contracts._item_rules import first_problem

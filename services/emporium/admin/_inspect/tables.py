@@ -22,7 +22,7 @@ from emporium.admin._inspect.order_history import DETAILS, TIME_COLUMNS, OrderHi
 from emporium.admin._inspect.orders_files import sha256_of
 from emporium.admin._inspect.replay import ReplayedState, read_log, reading
 from emporium.admin._inspect.salvage import salvage
-from emporium.catalog.inventory import details_of
+from emporium.catalog._items.inventory import details_of
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts._extended import in_use
 from emporium.contracts._reports import ItemFigures

@@ -13,10 +13,10 @@ from itertools import chain
 
 from msgspec.structs import asdict, replace
 
-from emporium.catalog._capacity import Capacity
-from emporium.catalog._stock import move_stock, return_stock
-from emporium.catalog.inventory import Inventory
-from emporium.catalog.item_writes import ItemWrites
+from emporium.catalog._items.capacity import Capacity
+from emporium.catalog._items.inventory import Inventory
+from emporium.catalog._items.item_writes import ItemWrites
+from emporium.catalog._orders.stock import move_stock, return_stock
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts._attributes import CAPACITY_LEVEL
 from emporium.contracts._extended import attributes_of, editing, item_values

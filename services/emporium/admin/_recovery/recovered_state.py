@@ -18,7 +18,7 @@ from emporium.admin._inspect.histories import History, first_difference, most_co
 from emporium.admin._inspect.replay import ReplayedState, ReplicaLog, reading, replay
 from emporium.admin._recovery.catalog_catch_up import catalog_from_baseline, catch_up, records
 from emporium.admin._recovery.survivors import LedgerCopy, Remains, Survivor, defect
-from emporium.catalog.inventory import BrokenInventory
+from emporium.catalog._items.inventory import BrokenInventory
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts._ledger_rows import ROWS_LEVEL, RecordRows
 from emporium.contracts.events import EVENTS_LEVEL

@@ -70,7 +70,7 @@ def _encoded(names: Sequence[str], offers: object) -> bytes:
 
 
 def availability(names: Sequence[str], offers: Offers) -> list[Availability]:
-    """The results follow `catalog/_sale_rule.py`. Raises NotFound."""
+    """The results follow `catalog/_orders/sale_rule.py`. Raises NotFound."""
     items = {each.item: cast("ItemDetails", each) for each in offers.items}
     if unknown := [name for name in names if name not in items]:
         raise errors.NotFound(f"there is no item {unknown[0]}")

@@ -113,7 +113,9 @@ class Checks:
             if self._monitor.items is None:
                 raise NotServing("no catalog replica has reported its size")
             if self._monitor.items > MAX_AUDITED_ITEMS and not self.auditor.uses_summaries:
-                return Audit()  # a replica that oversells stops by itself (`catalog/inventory.py`)
+                return (
+                    Audit()
+                )  # a replica that oversells stops by itself (`catalog/_items/inventory.py`)
             states = self._monitor.states()
         now, audit = self._clock.now_ms(), self.auditor.last
         due = now - self._audited_at >= max(AUDIT_MS, AUDIT_SHARE * self._audit_ms)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 from collections.abc import Callable, Sequence
 
-from emporium.catalog.fingerprints import fingerprint_of
+from emporium.catalog._idempotency.fingerprints import fingerprint_of
 from emporium.catalog.state_machine import CatalogState, data_set
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.order_requests import RecordSales

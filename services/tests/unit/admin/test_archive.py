@@ -15,7 +15,7 @@ from emporium.admin._archive import bases, layout, source
 from emporium.admin._archive.source import NoLeader
 from emporium.admin._archive.verify import verify_archive
 from emporium.admin._backup.object_store import StorageError, open_target
-from emporium.catalog import _archive_feed
+from emporium.catalog._replica import archive_feed
 from emporium.contracts.events import ItemState
 from emporium.contracts.shop_requests import CreateItems, EditItems, ItemEdit
 from emporium.local.errors import LocalError
@@ -56,7 +56,7 @@ def restore(objects, tmp_path_factory):
 @pytest.fixture
 def small_objects(monkeypatch):
     """A few rows fill a page and an object."""
-    monkeypatch.setattr(_archive_feed, "PAGE_CHARACTERS", 400)
+    monkeypatch.setattr(archive_feed, "PAGE_CHARACTERS", 400)
     monkeypatch.setattr(source, "OBJECT_CHARACTERS", 700)
     monkeypatch.setattr(bases, "OBJECT_CHARACTERS", 700)
 

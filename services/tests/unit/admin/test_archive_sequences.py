@@ -15,7 +15,7 @@ from emporium.admin._archive import source
 from emporium.admin._archive.archiver import MAINTENANCE_S
 from emporium.admin._archive.verify import verify_archive
 from emporium.admin._backup.object_store import Objects, StorageError
-from emporium.catalog import _archive_feed
+from emporium.catalog._replica import archive_feed
 from emporium.local.errors import LocalError
 from tests.support.archived_shop import HOUR, START, Shop, contents, damage, restored
 from tests.support.sampling import sampled
@@ -155,7 +155,7 @@ class World:
 @pytest.mark.parametrize("batch", sampled(range(40)))
 def test_a_restore_returns_every_archived_order_or_names_the_cause(tmp_path, monkeypatch, batch):
     """The output names the failing seed and its steps."""
-    monkeypatch.setattr(_archive_feed, "PAGE_CHARACTERS", 400)
+    monkeypatch.setattr(archive_feed, "PAGE_CHARACTERS", 400)
     monkeypatch.setattr(source, "OBJECT_CHARACTERS", 700)
     seen = Counter()
     for seed in range(batch * SEEDS, (batch + 1) * SEEDS):

@@ -7,9 +7,9 @@ from unittest.mock import ANY
 
 import pytest
 
-from emporium.catalog.inventory import LIST_BYTES, Inventory, view_of
-from emporium.catalog.outcomes import Outcomes
-from emporium.catalog.refusals import COST_BYTES, KEEP_MS
+from emporium.catalog._idempotency.outcomes import Outcomes
+from emporium.catalog._idempotency.refusals import COST_BYTES, KEEP_MS
+from emporium.catalog._items.inventory import LIST_BYTES, Inventory, view_of
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState, data_set
 from emporium.contracts import limits

@@ -9,8 +9,8 @@ from unittest.mock import ANY
 
 import pytest
 
-from emporium.catalog.ledger_feed import FOLLOWERS_LIMIT
-from emporium.catalog.refusals import COST_BYTES, KEEP_MS
+from emporium.catalog._idempotency.refusals import COST_BYTES, KEEP_MS
+from emporium.catalog._replica.ledger_feed import FOLLOWERS_LIMIT
 from emporium.catalog.service import OPEN_LIMIT, CatalogService
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts.catalog_requests import (

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from emporium.catalog.inventory import BrokenInventory
-from emporium.catalog.refusals import KEEP_MS
+from emporium.catalog._idempotency.refusals import KEEP_MS
+from emporium.catalog._items.inventory import BrokenInventory
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts.catalog_requests import (
     SELL,

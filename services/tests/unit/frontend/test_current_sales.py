@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium.catalog import _current_sales
+from emporium.catalog._items import current_sales
 from tests.support.frontend import OPERATOR
 from tests.support.wired_frontend import WiredFrontend
 from tests.support.wired_shop import cart
@@ -15,7 +15,7 @@ OLD = [f"old-{number}" for number in range(30)]
 @pytest.fixture
 def frontend(monkeypatch):
     """Every item is closed, and ten have sold well."""
-    monkeypatch.setattr(_current_sales, "BLOCK_ITEMS", 7)
+    monkeypatch.setattr(current_sales, "BLOCK_ITEMS", 7)
     made = WiredFrontend()
 
     def in_steps(request):

@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from emporium.catalog.inventory import details_of
+from emporium.catalog._items.inventory import details_of
 from emporium.contracts._extended import with_item_values
 from emporium.contracts._reports import ReadSales
 from emporium.contracts.catalog_requests import ItemView, QueryTopic

@@ -6,7 +6,7 @@ from http.client import IncompleteRead
 import pytest
 from flask import Flask
 
-from emporium.catalog import audit_queries as catalog_queries
+from emporium.catalog._replica import audit_queries as catalog_queries
 from emporium.contracts.audit_requests import AskSummary, CopyDigest
 from emporium.frontend.monitor.audit import Auditor
 from emporium.frontend.monitor.checks import LATE_MS
@@ -66,7 +66,7 @@ def store(request):
 
 def test_a_sound_store_passes(store, monkeypatch):
     """Without a limit, the response has the items of all pages."""
-    monkeypatch.setattr("emporium.catalog.inventory.MAX_PAGE_ITEMS", 2)
+    monkeypatch.setattr("emporium.catalog._items.inventory.MAX_PAGE_ITEMS", 2)
     audit = store.audit().json
     assert (audit["good"], audit["item_count"], audit["next"]) == (True, 5, None)
     assert [item["held"] for item in audit["items"]] == [0, 0, 2, 2, 0]

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from emporium.catalog.refusals import KEEP_MS
+from emporium.catalog._idempotency.refusals import KEEP_MS
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts.catalog_requests import MOST_STOCK, STOCK_LIMIT, TakeRefused
 from emporium.migrations import commands, states

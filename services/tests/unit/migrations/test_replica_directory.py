@@ -10,7 +10,7 @@ import pytest
 from msgspec.structs import replace
 
 from emporium.admin._inspect.replay import read_log, replay
-from emporium.catalog.refusals import Refusals
+from emporium.catalog._idempotency.refusals import Refusals
 from emporium.catalog.state_machine import CatalogState
 from emporium.leases.manager import LeaseManager
 from emporium.migrations import states, translation

@@ -4,7 +4,7 @@ import pytest
 
 from emporium.admin._inspect.order_history import OrderHistory
 from emporium.admin._recovery.catalog_catch_up import catalog_from_baseline, catch_up
-from emporium.catalog.restocker import RestockPlan
+from emporium.catalog._items.restocker import RestockPlan
 from emporium.contracts import shop_requests as requests
 from emporium.contracts._clock import ResetClock, ShiftClock
 from emporium.contracts._extended import batch_of, editing, with_order_values

@@ -6,7 +6,7 @@ from collections import Counter
 import pytest
 
 from emporium.admin._recovery.catalog_catch_up import catalog_from_baseline, catch_up
-from emporium.catalog._capacity import MAX_BALANCES
+from emporium.catalog._items.capacity import MAX_BALANCES
 from emporium.contracts import shop_requests as requests
 from emporium.contracts._extended import item_values, with_order_values
 from emporium.contracts.catalog_requests import ChangeItem

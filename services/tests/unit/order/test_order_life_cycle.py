@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from emporium.catalog.restocker import RestockPlan
+from emporium.catalog._items.restocker import RestockPlan
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts import shop_limits
 from emporium.contracts import shop_requests as shop

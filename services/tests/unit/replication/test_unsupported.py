@@ -8,7 +8,7 @@ import json
 import pytest
 from msgspec.structs import replace
 
-from emporium.catalog.restocker import RestockPlan
+from emporium.catalog._items.restocker import RestockPlan
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState
 from emporium.contracts.catalog_requests import ChangeItem, RegisterOrders, RequestTake

@@ -1,0 +1,1 @@
+"""The stored outcomes that let a retry get its first attempt's result (PROTOCOL 3.1)."""

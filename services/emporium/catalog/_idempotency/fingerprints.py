@@ -1,0 +1,66 @@
+"""What an idempotency key stands for (PROTOCOL 3.1).
+
+The order of a cart's lines, and how a quantity is split over them, do not matter. A stored
+rejection therefore names its line by the item's rank among the cart's sorted item ids.
+"""
+
+from __future__ import annotations
+
+from typing import TypeAlias
+
+from msgspec.structs import replace
+
+from emporium.catalog._idempotency.outcomes import Fingerprint
+from emporium.catalog._items.inventory import text_hash
+from emporium.contracts._extended import extension
+from emporium.contracts.catalog_requests import BUY, ChangeItem, TakeStock
+from emporium.contracts.shop_limits import summed
+from emporium.contracts.shop_requests import (
+    ANY_PRICE,
+    PRICE_CHANGED,
+    CreateItems,
+    EditItems,
+    PlaceOrder,
+    Rejection,
+)
+from emporium.ledger.json_text import dump
+from emporium.ledger.sales import fingerprint
+
+KeyedRequest: TypeAlias = TakeStock | ChangeItem | PlaceOrder | CreateItems | EditItems
+
+
+def fingerprint_of(request: KeyedRequest) -> Fingerprint:
+    """The request's fingerprint. The same key with another fingerprint is a conflict."""
+    if isinstance(request, TakeStock):
+        return ("take", *fingerprint(request))
+    if isinstance(request, ChangeItem):
+        return ("change", request.item, request.price, request.restock)
+    if not isinstance(request, PlaceOrder):
+        return ("items", f"{text_hash(dump(request)):x}")
+    quantities = sorted(summed(request.lines).items())
+    prices = sorted({(line.item, line.price) for line in request.lines if line.price != ANY_PRICE})
+    terms: Fingerprint = (prices, request.customer, request.hold_seconds)
+    if attributes := extension(request):
+        terms += (dump(attributes),)
+    if len(quantities) == 1 and not any(terms):
+        return ("take", *quantities[0], BUY)  # an upgraded client may retry in the other form
+    return ("cart", quantities, *terms)
+
+
+def ranked(rejection: Rejection, cart: PlaceOrder) -> Rejection:
+    """The rejection as it is stored."""
+    if rejection.line < 0 or len(cart.lines) == 1:
+        return rejection
+    item = cart.lines[rejection.line].item
+    return replace(rejection, line=sorted(summed(cart.lines)).index(item))
+
+
+def located(stored: Rejection, cart: PlaceOrder) -> Rejection:
+    """A stored rejection, with the position of the offending line in this retry."""
+    items = sorted(summed(cart.lines))
+    if 0 <= stored.line < len(items):
+        accepted = (ANY_PRICE, stored.value) if stored.reason == PRICE_CHANGED else ()
+        same = [at for at, line in enumerate(cart.lines) if line.item == items[stored.line]]
+        offending = (at for at in same if cart.lines[at].price not in accepted)
+        return replace(stored, line=next(offending, same[0]))
+    return replace(stored, line=-1)

@@ -1,0 +1,108 @@
+"""The outcomes of the operator's changes, by request id.
+
+They age out after 24 hours of stamped time, never by count (PROTOCOL 3.3). While the table is full,
+a change gets `Overloaded` and its id stays free. Customers can't fill the table: their refused
+purchases are in `Refusals`.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import OrderedDict
+from collections.abc import Container, Iterable, Sequence
+from typing import Any
+
+from emporium.catalog._idempotency.pages import pages
+from emporium.catalog._idempotency.refusals import KEEP_MS, MOST_AGED
+from emporium.catalog._items.inventory import add_hash, text_hash
+from emporium.contracts.catalog_requests import REASONS, ItemChanged, ItemMissing, TakeRefused
+from emporium.contracts.shop_requests import ALL_REASONS, Rejection
+from emporium.ledger.json_text import dump
+from emporium.replication import unsupported, wire
+from emporium.replication.state_machine import Section
+
+LIMIT = 50_000  # about 15 MB of memory
+
+Fingerprint = tuple[object, ...]  # kind and fields of a request
+
+
+class Outcomes:
+    """Outcomes by ascending stamp, as rows of compact JSON. `digest` is that of the set."""
+
+    def __init__(self, limit: int = LIMIT) -> None:
+        self.limit = limit
+        self.digest = 0
+        self.deleted = 0  # so many were there before these
+        # Request id to (stamp, row). A plain dict is slow to return its oldest entry.
+        self._rows: OrderedDict[str, tuple[int, str]] = OrderedDict()
+
+    def __len__(self) -> int:
+        """The number of outcomes."""
+        return len(self._rows)
+
+    @property
+    def full(self) -> bool:
+        """Whether there is no room for another outcome."""
+        return len(self._rows) >= self.limit
+
+    @property
+    def next_free(self) -> int:
+        """The stamped time at which the oldest outcome is deleted; 0 without one."""
+        return next(iter(self._rows.values()))[0] + KEEP_MS if self._rows else 0
+
+    def find(self, request_id: str) -> tuple[Fingerprint, object] | None:
+        """The fingerprint and the outcome of a request id; None for a new id."""
+        found = self._rows.get(request_id)
+        if found is None:
+            return None
+        _, _, fingerprint, fact = json.loads(found[1])
+        return tuple(fingerprint), wire.from_plain(fact)
+
+    def add(self, request_id: str, stamp: int, fingerprint: Fingerprint, fact: object) -> None:
+        """Add an outcome. Stamps never go back, so that the first entry is the oldest."""
+        self._add(request_id, stamp, dump([request_id, stamp, fingerprint, wire.to_plain(fact)]))
+
+    def age(self, stamp: int) -> None:
+        """Delete outcomes that are 24 hours old at `stamp`, the oldest first."""
+        for _ in range(MOST_AGED):
+            if not self._rows or self.next_free > stamp:
+                return
+            _, (_, row) = self._rows.popitem(last=False)
+            self.deleted += 1
+            self.digest = add_hash(self.digest, -text_hash(row))
+
+    def pages(self, stored: Container[str]) -> list[Section]:
+        """The rows in pages, with commas between them. Pages in `stored` have no text."""
+        return pages("outcomes", self.deleted, list(self._rows.values()), _text, stored)
+
+    def load(self, rows: Iterable[list[Any]], deleted: int) -> None:
+        """Load the rows of a snapshot into this empty table. Raises Unsupported."""
+        self.deleted = deleted
+        for row in rows:
+            _check(row)
+            self._add(row[0], row[1], dump(row))
+
+    def _add(self, request_id: str, stamp: int, row: str) -> None:
+        self._rows[request_id] = (stamp, row)
+        self.digest = add_hash(self.digest, text_hash(row))
+
+
+def _check(row: list[Any]) -> None:
+    match row:
+        case [str(), int(), ["change", _, _, _] | ["items", str()], plain]:
+            try:
+                fact = wire.from_plain(plain)
+            except wire.WireError as error:
+                raise wire.Unsupported(f"outcome of {row[0]!r}: {error}") from None
+            if not isinstance(fact, ItemChanged | ItemMissing | TakeRefused | Rejection):
+                raise unsupported.unknown("outcome", plain)
+            reasons = ALL_REASONS if isinstance(fact, Rejection) else REASONS
+            if isinstance(fact, TakeRefused | Rejection) and fact.reason not in reasons:
+                raise unsupported.unknown("rejection reason", fact.reason)
+        case _:
+            unsupported.check_fields("an outcome", row, 4)
+            raise unsupported.unknown("outcome", row[2:])
+
+
+def _text(rows: Sequence[tuple[int, str]]) -> str:
+    return ",".join([row for _, row in rows])

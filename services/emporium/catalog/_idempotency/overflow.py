@@ -1,0 +1,53 @@
+"""Rejections beyond the 24-hour table (PROTOCOL 3.3).
+
+A sold-out store rejects more keys than any table can keep for a day. Once the table is full, a
+rejection is kept only until every other attempt with its key must have ended. Memory then depends
+on the rate of rejections instead of their number.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from emporium.catalog._idempotency.refusals import Refusals
+from emporium.contracts._housekeeping import LimitRejections
+from emporium.contracts.shop_requests import NOT_ON_SALE, TOO_EARLY, Rejection
+
+BRIEF_MS: Final = 60_000
+"""In addition to the request timeout."""
+MAX_BRIEF: Final = 500_000
+"""Enough for 7,500 rejections per second, in 40 MiB."""
+
+
+def is_early(rejection: Rejection) -> bool:
+    """Whether the order came before the start of a sale."""
+    return rejection.reason == NOT_ON_SALE and rejection.value == TOO_EARLY
+
+
+class Overflow:
+    """The second table, and the limits of both. Without limits, the first table takes all."""
+
+    def __init__(self, kept: Refusals) -> None:
+        self.limits: LimitRejections | None = None
+        self.brief = Refusals("brief refusals")
+        self._kept = kept
+
+    def age(self, stamp: int) -> None:
+        """Delete old rejections. As many as the first table holds stay for up to 24 hours."""
+        if self.limits is not None and self.brief:
+            self.brief.age(stamp)
+            spared = min(self.limits.max_kept, self.limits.max_brief - 1)
+            self.brief.age(stamp, self.limits.brief_ms, spared)
+
+    def table_with_room(self, *, early: bool = False) -> Refusals | None:
+        """Where the next rejection goes; None if rejections arrive too fast. One from before a sale
+        starts leaves the first table to the sale."""
+        if self.limits is None or (not early and len(self._kept) < self.limits.max_kept):
+            return self._kept
+        return self.brief if len(self.brief) < self.limits.max_brief else None
+
+    def table_of(self, key: str) -> Refusals | None:
+        """The table that has a rejection of this key."""
+        if self._kept.find(key):
+            return self._kept
+        return self.brief if self.limits is not None and self.brief.find(key) else None

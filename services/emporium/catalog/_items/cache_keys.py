@@ -1,0 +1,42 @@
+"""The cache entries that a change of items invalidates (PROTOCOL 4.3)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from functools import lru_cache
+from itertools import filterfalse
+from operator import attrgetter
+
+from emporium.catalog._items.inventory import Item
+from emporium.contracts.cache_requests import LISTS, item_key, topic_key
+
+_FEW_ITEMS = 4  # orders repeat such combinations, as of a ticket and its hall
+_id_and_topic = attrgetter("item", "topic")
+
+
+def list_keys(items: Sequence[Item]) -> tuple[str, ...]:
+    """The keys of the lists that contain the items."""
+    return cache_keys(items)[len(items) :]
+
+
+def cache_keys(items: Sequence[Item]) -> tuple[str, ...]:
+    """The keys of the items and of their lists."""
+    return (_cached_keys if len(items) <= _FEW_ITEMS else _keys)(*map(_id_and_topic, items))
+
+
+def _keys(*items: tuple[str, str]) -> tuple[str, ...]:
+    if not items:
+        return ()
+    ids, topics = zip(*items, strict=True)
+    return (*map(item_key, ids), *map(topic_key, dict.fromkeys(topics)), LISTS)
+
+
+_cached_keys = lru_cache(1_024)(_keys)
+
+
+def merged(keys: Iterable[str]) -> tuple[str, ...]:
+    """The keys of several orders as one invalidation. An item's key stays once per order, because
+    the cache's activity log has a line for each sale."""
+    keys, prefix = list(keys), item_key("")
+    lists = dict.fromkeys([key for key in dict.fromkeys(keys) if not key.startswith(prefix)])
+    return (*filterfalse(lists.__contains__, keys), *lists)

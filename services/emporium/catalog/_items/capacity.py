@@ -1,0 +1,182 @@
+"""Accounts for orders that were placed before a change of `uses` (PROTOCOL 6.11).
+
+For an item T and an item H that it uses or has used, over the held and confirmed orders:
+
+    T.balances[H] = T.uses[H] * T.bought - (the units of H that those orders took for T)
+    H.uncounted_units + H.deducted_units = the sum of the positive balances for H
+
+A new order changes no balance. With `deduct_earlier_sales`, H has no stock while it has uncounted
+units. All three counts are attributes, so snapshots, digests and item events carry them.
+
+An item with a capacity has no deducted units, and another rule replaces the second (PROTOCOL 6.14):
+
+    H.stock - H.uncounted_units = H.capacity - occupied, where one of the first two is 0
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Mapping
+from typing import Final
+
+from emporium.catalog._items.inventory import Inventory, Item
+from emporium.contracts._attribute_kinds import MAX_USES
+from emporium.contracts._attributes import CAPACITY_LEVEL, OCCUPANCY_LEVEL
+from emporium.contracts._extended import editing
+from emporium.contracts._used_items import uses_of
+from emporium.contracts.events import OrderChange
+from emporium.contracts.shop_requests import ItemEdit
+from emporium.ledger._live_orders import UsedUnits
+
+MAX_BALANCES: Final = 4 * MAX_USES
+"""Per item. Forgetting what it took of an item that it no longer uses can only overstate a later
+shortfall. From level 7, that item keeps the sum as `forgotten_balance`, so `occupied` is exact."""
+
+
+class Capacity:
+    """Collects what a command changes. The command ends with `adjust` if anything is `pending`."""
+
+    def __init__(self, inventory: Inventory, level: Callable[[], int] = lambda: 0) -> None:
+        self._inventory, self._level = inventory, level
+        self.pending: defaultdict[str, Counter[str]] = defaultdict(Counter)  # changes of balances
+
+    @property
+    def enabled(self) -> bool:
+        """Whether the store's feature level has these rules."""
+        return self._level() >= CAPACITY_LEVEL
+
+    def order_changed(self, order: OrderChange, sign: int) -> None:
+        """Note that an order took (1) or returned (-1) its units."""
+        if not self.enabled:
+            return
+        lacking = {(user, used): -units for user, used, units in uses_of(order)}
+        for line in order.lines:
+            attributes = self._inventory[line.item].attributes
+            if attributes.uncounted_units:
+                self.pending.setdefault(line.item, Counter())
+            for used, units in attributes.uses:
+                lacking[line.item, used] = lacking.get((line.item, used), 0) + units * line.quantity
+        for (user, used), units in lacking.items():
+            if units:
+                self.pending[user][used] += sign * units
+
+    def uses_changed(self, item: Item, former: tuple[tuple[str, int], ...]) -> None:
+        """Note that an item may have other `uses` now."""
+        if item.bought and former != item.attributes.uses and self.enabled:
+            changes = self.pending[item.item]
+            changes.update({used: units * item.bought for used, units in item.attributes.uses})
+            changes.subtract({used: units * item.bought for used, units in former})
+
+    def count_ledger(self, taken: UsedUnits) -> None:
+        """Note the orders that the balances lack. This reads every row that is not counted yet.
+        Level 6 treats a store in which no item has `uses` or balances as if none had ever
+        had any."""
+        items = self._inventory.all()
+        users = [item for item in items if item.attributes.uses or item.attributes.balances]
+        for item in users:
+            self.uses_changed(item, ())
+            for used, units in item.attributes.balances:
+                self.pending[item.item][used] -= units
+        if users or self._level() >= OCCUPANCY_LEVEL:
+            for (user, used), units in taken.totals().items():
+                self.pending[user][used] -= units
+
+    def recount(self, taken: UsedUnits) -> list[Item]:
+        """Like `adjust`, for a ledger that may lack the last rows of its last command."""
+        self.count_ledger(taken)
+        gaps: Counter[str] = Counter()
+        forgotten: Counter[str] = Counter()
+        for item in self._inventory.all():
+            counted = item.attributes.uncounted_units + item.attributes.deducted_units
+            if counted or item.attributes.capacity is not None:
+                gaps[item.item] -= counted
+            forgotten[item.item] -= item.attributes.forgotten_balance
+            for used, units in item.attributes.balances:
+                gaps[used] += max(units, 0)
+        return self._adjust(gaps, forgotten)
+
+    def adjust(self, written: Iterable[Item] = ()) -> list[Item]:
+        """Update the counts and deductions, also of the `written` items. Returns the items that
+        this has changed, which the caller must record and invalidate."""
+        return self._adjust(Counter({item.item: 0 for item in written}), Counter())
+
+    def lend(self, needed: Mapping[str, int], returned: Mapping[str, int]) -> list[Item]:
+        """Put units into the stock until `adjust`, for a replacement that reuses seats which its
+        predecessor occupies but did not take. No row of the ledger may leave a negative stock.
+        Returns the changed items, which the caller must record."""
+        lent = []
+        for name, units in needed.items():
+            item = self._inventory[name]
+            if (lacking := units - returned.get(name, 0) - item.stock) > 0:
+                self._set(item, lacking, uncounted_units=item.attributes.uncounted_units + lacking)
+                lent.append(item)
+        return lent
+
+    def _adjust(self, gaps: Counter[str], forgotten: Counter[str]) -> list[Item]:
+        """The arguments have the change of each shortfall and `forgotten_balance`, apart from what
+        is pending."""
+        inventory, changed = self._inventory, {}
+        moved: dict[str, int] = {}
+        for name, changes in self.pending.items():
+            item = inventory[name]
+            gaps.setdefault(name, 0)
+            if (balances := _balances(item, changes)) != (former := item.attributes.balances):
+                gaps.update({used: units for used, units in balances if units > 0})
+                gaps.subtract({used: units for used, units in former if units > 0})
+                self._set(item, None, balances=balances)
+                changed[name] = item
+            if self._level() >= OCCUPANCY_LEVEL:
+                moved |= changes
+                forgotten.update(changes)
+                forgotten.update(dict(former))
+                forgotten.subtract(dict(balances))
+        self.pending.clear()
+        for name in filter(forgotten.get, forgotten):
+            changed[name] = item = inventory[name]
+            self._set(
+                item, None, forgotten_balance=item.attributes.forgotten_balance + forgotten[name]
+            )
+        gaps.update({each: 0 for name in moved for each in inventory.with_used(name)})
+        for name, added in gaps.items():
+            if self._settle(inventory[name], added):
+                changed[name] = inventory[name]
+        return list(changed.values())
+
+    def _settle(self, item: Item, added: int) -> bool:
+        """Restore the item's rule after `added` units of shortfall. Returns whether it changed."""
+        before = item.attributes
+        if before.capacity is None:
+            gap = before.uncounted_units + before.deducted_units + added
+            units = item.stock + before.deducted_units
+            deducted = min(gap, units) if before.deduct_earlier_sales else 0
+            stock, uncounted = units - deducted, gap - deducted
+        else:
+            free = before.capacity - self._inventory.occupied(item.item)
+            stock, uncounted, deducted = max(free, 0), max(-free, 0), 0
+        if (stock, uncounted, deducted) == (
+            item.stock,
+            before.uncounted_units,
+            before.deducted_units,
+        ):
+            return False
+        self._set(item, stock - item.stock, uncounted_units=uncounted, deducted_units=deducted)
+        return True
+
+    def _set(self, item: Item, restock: int | None, **values: object) -> None:
+        self._inventory.edit(item, editing(ItemEdit(item.item, restock=restock), values))
+
+
+def taken_by(item: Item) -> dict[str, int]:
+    """The units of other items that this item's held and confirmed orders have taken."""
+    taken = Counter({used: units * item.bought for used, units in item.attributes.uses})
+    taken.subtract(dict(item.attributes.balances))
+    return dict(+taken)
+
+
+def _balances(item: Item, changes: Counter[str]) -> tuple[tuple[str, int], ...]:
+    uses, totals = dict(item.attributes.uses), Counter(dict(item.attributes.balances))
+    totals.update(changes)
+    # The bound applies only when an order returns units that were forgotten.
+    bounded = {used: min(units, uses.get(used, 0) * item.bought) for used, units in totals.items()}
+    kept = sorted(filter(bounded.get, bounded), key=lambda used: (used not in uses, used))
+    return tuple(sorted((used, bounded[used]) for used in kept[:MAX_BALANCES]))

@@ -1,0 +1,65 @@
+"""The data set from which a new catalog starts."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from emporium.catalog._items.item import Item
+from emporium.contracts._attribute_kinds import EXTENDED_LEVEL
+from emporium.contracts._attributes import ITEM_ATTRIBUTES
+from emporium.contracts._extended import item_values
+from emporium.contracts._item_rules import first_problem
+from emporium.contracts.activity import InitialItem
+from emporium.ledger.json_text import BadState, dump
+from emporium.replication import levels, unsupported
+
+DATA_KEYS = {"level", "items", "ledger_chain", "sells_within_stock"}
+_ITEM_KEYS = ("item", "title", "topic", "price", "stock")
+_OWN_ATTRIBUTES = [each for each in ITEM_ATTRIBUTES if each.level < EXTENDED_LEVEL]
+_LATER_NAMES = [each.name for each in ITEM_ATTRIBUTES if each.level >= EXTENDED_LEVEL]
+
+
+def data_set(
+    items: Sequence[InitialItem], *, sells_within_stock: bool = False, level: int = levels.BASE
+) -> str:
+    """The data set of a new catalog, which its bootstrap entry carries: the same text for the same
+    items."""
+    plain: dict[str, Any] = {
+        **levels.key_for(level),
+        "items": [_first_item(item) for item in items],
+    }
+    return dump(plain | ({"sells_within_stock": True} if sells_within_stock else {}))
+
+
+def sells_within_stock_of(plain: dict[str, Any]) -> bool:
+    """That option of a data set or snapshot. Raises Unsupported."""
+    value = plain.get("sells_within_stock", False)
+    if not isinstance(value, bool):
+        raise unsupported.unknown("sells_within_stock", value)
+    return value
+
+
+def _first_item(item: InitialItem) -> dict[str, Any]:
+    values = item_values(item)
+    changed = [each.name for each in ITEM_ATTRIBUTES if values[each.name] != each.default]
+    return {name: getattr(item, name) for name in _ITEM_KEYS} | {n: values[n] for n in changed}
+
+
+def check_items(items: Sequence[Item]) -> None:
+    """Raises BadState if the first items break a rule between attributes."""
+    if found := first_problem({each.item: each.attributes for each in items}):
+        raise BadState(f"item {items[found.position].item}: {found.field} {found.rule}")
+
+
+def first_row(item: dict[str, Any], level: int) -> list[Any]:
+    """An item of a data set, for `Inventory.load`. Raises BadState, Unsupported."""
+    stock, price = item.get("capacity", item["stock"]), item["price"]
+    allowed = [each.name for each in ITEM_ATTRIBUTES if each.level <= level]
+    unsupported.check_keys("item", item, (*_ITEM_KEYS, *allowed))
+    if type(stock) is not int or type(price) is not int or price < 0:
+        raise BadState(f"item {item['item']}: price and stock must be non-negative integers")
+    names = [str(item["item"]), str(item["title"]), str(item["topic"])]
+    own = [item.get(each.name, each.default) for each in _OWN_ATTRIBUTES]
+    later = {name: item[name] for name in _LATER_NAMES if name in item}
+    return [*names, price, stock, 0, 0, 0, stock, 0, *own, later]

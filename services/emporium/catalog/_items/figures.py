@@ -1,0 +1,44 @@
+"""What staff see of an item besides its fields."""
+
+from __future__ import annotations
+
+from emporium.catalog._items.capacity import taken_by
+from emporium.catalog._items.inventory import Inventory, Item, details_of, text_hash
+from emporium.contracts._attributes import ITEM_ATTRIBUTES
+from emporium.contracts._reports import FiguresReport, ItemFigures, OccupancyReport
+from emporium.contracts.catalog_requests import ItemMissing
+from emporium.ledger.json_text import dump
+
+
+def revision_of(item: Item) -> str:
+    """A hash of what staff have set, including the total supply. `apply` compares it, so it omits
+    defaults: a new attribute must not change it."""
+    supply = item.initial + item.restocked + item.attributes.deducted_units
+    if item.attributes.capacity is not None:  # its `restocked` also changes when orders move
+        supply = item.attributes.capacity
+    values = {
+        each.name: value
+        for each in ITEM_ATTRIBUTES
+        if (value := getattr(item, each.name)) != each.default
+    }
+    return f"{text_hash(dump([item.title, item.topic, item.price, supply, values])):032x}"
+
+
+def figures_of(
+    inventory: Inventory, names: tuple[str, ...], index: int, *, occupancy: bool = False
+) -> FiguresReport | ItemMissing:
+    """The items at the log index `index`, and then those that they use."""
+    for name in names:
+        if inventory.get(name) is None:
+            return ItemMissing(name, index)
+    used = [each for name in names for each in inventory.with_used(name)]
+    items = [inventory[name] for name in dict.fromkeys([*names, *used])]
+    figures = tuple(
+        ItemFigures(
+            details_of(item, index), item.bought - item.held, taken_by(item), revision_of(item)
+        )
+        for item in items
+    )
+    if occupancy:
+        return OccupancyReport(figures, {i.item: inventory.occupied(i.item) for i in items})
+    return FiguresReport(figures)

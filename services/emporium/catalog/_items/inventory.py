@@ -1,0 +1,401 @@
+"""The inventory: every item of the catalog, its stock and how it came about.
+
+Invariant, checked at every change of an item (PROTOCOL 3.6):
+stock = initial + restocked + sold_back - bought >= 0
+0 <= held <= bought: `bought` counts the units of held and confirmed orders.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import sys
+from bisect import bisect_left, insort
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any
+
+from msgspec.structs import replace
+
+from emporium.catalog._items.current_sales import CurrentSalesIndex
+from emporium.catalog._items.item import Item as Item  # noqa: PLC0414 - released here
+from emporium.catalog._items.item import stored_attributes
+from emporium.catalog._items.moved_units import MovedUnits
+from emporium.catalog._items.search import SearchIndex
+from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
+from emporium.contracts._extended import edited_values, extended, extension, split
+from emporium.contracts._item_rules import ItemProblem, first_problem
+from emporium.contracts.audit_requests import MAX_PAGE_ITEMS, ItemCounts, ItemCountsPage
+from emporium.contracts.catalog_requests import ItemDetails, ItemView
+from emporium.contracts.events import ItemState, Line
+from emporium.contracts.shop_requests import ItemEdit
+from emporium.ledger.columns import Columns, rows_of
+from emporium.ledger.json_text import dump
+from emporium.ledger.totals_digest import add_totals
+from emporium.replication import unsupported
+
+LIST_BYTES = 64 * 1024
+"""Of one page of a list. Anybody can ask for many, and each keeps the driver busy."""
+MOST_RESTOCKED = 256
+"""By one entry: it invalidates copies of each. The next automatic restock takes the others."""
+COUNTS = ("initial", "restocked", "sold_back", "bought", "stock", "price")
+"""The attributes of an item in a StateDigest."""
+_COLUMNS = (
+    *("item", "title", "topic", "price", "initial", "restocked", "sold_back", "bought"),
+    *("held", "on_sale", "limit_per_customer"),
+)
+_ATTRIBUTES = "attributes"  # a further column, while any item has some
+_BYTES_AROUND = 120  # per item in addition to its texts, whose characters may be escaped
+_ITEM_FIELDS = 9  # see `Item.row`
+_DIGEST_BYTES = 16
+_new_hash = hashlib.blake2b(digest_size=_DIGEST_BYTES).copy  # faster than the constructor
+_MAX_STALE = 256
+_MODULUS = 1 << (8 * _DIGEST_BYTES)
+
+
+class BrokenInventory(RuntimeError):
+    """The inventory contradicts itself, and this replica must stop."""
+
+
+def text_hash(text: str) -> int:
+    """A 128 bit hash of `text`. The sum of such hashes is the digest of a set."""
+    hashed = _new_hash()
+    hashed.update(text.encode("utf-8", "surrogatepass"))  # a lone surrogate must not stop `apply`
+    return int.from_bytes(hashed.digest(), "big")
+
+
+def add_hash(total: int, number: int) -> int:
+    """The digest `total` with the hash `number` added; a negative one removes a member."""
+    return (total + number) % _MODULUS
+
+
+class Inventory:
+    """All items, in the data set's order. `digest` is equal for equal inventories."""
+
+    def __init__(self) -> None:
+        self._digest = 0
+        self._totals_digest = 0
+        # The items whose changes the digests and `_low` lack, by place, with their former totals.
+        self._stale: dict[int, tuple[int, int, int]] = {}
+        self._items: dict[str, Item] = {}
+        self._all: list[Item] = []
+        self._topics: dict[str, list[Item]] = {}
+        self._index = SearchIndex()
+        self._column_names = list(_COLUMNS)
+        self._extended_items = 0
+        self.use_counts: Counter[str] = Counter()  # how many items use an item; never 0
+        self.overfull: set[str] = set()  # the items with more uncounted units than stock
+        self.moved = MovedUnits(self.attributes_of)
+        self.current_sales = CurrentSalesIndex(self._all, self.overfull)
+        self.columns = Columns(self._all, self._column_names)
+        self._threshold = 0  # of the last call of `below`
+        self._low = bytearray()  # by place: whether the item is below that threshold
+
+    def __len__(self) -> int:
+        """The number of items."""
+        return len(self._items)
+
+    @property
+    def digest(self) -> int:
+        """The sum of the items' hashes."""
+        self._refresh()
+        return self._digest
+
+    @property
+    def totals_digest(self) -> int:
+        """See `ledger.totals_digest`."""
+        self._refresh()
+        return self._totals_digest
+
+    def _refresh(self) -> None:
+        """Update what derives from the changed items, once for all orders of an item."""
+        for place, (bought, sold_back, held) in self._stale.items():
+            item = self._all[place]
+            new = text_hash(dump(item.row()))
+            self._digest = add_hash(self._digest, new - item.hash)
+            item.hash = new
+            added = item.bought - bought, item.sold_back - sold_back, item.held - held
+            self._totals_digest = add_totals(self._totals_digest, item.item, *added)
+            self._low[place] = self._is_low(item)
+        self._stale.clear()
+
+    def load(self, rows: Iterable[list[Any]]) -> None:
+        """Load the rows of a snapshot. Raises BrokenInventory for an impossible or repeated
+        item, and Unsupported."""
+        for row in rows:
+            item = Item(*row[:_ITEM_FIELDS])
+            match row[_ITEM_FIELDS:]:
+                case [int(), bool(), int()] | [int(), bool(), int(), dict()] as details:
+                    _set_details(item, *details)
+                case _:
+                    unsupported.check_fields("an item", row, _ITEM_FIELDS)
+            self._add(item)
+
+    def load_columns(self, table: dict[str, Any]) -> None:
+        """Like `load`, for the snapshot layout of feature level 3, which omits the stock."""
+        for row in rows_of(table, (*_COLUMNS, _ATTRIBUTES) if _ATTRIBUTES in table else _COLUMNS):
+            name, title, topic, price, initial, restocked, sold_back, bought, *details = row
+            stock = initial + restocked + sold_back - bought
+            item = Item(name, title, topic, price, initial, restocked, sold_back, bought, stock)
+            _set_details(item, *details)
+            self._add(item)
+
+    def create(self, new: ItemState) -> Item:
+        """Add an item at the end. Raises BrokenInventory if its id exists."""
+        item = Item(new.item, new.title, new.topic, new.price, new.stock, 0, 0, 0, new.stock)
+        item.on_sale, item.limit_per_customer = new.on_sale, new.limit_per_customer
+        item.attributes = getattr(new, _ATTRIBUTES, NO_ITEM_ATTRIBUTES)
+        self._add(item)
+        return item
+
+    def _add(self, item: Item) -> None:
+        if item.item in self._items:
+            raise BrokenInventory(f"item {item.item} occurs twice")
+        item.place, item.topic = len(self._all), sys.intern(item.topic)
+        self._items[item.item] = item
+        self._all.append(item)
+        self._low.append(0)
+        self._topics.setdefault(item.topic, []).append(item)
+        self._index.put(item.place, item.item, item.title, item.topic)
+        self.columns.added(item.place)
+        self.current_sales.changed(item)
+        if item.attributes is not NO_ITEM_ATTRIBUTES:
+            self._set_attributes(item, item.attributes, NO_ITEM_ATTRIBUTES)
+        self._changed(item, item.bought, item.sold_back, item.held)
+
+    def edit(self, item: Item, edit: ItemEdit) -> None:
+        """Apply the values that `edit` sets."""
+        if edit.topic is not None and edit.topic != item.topic:
+            former = self._topics[item.topic]
+            del former[bisect_left(former, item.place, key=lambda each: each.place)]
+            if not former:
+                del self._topics[item.topic]
+            insort(self._topics.setdefault(edit.topic, []), item, key=lambda each: each.place)
+        self.current_sales.changed(item)
+        values = edited_values(edit)
+        own, _ = split(values, ItemAttributes)
+        for name, value in {"title": edit.title, "topic": edit.topic, **own}.items():
+            if value is not None:
+                setattr(item, name, value)
+                self.columns.changed(item.place, name)
+        if later := {name: value for name, value in values.items() if name not in own}:
+            self._set_attributes(item, replace(item.attributes, **later), item.attributes)
+            self.columns.changed(item.place, _ATTRIBUTES, *later)
+        if edit.title is not None or edit.topic is not None:
+            self._index.put(item.place, item.item, item.title, item.topic)
+        self.change(
+            item, edit.price, edit.restock if edit.stock is None else edit.stock - item.stock
+        )
+
+    def _set_attributes(
+        self, item: Item, attributes: ItemAttributes, former: ItemAttributes
+    ) -> None:
+        is_set = attributes != NO_ITEM_ATTRIBUTES
+        self._extended_items += is_set - (former is not NO_ITEM_ATTRIBUTES)
+        self.use_counts.update([used for used, _ in attributes.uses])
+        for used, _ in former.uses:
+            self.use_counts[used] -= 1
+            if not self.use_counts[used]:
+                del self.use_counts[used]
+        item.attributes = attributes if is_set else NO_ITEM_ATTRIBUTES
+        self._column_names[len(_COLUMNS) :] = [_ATTRIBUTES] if self._extended_items else []
+        self.moved.update(item.item, former, attributes)
+
+    def occupied(self, name: str) -> int:
+        """The held and confirmed units of an item and of its users, under the current `uses`."""
+        return self[name].bought + self.moved[name]
+
+    def occupied_by(self, lines: Iterable[Line]) -> Counter[str]:
+        """The units of each item that these ordered lines occupy, under the current `uses`."""
+        occupied: Counter[str] = Counter()
+        for line in lines:
+            for name, units in ((line.item, 1), *self[line.item].attributes.uses):
+                occupied[name] += units * line.quantity
+        return occupied
+
+    def problem(self, written: Mapping[str, ItemAttributes]) -> ItemProblem | None:
+        """What would be wrong if these new or existing items had these later attributes."""
+        return first_problem(written, self.attributes_of, self.use_counts)
+
+    def attributes_of(self, name: str) -> ItemAttributes | None:
+        """None for an unknown item."""
+        return getattr(self.get(name), _ATTRIBUTES, None)
+
+    def allocate(self, item: Item, bought: int, held: int) -> None:
+        """Move `bought` units from the stock to orders, or back if negative, and add `held` to the
+        units on hold."""
+        if held:
+            item.held += held
+            self.columns.changed(item.place, "held")
+        if bought:
+            item.bought += bought
+            item.stock -= bought
+            self.columns.changed(item.place, "bought", "stock")
+        self._changed(item, bought, 0, held)
+
+    def __getitem__(self, item: str) -> Item:
+        """An item that is known to exist."""
+        return self._items[item]
+
+    def get(self, item: str) -> Item | None:
+        """The item, or None."""
+        return self._items.get(item)
+
+    def with_used(self, name: str) -> list[str]:
+        """The id and those of the items that it uses, as far as they exist."""
+        if (item := self._items.get(name)) is None:
+            return []
+        return [name, *[used for used, _ in item.attributes.uses if used in self._items]]
+
+    def all(self) -> Sequence[Item]:
+        """Every item in the data set's order."""
+        return self._all
+
+    def topic(self, topic: str) -> Sequence[Item]:
+        """The items of exactly this topic; every item when `topic` is empty."""
+        return self._topics.get(topic, ()) if topic else self._all
+
+    def page(self, topic: str, after: str, limit: int) -> tuple[list[Item], str] | None:
+        """A page of a topic that follows item `after`, and `ItemList.next`; None if `after` is
+        unknown. It may have left the topic since. A page has at least one item if any is left, and
+        fits into one message."""
+        start = self._place_after(after)
+        if start is None:
+            return None
+        items = self.topic(topic)
+        first = bisect_left(items, start, key=lambda item: item.place)
+        return _page_of((items[place] for place in range(first, len(items))), limit)
+
+    def search(
+        self, text: str, topic: str, after: str, limit: int
+    ) -> tuple[list[Item], str] | None:
+        """Like `page`, for the items whose id, title or topic contain every word of `text`,
+        ignoring case and accents. A query over its work limit gets a short page and a cursor."""
+        start = self._place_after(after)
+        if start is None or not text.strip() or not self.topic(topic):
+            return self.page(topic, after, limit)
+        scanned = start
+
+        def matches() -> Iterator[Item]:
+            nonlocal scanned
+            for places, end in self._index.scan(text, topic, start):
+                scanned = end
+                items = (self._all[place] for place in places)
+                yield from (item for item in items if topic in ("", item.topic))
+
+        found, cursor = _page_of(matches(), limit)
+        if not cursor and scanned < len(self._all):
+            cursor = self._all[scanned - 1].item
+        return found, cursor
+
+    def counts(self, after: str, limit: int) -> ItemCountsPage | None:
+        """The stock movements of the items that follow `after`; None if that item is unknown."""
+        start = self._place_after(after)
+        if start is None:
+            return None
+        end = start + min(max(limit, 1), MAX_PAGE_ITEMS)
+        found = tuple(
+            ItemCounts(i.item, i.initial, i.restocked, i.bought, i.sold_back, i.stock, i.held)
+            for i in self._all[start:end]
+        )
+        return ItemCountsPage(found, found[-1].item if end < len(self._all) else "")
+
+    def _place_after(self, after: str) -> int | None:
+        if not after:
+            return 0
+        last = self._items.get(after)
+        return None if last is None else last.place + 1
+
+    def below(self, stock: int) -> list[Item]:
+        """The first items, up to `MOST_RESTOCKED`, on sale with fewer than `stock` unsold units."""
+        self._refresh()
+        if stock != self._threshold:
+            self._threshold = stock
+            self._low = bytearray(map(self._is_low, self._all))
+        found: list[Item] = []
+        place = -1
+        while len(found) < MOST_RESTOCKED and (place := self._low.find(1, place + 1)) >= 0:
+            found.append(self._all[place])
+        return found
+
+    def _is_low(self, item: Item) -> bool:
+        is_low = item.stock + item.held < self._threshold
+        return is_low and item.on_sale and item.attributes.capacity is None
+
+    def buy(self, item: Item, quantity: int) -> None:
+        """Take `quantity` pieces out of the stock. Raises BrokenInventory when there are fewer."""
+        self.allocate(item, quantity, 0)
+
+    def sell_back(self, item: Item, quantity: int) -> None:
+        """Add `quantity` pieces that a customer sells."""
+        item.sold_back += quantity
+        item.stock += quantity
+        self.columns.changed(item.place, "sold_back", "stock")
+        self._changed(item, 0, quantity, 0)
+
+    def change(self, item: Item, price: int | None, restock: int | None) -> None:
+        """Set the price, and add `restock` pieces; a negative number takes them away."""
+        if price is not None:
+            item.price = price
+            self.columns.changed(item.place, "price")
+        if restock is not None:
+            item.restocked += restock
+            item.stock += restock
+            self.columns.changed(item.place, "restocked", "stock")
+        self._changed(item)
+
+    def rows(self) -> list[list[Any]]:
+        """All items for a snapshot."""
+        return [item.row() for item in self._items.values()]
+
+    def text(self) -> str:
+        """The pieces and the price of every item as JSON text, for `StateDigest`."""
+        return dump({b.item: {n: getattr(b, n) for n in COUNTS} for b in self.all()})
+
+    def _changed(self, item: Item, bought: int = 0, sold_back: int = 0, held: int = 0) -> None:
+        """Check and note a change, which has added these units to the item's totals."""
+        expected = item.initial + item.restocked + item.sold_back - item.bought
+        if item.stock != expected or item.stock < 0 or not 0 <= item.held <= item.bought:
+            raise BrokenInventory(
+                f"item {item.item}: stock {item.stock}, by its history {expected}"
+            )
+        if item.place not in self._stale:
+            former = item.bought - bought, item.sold_back - sold_back, item.held - held
+            self._stale[item.place] = former
+            if len(self._stale) > _MAX_STALE:
+                self._refresh()
+        if item.attributes.uncounted_units > item.stock:
+            self.overfull.add(item.item)
+        elif self.overfull:
+            self.overfull.discard(item.item)
+
+
+def _set_details(item: Item, held: int, on_sale: bool, limit: int, *later: object) -> None:  # noqa: FBT001
+    item.held, item.on_sale, item.limit_per_customer = held, on_sale, limit
+    if later:
+        item.attributes = stored_attributes(*later)
+
+
+def _page_of(items: Iterable[Item], limit: int) -> tuple[list[Item], str]:
+    found: list[Item] = []
+    room = LIST_BYTES
+    for item in items:
+        texts = item.item + item.title + item.topic
+        if item.attributes is not NO_ITEM_ATTRIBUTES:
+            texts += dump(item.attributes)
+        room -= _BYTES_AROUND + 2 * len(texts.encode("utf-8", "surrogatepass"))
+        if found and (room < 0 or len(found) == limit):
+            return found, found[-1].item
+        found.append(item)
+    return found, ""
+
+
+def details_of(item: Item | ItemState, commit_index: int) -> ItemDetails:
+    """The item as a reader sees it at `commit_index`, from feature level 3 on."""
+    basics = (item.item, item.title, item.topic, item.price, item.stock, commit_index)
+    details = ItemDetails(*basics, item.held, item.on_sale, item.limit_per_customer)
+    return extended(details, extension(item))
+
+
+def view_of(item: Item, commit_index: int) -> ItemView:
+    """The item as a reader sees it at `commit_index`."""
+    return ItemView(item.item, item.title, item.topic, item.price, item.stock, commit_index)

@@ -1,0 +1,1 @@
+"""How the catalog batches, accepts, rejects, confirms, cancels and expires orders."""

@@ -1,0 +1,274 @@
+"""What a cart takes, and why it would be rejected (PROTOCOL 6.2, 6.8 to 6.10, 6.14)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from msgspec import Struct
+
+from emporium.catalog._items.capacity import Capacity
+from emporium.catalog._items.inventory import Inventory, Item
+from emporium.catalog._orders.holds import Holds
+from emporium.contracts import shop_limits
+from emporium.contracts import shop_requests as shop
+from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES
+from emporium.contracts._extended import attributes_of, later_of
+from emporium.contracts._used_items import Use, uses_of
+from emporium.contracts.catalog_requests import (
+    MOST_STOCK,
+    OUT_OF_STOCK,
+    SELL,
+    STOCK_LIMIT,
+    UNKNOWN_ITEM,
+    LedgerRecord,
+    Order,
+)
+from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED, HELD, Line
+from emporium.contracts.shop_requests import (
+    LINE_LIMIT,
+    ORDER_STATE,
+    ORDER_STATES,
+    TOO_EARLY,
+    TOO_LATE,
+    UNKNOWN_ORDER,
+    PlaceOrder,
+    Rejection,
+    _ExplainedRejection,
+)
+from emporium.ledger.order_book import OrderBook
+from emporium.ledger.records import order_change_of
+
+
+class Predecessor:
+    """The order that a cart replaces, in its current state."""
+
+    def __init__(
+        self, placed: LedgerRecord, order: Order, stamp: int, inventory: Inventory
+    ) -> None:
+        self.placed, self.order = placed, order
+        self.lapsed = order.state == EXPIRED or (order.state == HELD and order.expires_at <= stamp)
+        self.lines = {line.item: line for line in order.lines}
+        change = order_change_of(placed)
+        self.returned = {} if order.state == EXPIRED else shop_limits.summed(change.lines)
+        self.uses: dict[str, list[tuple[str, int]]] = {}  # per unit, as they were then
+        for user, item, units in uses_of(change):
+            self.uses.setdefault(user, []).append((item, units // self.lines[user].quantity))
+        self._occupied = inventory.occupied_by(order.lines if self.returned else ())
+
+    def freed(self, item: Item) -> int:
+        """The units of an item that its release frees."""
+        units = self.returned if item.attributes.capacity is None else self._occupied
+        return units.get(item.item, 0)
+
+    def keeps_claim(self, item: Item) -> bool:
+        """Whether the successor may have the freed units beyond the item's capacity and limit."""
+        return not self.lapsed or item.attributes.capacity is None
+
+    def reusable(self, item: Item) -> int:
+        """The freed units that the successor may have in addition to the stock."""
+        freed = self.freed(item)
+        return freed if self.keeps_claim(item) else max(freed - item.attributes.uncounted_units, 0)
+
+    def kept(self, item: str, quantity: int) -> Line | None:
+        """The item's line, unless this quantity increases it."""
+        line = self.lines.get(item)
+        return line if line is not None and quantity <= line.quantity else None
+
+
+class Basket(Struct, gc=False):
+    """The units of a cart by item. `needed` has the ordered items first, and includes `uses`."""
+
+    stamp: int  # cluster time
+    customer: str
+    ordered: dict[str, int]
+    needed: dict[str, int]
+    uses: Sequence[Use]
+    replaces: int
+    old: Predecessor | None  # the order with that number
+
+
+class SaleRule:
+    """Decides carts and changes nothing."""
+
+    def __init__(
+        self, inventory: Inventory, book: OrderBook, holds: Holds, capacity: Capacity
+    ) -> None:
+        self._inventory, self._book, self._holds = inventory, book, holds
+        self._capacity = capacity
+
+    def basket(self, cart: PlaceOrder, stamp: int) -> Basket:
+        """What the cart would take at `stamp`."""
+        ordered = needed = shop_limits.summed(cart.lines)
+        replaces = 0 if type(cart) is PlaceOrder else later_of(cart).replaces
+        old = self._predecessor(replaces, stamp) if replaces else None
+        uses: list[Use] = []
+        if old or self._inventory.use_counts:
+            needed = dict(ordered)
+            for name, quantity in ordered.items():
+                for used, units in self._uses(name, quantity, old):
+                    uses.append((name, used, units * quantity))
+                    needed[used] = needed.get(used, 0) + units * quantity
+        customer = cart.customer or (old.order.customer if old else "")
+        return Basket(stamp, customer, ordered, needed, uses, replaces, old)
+
+    def _uses(self, name: str, quantity: int, old: Predecessor | None) -> Iterable[tuple[str, int]]:
+        """A line that does not grow keeps its `uses`, unless its hold has run out. Items with
+        a capacity always follow the current `uses`."""
+        item = self._inventory.get(name)
+        current = () if item is None else item.attributes.uses
+        if old and old.kept(name, quantity) and not (old.lapsed and self._capacity.enabled):
+            kept = [each for each in old.uses.get(name, ()) if not self._has_capacity(each[0])]
+            return kept + [each for each in current if self._has_capacity(each[0])]
+        return current
+
+    def _has_capacity(self, name: str) -> bool:
+        return attributes_of(self._inventory.get(name)).capacity is not None
+
+    def _predecessor(self, number: int, stamp: int) -> Predecessor | None:
+        placed = self._book.placement(number)
+        if not placed:
+            return None
+        return Predecessor(placed, self._book.current(placed), stamp, self._inventory)
+
+    def rejection(
+        self, cart: PlaceOrder, basket: Basket, side: str, *, sells_within_stock: bool
+    ) -> Rejection | None:
+        """Why the cart would be rejected, naming its first offending line."""
+        inventory, old = self._inventory, basket.old
+        if basket.replaces and (found := _irreplaceable(cart, old)):
+            return self.explained(found, cart)
+        if len(basket.ordered) + len(basket.uses) > shop_limits.MAX_LINES:
+            return Rejection(LINE_LIMIT, value=shop_limits.MAX_LINES)
+        owned = self._owned(basket) if basket.customer else {}
+        for position, line in enumerate(cart.lines):
+            item = inventory.get(line.item)
+            if item is None:
+                return Rejection(UNKNOWN_ITEM, position)
+            found = _unoffered(item, position, cart, basket, basket.stamp)
+            if found := found or _short(item, position, basket, owned, side):
+                return self.explained(found, cart)
+            if side == SELL and sells_within_stock and basket.ordered[item.item] > item.stock:
+                return Rejection(STOCK_LIMIT, position)
+            if basket.uses and (found := self._used_short(position, cart, basket, owned, side)):
+                return found
+        if cart.hold_seconds and self._other_holds(old) >= shop_limits.MAX_OPEN_HOLDS:
+            return Rejection(shop.HOLD_LIMIT, value=shop_limits.MAX_OPEN_HOLDS)
+        return None
+
+    def _used_short(
+        self, position: int, cart: PlaceOrder, basket: Basket, owned: dict[str, int], side: str
+    ) -> Rejection | None:
+        """Whether the items that a line uses allow it."""
+        item = self._inventory[cart.lines[position].item]
+        for used, _ in self._uses(item.item, basket.ordered[item.item], basket.old):
+            other = self._inventory.get(used)  # a recovered ledger can end inside an item batch
+            if other is None or (other.attributes.uses and self._is_invalid(item)):
+                return Rejection(shop.NOT_ON_SALE, position)
+            if found := _short(other, position, basket, owned, side):
+                return self.explained(found, cart, used)
+        return None
+
+    def _other_holds(self, old: Predecessor | None) -> int:
+        return len(self._holds) - bool(old and old.order.state == HELD)
+
+    def _owned(self, basket: Basket) -> dict[str, int]:
+        """The customer's units, if an item is limited. The ledger's totals do not follow seats that
+        have moved, so those are counted from the customer's orders, if these are few enough."""
+        inventory, limited, rooms = self._inventory, False, []
+        for name in basket.needed:
+            item = inventory.get(name)
+            if item is not None and item.limit_per_customer:
+                limited = True
+                if item.attributes.capacity is not None and name in inventory.moved:
+                    rooms.append(name)
+        if not limited:
+            return {}
+        owned = self._book.customer_units(basket.customer, basket.needed)  # placing needs them all
+        if rooms:
+            lines = self._book.live_lines(basket.customer, shop_limits.MAX_RECOUNTED_LINES)
+            if lines is not None:
+                occupied = inventory.occupied_by(lines)
+                return owned | {name: occupied[name] for name in rooms}
+        return owned
+
+    def _is_invalid(self, item: Item) -> bool:
+        """Level 5 was released without this check, and must replay as it was."""
+        return self._capacity.enabled and bool(
+            self._inventory.problem({item.item: item.attributes})
+        )
+
+    def explained(self, rejection: Rejection, cart: PlaceOrder, used: str = "") -> Rejection:
+        """The rejection with the item that it concerns, if that is a used one, and with the details
+        that the rejection table does not store. These are current."""
+        reason, line, value = rejection.reason, rejection.line, rejection.value
+        if used:
+            return _ExplainedRejection(reason, line, value, used)
+        if reason == shop.NOT_ON_SALE and value:
+            item = self._inventory[cart.lines[line].item].attributes
+            return _ExplainedRejection(
+                reason, line, value, "", item.sale_starts_at, item.sale_ends_at
+            )
+        if reason == ORDER_STATE:
+            successor = later_of(self._book.order(later_of(cart).replaces)).replaced_by
+            return _ExplainedRejection(reason, line, value, replaced_by=successor)
+        return rejection
+
+
+def _irreplaceable(cart: PlaceOrder, old: Predecessor | None) -> Rejection | None:
+    if old is None or later_of(cart).replaces_request_id not in ("", old.placed.request_id):
+        return Rejection(UNKNOWN_ORDER)
+    order = old.order
+    unpaid = order.state == CONFIRMED and cart.hold_seconds  # expiry would release paid units
+    if unpaid or order.state == CANCELLED or order.side == SELL or later_of(order).replaced_by:
+        return Rejection(ORDER_STATE, value=ORDER_STATES.index(order.state))
+    if old.lapsed and later_of(cart).keep_deadline:
+        return Rejection(ORDER_STATE, value=ORDER_STATES.index(EXPIRED))
+    return None
+
+
+def _unoffered(
+    item: Item, position: int, cart: PlaceOrder, basket: Basket, stamp: int
+) -> Rejection | None:
+    """Whether the item can be ordered now, and at this price."""
+    old, window = basket.old, item.attributes
+    price = price_of(item, old)
+    is_kept = old and old.kept(item.item, basket.ordered[item.item])
+    if not item.on_sale and (not is_kept or later_of(cart).require_on_sale):
+        return Rejection(shop.NOT_ON_SALE, position)
+    if not is_kept:
+        if window is not NO_ITEM_ATTRIBUTES:
+            if stamp < window.sale_starts_at:
+                return Rejection(shop.NOT_ON_SALE, position, TOO_EARLY)
+            if 0 < window.sale_ends_at <= stamp:
+                return Rejection(shop.NOT_ON_SALE, position, TOO_LATE)
+        if price != item.price:  # a line has one price
+            return Rejection(shop.PRICE_CHANGED, position, item.price)
+    if cart.lines[position].price not in (shop.ANY_PRICE, price):
+        return Rejection(shop.PRICE_CHANGED, position, price)
+    return None
+
+
+def price_of(item: Item, old: Predecessor | None) -> int:
+    """The price of an ordered item. A replacement keeps it."""
+    return old.lines[item.item].price if old and item.item in old.lines else item.price
+
+
+def _short(
+    item: Item, position: int, basket: Basket, owned: dict[str, int], side: str
+) -> Rejection | None:
+    """Whether the stock and the customer's limit allow the needed units."""
+    quantity, old = basket.needed[item.item], basket.old
+    if side == SELL:
+        room = MOST_STOCK - item.stock - item.held if item.attributes.capacity is None else 0
+        return Rejection(STOCK_LIMIT, position) if quantity > room else None
+    if limit := item.limit_per_customer:
+        added = quantity - (old.freed(item) if old and old.order.customer == basket.customer else 0)
+        is_checked = added > 0 or (old and not old.keeps_claim(item))
+        if is_checked and (not basket.customer or owned[item.item] + added > limit):
+            reason = shop.CUSTOMER_LIMIT if basket.customer else shop.CUSTOMER_REQUIRED
+            return Rejection(reason, position, limit)
+    available = item.stock + old.reusable(item) if old else item.stock
+    if quantity > available:
+        # Cancellations can raise the stock beyond what the rejection table can store.
+        return Rejection(OUT_OF_STOCK, position, min(available, MOST_STOCK))
+    return None

@@ -1,0 +1,33 @@
+"""Applies an order's event to the stock and the open holds."""
+
+from __future__ import annotations
+
+from emporium.catalog._items.inventory import Inventory
+from emporium.catalog._orders.holds import Holds
+from emporium.contracts._transitions import stock_effect
+from emporium.contracts.events import OrderChange, _ExpiredBatch
+
+
+def move_stock(inventory: Inventory, holds: Holds, change: OrderChange, shift: int = 0) -> int:
+    """Returns what each unit has added to the available stock. `shift` is the clock shift of the
+    event's row. Raises BrokenInventory."""
+    bought, sold_back, held = stock_effect(change.previous, change.state, change.side)
+    if held > 0:
+        holds.add(change.number, change.expires_at - shift)
+    elif held < 0:
+        holds.remove(change.number)
+    for line in change.lines:
+        item, units = inventory[line.item], line.quantity
+        if sold_back:
+            inventory.sell_back(item, sold_back * units)
+        else:
+            inventory.allocate(item, bought * units, held * units)
+    return sold_back - bought
+
+
+def return_stock(inventory: Inventory, holds: Holds, batch: _ExpiredBatch) -> None:
+    """`move_stock` for holds that expire together."""
+    for number in batch.orders:
+        holds.remove(number)
+    for item, units in batch.units:
+        inventory.allocate(inventory[item], -units, -units)

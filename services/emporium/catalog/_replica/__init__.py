@@ -1,0 +1,1 @@
+"""A catalog replica's other duties: snapshots, ledger streams, audits and cluster time."""

@@ -1,0 +1,76 @@
+"""Where the catalog's rules differ below feature level 3, and for commands of journal format 1.
+
+Replicas must repeat the decisions of the release that logged a command, so none of this can change.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+
+from msgspec.structs import replace
+
+from emporium.catalog._idempotency.outcomes import Outcomes
+from emporium.catalog._idempotency.refusals import Refusals
+from emporium.contracts.catalog_requests import STOCK_LIMIT, Sale
+from emporium.contracts.events import OrderChange
+from emporium.contracts.shop_requests import Rejection
+from emporium.ledger.sales import Ledger, next_chain
+from emporium.migrations import commands
+
+
+class EarlierLevels:
+    """The older rules over one catalog's tables."""
+
+    def __init__(self, ledger: Ledger, refusals: Refusals, outcomes: Outcomes) -> None:
+        self._ledger, self._refusals, self._outcomes = ledger, refusals, outcomes
+        self._format_1 = False
+
+    # --- below feature level 3 ---
+
+    def add_sale(self, index: int, stamp: int, change: OrderChange, key: str, _: str) -> Sale:
+        """Like `Ledger.add_event`. The ledger has only sales, which are one-line orders."""
+        sale = self._next_sale(stamp, change, key)
+        self._ledger.append(index, sale)
+        return sale
+
+    def _next_sale(self, stamp: int, change: OrderChange, key: str) -> Sale:
+        (line,) = change.lines
+        terms = (line.item, line.quantity, change.side, line.price)
+        sale = Sale(change.number, key, *terms, stamp, chain="")
+        return replace(sale, chain=next_chain(self._ledger.chain, sale))
+
+    def add_rejection(
+        self, key: str, stamp: int, fingerprint: Sequence[object], rejection: Rejection
+    ) -> None:
+        """Like `Refusals.add_rejection`. Only the reason is stored."""
+        self._refusals.add(key, stamp, fingerprint, rejection.reason)
+
+    # --- journal format 1 ---
+
+    @contextmanager
+    def format_1(self, stamp: int) -> Iterator[None]:
+        """Apply a migrated command with this stamp. Its release expired all due keys at once."""
+        before = None
+        while before != self._settled:
+            before = self._settled
+            self._refusals.age(stamp)
+            self._outcomes.age(stamp)
+        self._format_1 = True
+        try:
+            yield
+        finally:
+            self._format_1 = False
+
+    def waives(self, reason: str) -> bool:
+        """Whether this is no reason for a rejection. Format 1 had no stock limit."""
+        return self._format_1 and reason == STOCK_LIMIT
+
+    @property
+    def table_full(self) -> bool:
+        """Format 1 limited rejections and item changes together."""
+        return self._format_1 and self._settled >= commands.MAX_SETTLED
+
+    @property
+    def _settled(self) -> int:
+        return len(self._refusals) + len(self._outcomes)

@@ -1,0 +1,114 @@
+"""The text of a catalog snapshot, which has the whole state except the ledger's rows."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Sequence
+from typing import Any, Protocol
+
+from msgspec.structs import astuple
+
+from emporium.catalog._idempotency.outcomes import Outcomes
+from emporium.catalog._idempotency.overflow import Overflow
+from emporium.catalog._idempotency.refusals import Refusals
+from emporium.catalog._items.data_sets import sells_within_stock_of
+from emporium.catalog._items.inventory import Inventory
+from emporium.catalog._orders.holds import Holds
+from emporium.contracts._housekeeping import LimitRejections
+from emporium.ledger.json_text import check_snapshot_layout, dump
+from emporium.ledger.sales import Ledger
+from emporium.replication import levels, unsupported
+from emporium.replication.state_machine import Section
+
+_VERSION = 3
+_SNAPSHOT_KEYS = {
+    *("level", "version", "stamp", "orders", "items", "base", "sales", "deleted"),
+    *("sells_within_stock", "refusals", "outcomes", "holds", "overflow", "brief"),
+}
+_OUTCOMES, _COMMA, _END = ("outcomes", '","outcomes":['), (",", ","), ("end", "]}")
+_REFUSALS = ("refusals", ',"refusals":"')
+_BRIEF, _QUOTE = ("brief", ',"brief":"'), ("quote", '"')
+_HOLDS = ("holds", '],"holds":[')
+"""Sections that are between the others."""
+
+
+class Contents(Protocol):
+    """The parts of the catalog's state that a snapshot stores."""
+
+    level: int
+    stamp: int
+    order_group: str
+    order_epoch: int
+    former_groups: list[str]
+    sells_within_stock: bool
+    inventory: Inventory
+    ledger: Ledger
+    refusals: Refusals
+    outcomes: Outcomes
+    holds: Holds
+    overflow: Overflow
+
+    @property
+    def has_events(self) -> bool:
+        """Whether the ledger's new rows are events."""
+
+
+def encode(state: Contents, stored: Container[str]) -> tuple[str, Sequence[Section]]:
+    """See `StateMachine.sections`. Below feature level 3, the items are not paged."""
+    plain: dict[str, Any] = {
+        **levels.key_for(state.level),
+        "version": _VERSION,
+        "stamp": state.stamp,
+        "orders": [state.order_group, state.order_epoch, state.former_groups],
+        **({} if state.has_events else {"items": state.inventory.rows()}),
+        "base": state.ledger.base,
+        "sales": [state.ledger.length, state.ledger.chain],
+        "deleted": [state.refusals.deleted, state.outcomes.deleted],
+    }
+    if state.sells_within_stock:
+        plain["sells_within_stock"] = True
+    overflow, brief = state.overflow, []
+    if overflow.limits is not None:
+        plain["overflow"] = [*astuple(overflow.limits), overflow.brief.deleted]
+        brief = [_BRIEF, *overflow.brief.pages(stored), _QUOTE]
+    tables = [*state.refusals.pages(stored), _OUTCOMES, *_listed(state.outcomes.pages(stored))]
+    if state.holds:
+        tables += [_HOLDS, *_listed(state.holds.sections(stored))]
+    tables.append(_END)
+    if state.has_events:
+        items = state.inventory.columns.sections(stored)
+        return f'{dump(plain)[:-1]},"items":', [*items, *brief, _REFUSALS, *tables]
+    return f'{dump(plain)[:-1]},"refusals":"', tables
+
+
+def check(plain: dict[str, Any]) -> None:
+    """Raise Unsupported for an unknown layout."""
+    check_snapshot_layout(plain, _VERSION, _SNAPSHOT_KEYS, "sales")
+    unsupported.check_fields("'orders'", plain["orders"], 3)
+    unsupported.check_fields("'deleted'", plain.get("deleted"), 2)
+    unsupported.check_fields("'overflow'", plain.get("overflow"), 4)
+
+
+def load(state: Contents, plain: dict[str, Any]) -> None:
+    """Fill an empty state, except for its ledger, from a checked snapshot."""
+    state.level = levels.of_document(plain)
+    state.stamp = plain["stamp"]
+    state.order_group, state.order_epoch, state.former_groups = plain["orders"]
+    if state.has_events:
+        state.inventory.load_columns(plain["items"])
+    else:
+        state.inventory.load(plain["items"])
+    state.sells_within_stock = sells_within_stock_of(plain)
+    refusals, outcomes = plain.get("deleted", (0, 0))  # not in a backup of version 2
+    state.refusals.load(plain["refusals"], refusals)
+    state.outcomes.load(plain["outcomes"], outcomes)
+    state.holds.load(plain.get("holds", ()))
+    if "overflow" in plain:
+        *limits, deleted = plain["overflow"]
+        overflow = state.overflow
+        overflow.limits = LimitRejections(*limits)
+        overflow.brief.load(plain["brief"], deleted)
+
+
+def _listed(pages: Sequence[Section]) -> list[Section]:
+    """The pages with commas between them."""
+    return [part for page in pages for part in (_COMMA, page)][1:]

@@ -1,0 +1,1 @@
+"""Tests of the catalog's snapshots, ledger streams and cluster time."""
