@@ -9,14 +9,14 @@ from typing import Any, Final
 from emporium.catalog._idempotency import outcomes, refusals
 from emporium.catalog._idempotency.overflow import BRIEF_MS, MAX_BRIEF
 from emporium.catalog._items.inventory import details_of
-from emporium.contracts._attribute_kinds import MAX_USES
-from emporium.contracts._attributes import ItemAttributes
-from emporium.contracts._extended import extended
-from emporium.contracts.catalog_requests import OUT_OF_STOCK, ItemChanged
-from emporium.contracts.events import ItemState
-from emporium.contracts.limits import LONGEST_TITLE, LONGEST_TOPIC
-from emporium.contracts.shop_limits import MAX_ITEMS
-from emporium.contracts.shop_requests import Rejection
+from emporium.contracts._messages.catalog_requests import OUT_OF_STOCK, ItemChanged
+from emporium.contracts._messages.events import ItemState
+from emporium.contracts._messages.shop_requests import Rejection
+from emporium.contracts._rules.attribute_kinds import MAX_USES
+from emporium.contracts._rules.attributes import ItemAttributes
+from emporium.contracts._rules.extended import extended
+from emporium.contracts._rules.limits import LONGEST_TITLE, LONGEST_TOPIC
+from emporium.contracts._rules.shop_limits import MAX_ITEMS
 from emporium.lab.bench.held_store import write_held_store
 from emporium.ledger.json_text import dump
 from emporium.local.folder import StoreFolder

@@ -19,7 +19,7 @@ import full_store
 from containers import Containers, limited
 from emporium.admin._backup.pods import in_pod_source
 from emporium.client.addresses import direct_request
-from emporium.contracts.shop_limits import MAX_ITEMS
+from emporium.contracts._rules.shop_limits import MAX_ITEMS
 from emporium.http._server.connection_table import HTTPS_WEIGHT
 from emporium.lab.bench import _https, wrk
 from emporium.lab.bench._connections import require_load

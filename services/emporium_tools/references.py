@@ -28,8 +28,8 @@ from emporium.cli._shared.usage import arguments, subcommands
 from emporium.cli.commands import GROUPS
 from emporium.cli.main import build_parser
 from emporium.contracts._health.kinds import SEVERITY
+from emporium.contracts._health.store_health import HealthProblem
 from emporium.contracts.roles import ROLES
-from emporium.contracts.store_health import HealthProblem
 from emporium.ops.config.setting_kinds import PREFIX, Kind
 from emporium.ops.config.setting_records import TABLE
 from emporium.ops.telemetry.meanings import COUNTERS, GAUGES

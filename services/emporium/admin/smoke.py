@@ -23,9 +23,9 @@ from emporium.client.addresses import direct_request
 from emporium.client.shops import shop_of
 from emporium.contracts._health.kinds import BLOCKS_ROLLOUT
 from emporium.contracts._health.processes import current_facts, process_of
+from emporium.contracts._health.store_health import FrontendHealth, HealthProblem
 from emporium.contracts._health.verdict import diagnose
 from emporium.contracts.edition import SHOP
-from emporium.contracts.store_health import FrontendHealth, HealthProblem
 from emporium.ops.config import settings
 from emporium.ops.errors import SettingsError
 from emporium.ops.telemetry.scrape import read_status

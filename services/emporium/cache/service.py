@@ -6,9 +6,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import partial
 
-from emporium.contracts._offers import Offers, ReadOffers, cached_offers, read_together
-from emporium.contracts.activity import CopyInvalidated
-from emporium.contracts.cache_requests import (
+from emporium.contracts._messages.cache_requests import (
     CacheHit,
     CacheMiss,
     CopiesDropped,
@@ -22,8 +20,10 @@ from emporium.contracts.cache_requests import (
     keys_showing,
     topic_key,
 )
-from emporium.contracts.catalog_requests import ItemFound, ItemList
-from emporium.contracts.failures import Malformed
+from emporium.contracts._messages.catalog_requests import ItemFound, ItemList
+from emporium.contracts._messages.failures import Malformed
+from emporium.contracts._messages.offers import Offers, ReadOffers, cached_offers, read_together
+from emporium.contracts.activity import CopyInvalidated
 from emporium.replication.messages import Invalidate
 
 

@@ -34,20 +34,9 @@ from emporium.catalog._replica.clock_reset import ClockFollower, reset_clock
 from emporium.catalog._replica.ledger_feed import LedgerFeed
 from emporium.catalog._replica.sales_stop import SalesStop
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts import limits, shop_limits
-from emporium.contracts import shop_requests as shop
-from emporium.contracts._archive import ReadRows, StoreInfo
-from emporium.contracts._clock import ResetClock
-from emporium.contracts._extended import released_type
-from emporium.contracts._housekeeping import LimitRejections
-from emporium.contracts._ledger_rows import ROWS_LEVEL, RowTaken
-from emporium.contracts._level_preparation import CountProgress, PrepareCount
-from emporium.contracts._missing_orders import ResumeSales
-from emporium.contracts._offers import ReadOffers, offers_of
-from emporium.contracts._plain_purchases import as_cart
-from emporium.contracts._reports import FindCurrentSales, ReadFigures, ReadOccupancy
-from emporium.contracts.activity import ReplicaResynced, StockChecked
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.archive import ReadRows, StoreInfo
+from emporium.contracts._messages.catalog_requests import (
     BUY,
     SIDES,
     AskLedgerLength,
@@ -72,10 +61,26 @@ from emporium.contracts.catalog_requests import (
     TakeDecided,
     TakeStock,
 )
-from emporium.contracts.checkpoint_requests import AskCheckpoints, CheckpointReport
-from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED
-from emporium.contracts.failures import RETRY_AFTER_MS, Malformed, OutcomeUnknown, Overloaded
-from emporium.contracts.limits import LINEARIZABLE, LOCAL, TAKE_LIFE_MS
+from emporium.contracts._messages.checkpoint_requests import AskCheckpoints, CheckpointReport
+from emporium.contracts._messages.clock import ResetClock
+from emporium.contracts._messages.events import CANCELLED, CONFIRMED, EXPIRED
+from emporium.contracts._messages.failures import (
+    RETRY_AFTER_MS,
+    Malformed,
+    OutcomeUnknown,
+    Overloaded,
+)
+from emporium.contracts._messages.housekeeping import LimitRejections
+from emporium.contracts._messages.ledger_rows import ROWS_LEVEL, RowTaken
+from emporium.contracts._messages.level_preparation import CountProgress, PrepareCount
+from emporium.contracts._messages.missing_orders import ResumeSales
+from emporium.contracts._messages.offers import ReadOffers, offers_of
+from emporium.contracts._messages.reports import FindCurrentSales, ReadFigures, ReadOccupancy
+from emporium.contracts._rules import limits, shop_limits
+from emporium.contracts._rules.extended import released_type
+from emporium.contracts._rules.limits import LINEARIZABLE, LOCAL, TAKE_LIFE_MS
+from emporium.contracts._rules.plain_purchases import as_cart
+from emporium.contracts.activity import ReplicaResynced, StockChecked
 from emporium.node._bugs import prefetch_safely
 from emporium.node._shares import SMALL_LINES, Shares
 from emporium.node.node import Context

@@ -40,14 +40,8 @@ from emporium.catalog._orders.ordering import Ordering
 from emporium.catalog._orders.sale_rule import Basket
 from emporium.catalog._replica import snapshots
 from emporium.catalog._replica.earlier_levels import EarlierLevels
-from emporium.contracts import limits, shop_limits
-from emporium.contracts import shop_requests as shop
-from emporium.contracts._clock import MIN_RESET_MS, ClockShifted, ShiftClock
-from emporium.contracts._housekeeping import ExpireBatch, LimitRejections
-from emporium.contracts._level_preparation import COMPLETE, counting_levels
-from emporium.contracts._plain_purchases import as_cart, as_refusal
-from emporium.contracts.activity import InitialItem, ItemUpdated
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.catalog_requests import (
     BUY,
     MOST_STOCK,
     Change,
@@ -70,9 +64,15 @@ from emporium.contracts.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
-from emporium.contracts.events import EVENTS_LEVEL
-from emporium.contracts.failures import Malformed, Overloaded
-from emporium.contracts.limits import DEADLINE, EPOCH, GROUP
+from emporium.contracts._messages.clock import MIN_RESET_MS, ClockShifted, ShiftClock
+from emporium.contracts._messages.events import EVENTS_LEVEL
+from emporium.contracts._messages.failures import Malformed, Overloaded
+from emporium.contracts._messages.housekeeping import ExpireBatch, LimitRejections
+from emporium.contracts._messages.level_preparation import COMPLETE, counting_levels
+from emporium.contracts._rules import limits, shop_limits
+from emporium.contracts._rules.limits import DEADLINE, EPOCH, GROUP
+from emporium.contracts._rules.plain_purchases import as_cart, as_refusal
+from emporium.contracts.activity import InitialItem, ItemUpdated
 from emporium.ledger._live_orders import UsedUnits
 from emporium.ledger.checkpoints import Checkpoints
 from emporium.ledger.json_text import BadState, dump, load_object

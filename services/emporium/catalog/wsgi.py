@@ -11,9 +11,9 @@ from emporium.catalog._idempotency.overflow import BRIEF_MS
 from emporium.catalog._items.restocker import RestockPlan
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.contracts._archive import StoreInfo
+from emporium.contracts._messages.archive import StoreInfo
+from emporium.contracts._messages.audit_requests import CopyDigest
 from emporium.contracts.activity import InitialItem
-from emporium.contracts.audit_requests import CopyDigest
 from emporium.contracts.edition import Edition
 from emporium.node import _archive_route
 from emporium.node.app import create_app, dependencies_of

@@ -43,7 +43,7 @@ from emporium.client.outcomes import (
     Unknown,
 )
 from emporium.client.responses import KEY_HEADER, HttpAnswer
-from emporium.contracts._attributes import CART_ATTRIBUTES, EDIT_ATTRIBUTES, ITEM_ATTRIBUTES
+from emporium.contracts._rules.attributes import CART_ATTRIBUTES, EDIT_ATTRIBUTES, ITEM_ATTRIBUTES
 from emporium.ops.random_ids import new_request_id
 
 ReadLevel = Literal["linearizable", "primary", "local"]

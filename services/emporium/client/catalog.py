@@ -10,7 +10,7 @@ from emporium.client._attribute_fields import received, sent, with_fields
 from emporium.client._pickling import loads_old_pickles
 from emporium.client._types import Unavailability
 from emporium.client.errors import StoreError
-from emporium.contracts._attributes import (
+from emporium.contracts._rules.attributes import (
     ITEM_ATTRIBUTES,
     LATER_SHOWN_ITEM_ATTRIBUTES,
     SHOWN_ITEM_ATTRIBUTES,

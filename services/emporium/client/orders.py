@@ -10,7 +10,7 @@ from emporium.client._attribute_fields import received, with_fields
 from emporium.client._pickling import loads_old_pickles
 from emporium.client._types import OrderState
 from emporium.client._unwrap import Placed
-from emporium.contracts._attributes import LATER_ORDER_ATTRIBUTES
+from emporium.contracts._rules.attributes import LATER_ORDER_ATTRIBUTES
 
 READ, BUY, SELL, RESTOCK = "read", "buy", "sell", "restock"
 CONFIRMED: Final = "confirmed"

@@ -6,7 +6,7 @@ import heapq
 from dataclasses import dataclass, field
 from math import inf
 
-from emporium.contracts.order_requests import Purchase
+from emporium.contracts._messages.order_requests import Purchase
 from emporium.node.pending_requests import CorrelationId
 
 IN_FLIGHT_LIMIT = 1_024

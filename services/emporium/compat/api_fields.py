@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from emporium.contracts.limits import LINEARIZABLE
+from emporium.contracts._rules.limits import LINEARIZABLE
 from emporium.frontend.api import fields
 
 

@@ -11,7 +11,7 @@ from gunicorn.http.message import Request
 from gunicorn.http.unreader import IterUnreader
 
 from emporium.compat.request_buffer import Head
-from emporium.contracts.failures import RETRY_AFTER_MS
+from emporium.contracts._messages.failures import RETRY_AFTER_MS
 from emporium.http._server.malformed import Form, RequestRefused, problem_parts, raw_response
 
 _STATUS: Final = (

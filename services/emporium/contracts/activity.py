@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from emporium.contracts._attributes import ItemAttributes
+from emporium.contracts._rules.attributes import ItemAttributes
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from importlib import resources
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
+from emporium.contracts._messages.catalog_requests import BUY
 from emporium.contracts.activity import InitialItem
-from emporium.contracts.catalog_requests import BUY
 from emporium.contracts.csv_table import Table
 
 if TYPE_CHECKING:

@@ -2,7 +2,16 @@
 
 from __future__ import annotations
 
-from emporium.contracts._spreadsheet import line_without_formulas
+from emporium.contracts._messages.cache_requests import LookupCache, PutCache, SearchCache
+from emporium.contracts._messages.catalog_requests import (
+    BUY,
+    ItemFound,
+    ItemList,
+    QueryItem,
+    QueryTopic,
+)
+from emporium.contracts._messages.order_requests import OrderRecorded
+from emporium.contracts._rules.spreadsheet import line_without_formulas
 from emporium.contracts.activity import (
     CacheRead,
     CopyInvalidated,
@@ -12,9 +21,6 @@ from emporium.contracts.activity import (
     ReplicaResynced,
     StockChecked,
 )
-from emporium.contracts.cache_requests import LookupCache, PutCache, SearchCache
-from emporium.contracts.catalog_requests import BUY, ItemFound, ItemList, QueryItem, QueryTopic
-from emporium.contracts.order_requests import OrderRecorded
 from emporium.editions.files import init_line
 from emporium.editions.money import cents_as_text
 

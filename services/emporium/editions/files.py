@@ -11,10 +11,10 @@ import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from emporium.contracts._attribute_kinds import EXTENDED_LEVEL
-from emporium.contracts._attributes import ITEM_ATTRIBUTES
-from emporium.contracts._extended import in_use, item_values
-from emporium.contracts._spreadsheet import has_formula
+from emporium.contracts._rules.attribute_kinds import EXTENDED_LEVEL
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
+from emporium.contracts._rules.extended import in_use, item_values
+from emporium.contracts._rules.spreadsheet import has_formula
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.csv_table import csv_lines
 from emporium.contracts.edition import ConfiguredProcess

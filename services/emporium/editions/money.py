@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from emporium.contracts.prices import format_price
+from emporium.contracts._rules.prices import format_price
 
 LARGEST_CENTS = 100_000_000  # a million of the currency's unit
 _AMOUNT = re.compile(r"([0-9]{1,7})(?:\.([0-9]{1,2}))?")

@@ -9,7 +9,7 @@ import threading
 from collections.abc import Callable, Iterable
 from typing import Protocol
 
-from emporium.contracts.leaders import NO_REPLICA, LeaderWatch
+from emporium.contracts._health.leaders import NO_REPLICA, LeaderWatch
 from emporium.leases.holder import LeaseHolder, Outgoing
 from emporium.ops.clock import SYSTEM, Clock
 from emporium.ops.telemetry import logs

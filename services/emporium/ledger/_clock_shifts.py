@@ -8,9 +8,9 @@ from typing import TypeVar
 
 from msgspec.structs import replace
 
-from emporium.contracts._clock import ClockShifted
-from emporium.contracts.catalog_requests import LedgerRecord, Order
-from emporium.contracts.events import OrderChange
+from emporium.contracts._messages.catalog_requests import LedgerRecord, Order
+from emporium.contracts._messages.clock import ClockShifted
+from emporium.contracts._messages.events import OrderChange
 from emporium.ledger.records import change_of
 
 _Hold = TypeVar("_Hold", Order, OrderChange)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from emporium.contracts.events import CREATED, ItemBatch
+from emporium.contracts._messages.events import CREATED, ItemBatch
 from emporium.ledger._row_pages import page_up_to, records_of
 from emporium.ledger.order_book import PAGE_BYTES
 from emporium.ledger.records import change_of, order_count

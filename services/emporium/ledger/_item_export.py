@@ -15,11 +15,11 @@ from functools import cache
 from typing import Any, Final, NamedTuple
 from zlib import crc32
 
-from emporium.contracts._attributes import ITEM_ATTRIBUTES
-from emporium.contracts._extended import item_values
-from emporium.contracts._reports import ItemFigures
+from emporium.contracts._messages.reports import ItemFigures
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
+from emporium.contracts._rules.extended import item_values
+from emporium.contracts._rules.prices import format_price
 from emporium.contracts.csv_table import csv_lines
-from emporium.contracts.prices import format_price
 from emporium.ledger.tables import ITEM_COLUMNS
 
 RECORD_COLUMN: Final = "exported"

@@ -6,9 +6,9 @@ from collections import Counter, defaultdict
 from collections.abc import Container, Iterator, Sequence
 from typing import Final
 
-from emporium.contracts._used_items import Use, uses_of
-from emporium.contracts.catalog_requests import SELL
-from emporium.contracts.events import CONFIRMED, HELD, OrderChange
+from emporium.contracts._messages.catalog_requests import SELL
+from emporium.contracts._messages.events import CONFIRMED, HELD, OrderChange
+from emporium.contracts._rules.used_items import Use, uses_of
 from emporium.ledger._row_pages import records_of
 from emporium.ledger.order_book import PAGE_BYTES
 from emporium.ledger.records import change_of

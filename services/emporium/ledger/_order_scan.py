@@ -8,9 +8,9 @@ from collections.abc import Iterable
 from itertools import islice
 from typing import Final
 
-from emporium.contracts._order_selection import SelectedOrders, SelectOrders
-from emporium.contracts.catalog_requests import LedgerRecord, Order
-from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED, HELD
+from emporium.contracts._messages.catalog_requests import LedgerRecord, Order
+from emporium.contracts._messages.events import CANCELLED, CONFIRMED, EXPIRED, HELD
+from emporium.contracts._messages.order_selection import SelectedOrders, SelectOrders
 from emporium.ledger import event_keys
 from emporium.ledger._row_pages import page_up_to
 from emporium.ledger.order_book import PAGE_BYTES, OrderBook

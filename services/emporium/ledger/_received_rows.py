@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from emporium.contracts._ledger_rows import LedgerRows, RecordRows, RowTaken
-from emporium.contracts.catalog_requests import LedgerPart, LedgerRecord, Sale, StockTaken
-from emporium.contracts.events import EVENTS_LEVEL
-from emporium.contracts.order_requests import RecordSales
+from emporium.contracts._messages.catalog_requests import LedgerPart, LedgerRecord, Sale, StockTaken
+from emporium.contracts._messages.events import EVENTS_LEVEL
+from emporium.contracts._messages.ledger_rows import LedgerRows, RecordRows, RowTaken
+from emporium.contracts._messages.order_requests import RecordSales
 from emporium.ledger.sales import decode_row, decode_rows, row_of
 from emporium.replication import levels
 

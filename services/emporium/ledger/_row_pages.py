@@ -7,7 +7,7 @@ from operator import itemgetter
 
 import msgspec
 
-from emporium.contracts.catalog_requests import SIDES, LedgerRecord, Sale
+from emporium.contracts._messages.catalog_requests import SIDES, LedgerRecord, Sale
 from emporium.ledger.sales import (
     Ledger,
     SaleFields,

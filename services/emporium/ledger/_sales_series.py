@@ -6,7 +6,7 @@ from bisect import bisect_left
 from itertools import pairwise
 from typing import Final
 
-from emporium.contracts._reports import Series
+from emporium.contracts._messages.reports import Series
 
 MIN_POINTS, MAX_POINTS = 24, 100
 _QUARTER_HOUR_S, _DAY_S = 900, 86_400

@@ -9,11 +9,9 @@ from __future__ import annotations
 from heapq import nlargest
 from typing import Final, get_args
 
-from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES
-from emporium.contracts._clock import ClockShifted
-from emporium.contracts._used_items import as_ordered
-from emporium.contracts.catalog_requests import SELL
-from emporium.contracts.events import (
+from emporium.contracts._messages.catalog_requests import SELL
+from emporium.contracts._messages.clock import ClockShifted
+from emporium.contracts._messages.events import (
     CONFIRMED,
     EXPIRED,
     HELD,
@@ -22,6 +20,8 @@ from emporium.contracts.events import (
     OrderStatus,
     _ExpiredBatch,
 )
+from emporium.contracts._rules.attributes import NO_ITEM_ATTRIBUTES
+from emporium.contracts._rules.used_items import as_ordered
 from emporium.ledger._row_pages import records_of
 from emporium.ledger._sales_series import SalesSeries
 from emporium.ledger.order_book import PAGE_BYTES

@@ -12,7 +12,7 @@ from collections.abc import Container, Iterable, Iterator, Sequence
 from operator import attrgetter
 from typing import Any, Final
 
-from emporium.contracts.audit_requests import ColumnCopy
+from emporium.contracts._messages.audit_requests import ColumnCopy
 from emporium.ledger.json_text import dump
 from emporium.replication import unsupported
 from emporium.replication.state_machine import Section

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Mapping
 
-from emporium.contracts.audit_requests import MAX_SUMMARY_ROWS, StateSummary, TotalsAt
+from emporium.contracts._messages.audit_requests import MAX_SUMMARY_ROWS, StateSummary, TotalsAt
 from emporium.ledger.compared_states import ComparedStates
 
 

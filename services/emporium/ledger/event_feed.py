@@ -13,10 +13,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from emporium.contracts._clock import ClockShifted
-from emporium.contracts.events import _ExpiredBatch
-from emporium.contracts.failures import Unavailable
-from emporium.contracts.shop_requests import CursorInvalid, FeedEntry, FeedPage, ReadFeed
+from emporium.contracts._messages.clock import ClockShifted
+from emporium.contracts._messages.events import _ExpiredBatch
+from emporium.contracts._messages.failures import Unavailable
+from emporium.contracts._messages.shop_requests import CursorInvalid, FeedEntry, FeedPage, ReadFeed
 from emporium.ledger import event_keys
 from emporium.ledger.order_book import PAGE_BYTES, OrderBook
 from emporium.ledger.records import change_of, continues, expiry_of, order_count, payload_bytes

@@ -9,8 +9,13 @@ from __future__ import annotations
 from typing import Final
 from zlib import crc32
 
-from emporium.contracts._clock import ClockShifted
-from emporium.contracts.events import OrderChange, RowChange, _ExpiredBatch, _ExtendedOrderChange
+from emporium.contracts._messages.clock import ClockShifted
+from emporium.contracts._messages.events import (
+    OrderChange,
+    RowChange,
+    _ExpiredBatch,
+    _ExtendedOrderChange,
+)
 
 BASELINE_END: Final = "\tbaseline"
 CLOCK_SHIFTS: Final = "\tclock"  # a secondary key

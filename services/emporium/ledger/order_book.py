@@ -15,10 +15,8 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from emporium.contracts._extended import later_of, with_later
-from emporium.contracts._transitions import LATER_SLOTS
-from emporium.contracts.catalog_requests import LedgerRecord, Order
-from emporium.contracts.events import (
+from emporium.contracts._messages.catalog_requests import LedgerRecord, Order
+from emporium.contracts._messages.events import (
     EXPIRED,
     HELD,
     RELEASED,
@@ -28,6 +26,8 @@ from emporium.contracts.events import (
     RowChange,
     _ExpiredBatch,
 )
+from emporium.contracts._rules.extended import later_of, with_later
+from emporium.contracts._rules.transitions import LATER_SLOTS
 from emporium.ledger import event_keys
 from emporium.ledger.event_keys import of_corrections, of_expiries, of_successor
 from emporium.ledger.records import (

@@ -10,10 +10,8 @@ from typing import Final, Literal, cast
 
 import msgspec
 
-from emporium.contracts._extended import extended, later_of
-from emporium.contracts._used_items import ordered_lines
-from emporium.contracts.catalog_requests import LedgerRecord, Order, Sale
-from emporium.contracts.events import (
+from emporium.contracts._messages.catalog_requests import LedgerRecord, Order, Sale
+from emporium.contracts._messages.events import (
     CONFIRMED,
     EXPIRED,
     HELD,
@@ -23,6 +21,8 @@ from emporium.contracts.events import (
     OrderStatus,
     RowChange,
 )
+from emporium.contracts._rules.extended import extended, later_of
+from emporium.contracts._rules.used_items import ordered_lines
 
 _MAX_LINE_BYTES: Final = 110
 

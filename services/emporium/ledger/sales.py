@@ -24,9 +24,9 @@ from typing import Any
 import msgspec
 from msgspec.structs import astuple
 
-from emporium.contracts._clock import ClockShifted
-from emporium.contracts.catalog_requests import SIDES, LedgerRecord, Sale
-from emporium.contracts.events import LedgerEvent, OrderChange, RowChange
+from emporium.contracts._messages.catalog_requests import SIDES, LedgerRecord, Sale
+from emporium.contracts._messages.clock import ClockShifted
+from emporium.contracts._messages.events import LedgerEvent, OrderChange, RowChange
 from emporium.ledger import event_keys
 from emporium.ledger._clock_shifts import ClockShifts
 from emporium.ledger.json_text import BadState, dump

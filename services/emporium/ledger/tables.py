@@ -10,14 +10,14 @@ from functools import lru_cache, partial
 from operator import attrgetter
 from typing import Any, Final
 
-from emporium.contracts import _attributes
-from emporium.contracts._extended import item_values
-from emporium.contracts._spreadsheet import as_text, unescaped, without_formulas
-from emporium.contracts.audit_requests import ColumnCopy
-from emporium.contracts.catalog_requests import ItemView, Order, Sale
+from emporium.contracts._messages.audit_requests import ColumnCopy
+from emporium.contracts._messages.catalog_requests import ItemView, Order, Sale
+from emporium.contracts._messages.events import CONFIRMED, OrderChange
+from emporium.contracts._rules import attributes
+from emporium.contracts._rules.extended import item_values
+from emporium.contracts._rules.prices import format_price
+from emporium.contracts._rules.spreadsheet import as_text, unescaped, without_formulas
 from emporium.contracts.csv_table import Table, csv_lines
-from emporium.contracts.events import CONFIRMED, OrderChange
-from emporium.contracts.prices import format_price
 
 _price_cell: Final = lru_cache(1_024)(format_price)
 
@@ -40,12 +40,12 @@ _ITEM_FORMATS: Final[Mapping[str, Callable[[Any], object]]] = {
     "price": format_price,
     "stock": int,
     "held": int,
-    **{each.name: each.kind.cell for each in _attributes.ITEM_ATTRIBUTES},
+    **{each.name: each.kind.cell for each in attributes.ITEM_ATTRIBUTES},
 }
 
 
 def _item_column(attribute: str) -> Callable[[ItemView], object]:
-    if any(each.name == attribute for each in _attributes.LATER_ITEM_ATTRIBUTES):
+    if any(each.name == attribute for each in attributes.LATER_ITEM_ATTRIBUTES):
         return lambda view: _ITEM_FORMATS[attribute](item_values(view)[attribute])
     return lambda view: _ITEM_FORMATS[attribute](getattr(view, attribute))
 

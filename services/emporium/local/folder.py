@@ -41,7 +41,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from emporium.contracts._price_decimals import decimals_in
+from emporium.contracts._rules.price_decimals import decimals_in
 from emporium.contracts.roles import GROUPS
 from emporium.local import processes
 from emporium.local._private_format import PRIVATE_FORMAT

@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import IO, Any, cast
 
 import emporium
-from emporium.contracts._bugs import CANNOT_APPLY
+from emporium.contracts._messages.bugs import CANNOT_APPLY
 from emporium.contracts.roles import GROUPS, ROLES
 from emporium.local import _forks, _https, lost_data, ports, processes
 from emporium.local.errors import LocalError

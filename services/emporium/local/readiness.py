@@ -21,8 +21,8 @@ from http import HTTPStatus
 from itertools import chain
 from typing import Any
 
-from emporium.contracts._bugs import CANNOT_APPLY
-from emporium.contracts._replica_gauges import COPYING_LEDGER
+from emporium.contracts._messages.bugs import CANNOT_APPLY
+from emporium.contracts._messages.replica_gauges import COPYING_LEDGER
 from emporium.contracts.roles import GROUPS
 from emporium.local.errors import LocalError
 from emporium.local.launcher import Launcher

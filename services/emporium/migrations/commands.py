@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 from typing import Final
 
-from emporium.contracts.catalog_requests import Register, RegisterOrders, Sale
-from emporium.contracts.order_requests import RecordSales
+from emporium.contracts._messages.catalog_requests import Register, RegisterOrders, Sale
+from emporium.contracts._messages.order_requests import RecordSales
 from emporium.replication import wire
 from emporium.replication.migrated import MigratedCommand
 

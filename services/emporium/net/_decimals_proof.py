@@ -10,7 +10,7 @@ import contextlib
 from dataclasses import dataclass
 from typing import Final
 
-from emporium.contracts._price_decimals import DEFAULT_DECIMALS, MAX_DECIMALS
+from emporium.contracts._rules.price_decimals import DEFAULT_DECIMALS, MAX_DECIMALS
 from emporium.net import frames
 from emporium.net.streams import Credentials
 

@@ -18,8 +18,8 @@ import threading
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 
+from emporium.contracts._messages.failures import LevelTooLow
 from emporium.contracts.edition import SHOP
-from emporium.contracts.failures import LevelTooLow
 from emporium.net._decimals_proof import PricedCredentials
 from emporium.net.certificates import Certificates
 from emporium.net.connector import Connector

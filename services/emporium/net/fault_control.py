@@ -6,8 +6,8 @@ be healed by one.
 
 from __future__ import annotations
 
-from emporium.contracts.failures import Malformed
-from emporium.contracts.fault_requests import (
+from emporium.contracts._messages.failures import Malformed
+from emporium.contracts._messages.fault_requests import (
     DISK_FAULTS_VERSION,
     MAX_DISK_DELAY_MS,
     ChangeFaults,

@@ -19,7 +19,7 @@ import threading
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from emporium.contracts.fault_requests import MAX_DISK_DELAY_MS
+from emporium.contracts._messages.fault_requests import MAX_DISK_DELAY_MS
 from emporium.ops.clock import SYSTEM
 
 EVERYBODY = "*"

@@ -12,7 +12,7 @@ import threading
 
 from msgspec.structs import replace
 
-from emporium.contracts.failures import Unavailable
+from emporium.contracts._messages.failures import Unavailable
 from emporium.net import frames
 from emporium.net.frames import Answered, FrameError
 from emporium.ops.clock import SYSTEM, Clock

@@ -20,7 +20,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from emporium.contracts.limits import MAX_STALL_MS
+from emporium.contracts._rules.limits import MAX_STALL_MS
 from emporium.net import frames, gathering, outgoing
 from emporium.net.certificates import Certificates
 from emporium.net.faults import FaultTable

@@ -21,8 +21,8 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Protocol, TypeVar, runtime_checkable
 
-from emporium.contracts.failures import OutcomeUnknown, Overloaded
-from emporium.contracts.fault_requests import ChangeFaults, SlowDisk
+from emporium.contracts._messages.failures import OutcomeUnknown, Overloaded
+from emporium.contracts._messages.fault_requests import ChangeFaults, SlowDisk
 from emporium.net import frames
 from emporium.net._audience import needs_heartbeat
 from emporium.net.connection_manager import ConnectionManager, Done, supported_levels

@@ -7,7 +7,7 @@ from typing import Any
 import msgspec
 from flask import Blueprint, Response
 
-from emporium.contracts._archive import MAX_PROBLEM, ROWS_PATH, ReadRows, RowPage
+from emporium.contracts._messages.archive import MAX_PROBLEM, ROWS_PATH, ReadRows, RowPage
 from emporium.http._web import access, audit, web
 from emporium.node.app import ReplicaDependencies
 from emporium.ops.errors import BadRequest

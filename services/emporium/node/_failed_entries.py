@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from emporium.contracts._bugs import ENTRY_VERSION, PROCEDURE, EntryFailed
+from emporium.contracts._messages.bugs import ENTRY_VERSION, PROCEDURE, EntryFailed
 from emporium.net.streams import Stream
 from emporium.node._bugs import describe
 

@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from emporium.contracts._replica_gauges import (
+from emporium.contracts._messages.replica_gauges import (
     CAPACITY_VERSION,
     CONDITION_VERSION,
     GAUGES_VERSION,

@@ -10,8 +10,8 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable
 
-from emporium.contracts.failures import NotLeader
-from emporium.contracts.leaders import NO_REPLICA
+from emporium.contracts._health.leaders import NO_REPLICA
+from emporium.contracts._messages.failures import NotLeader
 from emporium.net.connection_manager import build_connections
 from emporium.net.faults import FaultTable
 from emporium.net.frames import Peer

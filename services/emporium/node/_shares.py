@@ -15,7 +15,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final
 
-from emporium.contracts.failures import Overloaded
+from emporium.contracts._messages.failures import Overloaded
 from emporium.node.node import Context, Timed
 from emporium.node.pending_requests import (
     CorrelationId,

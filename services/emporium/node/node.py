@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from emporium.contracts.failures import LevelTooLow
+from emporium.contracts._messages.failures import LevelTooLow
 from emporium.node._stalls import Stalls
 from emporium.replication import effects as fx
 from emporium.replication import levels

@@ -28,8 +28,8 @@ from typing import Any, Protocol, TypeAlias
 
 from msgspec import Struct
 
-from emporium.contracts._bugs import REQUEST_FAILED
-from emporium.contracts.failures import Malformed, NotLeader, Overloaded, Unavailable
+from emporium.contracts._messages.bugs import REQUEST_FAILED
+from emporium.contracts._messages.failures import Malformed, NotLeader, Overloaded, Unavailable
 from emporium.node._bugs import describe, is_bug
 from emporium.node.node import Context
 from emporium.replication.effects import NOT_LEADER, UNAVAILABLE, UNKNOWN, Answer, Request

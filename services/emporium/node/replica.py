@@ -18,7 +18,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
-from emporium.contracts._replica_gauges import PERIOD_MS, REFRESH_MS
+from emporium.contracts._messages.replica_gauges import PERIOD_MS, REFRESH_MS
 from emporium.contracts.edition import Edition
 from emporium.http._overload.request_queue import RequestPermits
 from emporium.http._process.health import Health, HealthServer

@@ -21,7 +21,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from emporium.contracts.limits import LAST_NUMBER
+from emporium.contracts._rules.limits import LAST_NUMBER
 from emporium.net.connection_manager import (
     CallInFlight,
     ConnectionManager,

@@ -11,11 +11,11 @@ import math
 from collections import deque
 from typing import Final
 
-from emporium.contracts import shop_requests as shop
-from emporium.contracts._offers import ReadOffers
-from emporium.contracts.catalog_requests import ChangeItem, QueryItem, QueryTopic
-from emporium.contracts.failures import Overloaded
-from emporium.contracts.order_requests import Purchase, ReadOrder
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.catalog_requests import ChangeItem, QueryItem, QueryTopic
+from emporium.contracts._messages.failures import Overloaded
+from emporium.contracts._messages.offers import ReadOffers
+from emporium.contracts._messages.order_requests import Purchase, ReadOrder
 from emporium.node.node import Context, Service
 from emporium.replication.effects import Answer, CallReply, Event, Pushed, Request, Seen
 

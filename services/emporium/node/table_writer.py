@@ -15,10 +15,15 @@ from itertools import accumulate, chain
 from pathlib import Path
 from typing import Any, Protocol
 
-from emporium.contracts.audit_requests import ColumnCopy, CopyItems, ExportOrders, OrderChanges
+from emporium.contracts._messages.audit_requests import (
+    ColumnCopy,
+    CopyItems,
+    ExportOrders,
+    OrderChanges,
+)
+from emporium.contracts._messages.events import CONFIRMED, OrderChange
 from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import Edition
-from emporium.contracts.events import CONFIRMED, OrderChange
 from emporium.ledger.tables import ITEM_ATTRIBUTES, item_pages, order_lines, sales_of
 from emporium.ops.clock import SYSTEM
 from emporium.ops.config.csv_directory import csv_directory, output_directory

@@ -18,11 +18,22 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final
 
-from emporium.contracts._ledger_rows import LedgerRows, RecordRows
-from emporium.contracts.carried_trace import CarriedTrace
-from emporium.contracts.catalog_requests import Change, LedgerPart, RequestTake, Take, TakeDecided
-from emporium.contracts.order_requests import RecordSales
-from emporium.contracts.shop_requests import ItemCommand, OrderBatch, OrderCommand, SubmitOrder
+from emporium.contracts._messages.carried_trace import CarriedTrace
+from emporium.contracts._messages.catalog_requests import (
+    Change,
+    LedgerPart,
+    RequestTake,
+    Take,
+    TakeDecided,
+)
+from emporium.contracts._messages.ledger_rows import LedgerRows, RecordRows
+from emporium.contracts._messages.order_requests import RecordSales
+from emporium.contracts._messages.shop_requests import (
+    ItemCommand,
+    OrderBatch,
+    OrderCommand,
+    SubmitOrder,
+)
 from emporium.ledger._received_rows import rows_in
 from emporium.ledger.records import order_count, places_order
 from emporium.node.node import Node

@@ -52,8 +52,8 @@ from __future__ import annotations
 
 from typing import ClassVar, Self
 
-from emporium.contracts import failures
-from emporium.contracts._bugs import REQUEST_FAILED
+from emporium.contracts._messages import failures
+from emporium.contracts._messages.bugs import REQUEST_FAILED
 
 
 class EmporiumError(Exception):

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import math
 
-from emporium.contracts._plain_purchases import is_cart
-from emporium.contracts.catalog_requests import LedgerRecord, RequestTake, TakeStock
-from emporium.contracts.order_requests import OrderRecorded, Purchase, PurchaseConflict
+from emporium.contracts._messages.catalog_requests import LedgerRecord, RequestTake, TakeStock
+from emporium.contracts._messages.order_requests import OrderRecorded, Purchase, PurchaseConflict
+from emporium.contracts._rules.plain_purchases import is_cart
 from emporium.ledger.records import caused_by, sale_of
 from emporium.ledger.sales import fingerprint
 from emporium.order.catalog_watch import CatalogWatch

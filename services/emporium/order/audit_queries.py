@@ -6,10 +6,10 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from emporium.contracts import audit_requests as audit
-from emporium.contracts._used_items import as_ordered
-from emporium.contracts.events import EVENTS_LEVEL, OrderChange
-from emporium.contracts.order_requests import AskOrderDigest, OrderDigest
+from emporium.contracts._messages import audit_requests as audit
+from emporium.contracts._messages.events import EVENTS_LEVEL, OrderChange
+from emporium.contracts._messages.order_requests import AskOrderDigest, OrderDigest
+from emporium.contracts._rules.used_items import as_ordered
 from emporium.ledger.order_book import OrderBook
 from emporium.ledger.records import change_of
 from emporium.ledger.sales import Ledger

@@ -12,11 +12,11 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from emporium.contracts._order_selection import SelectOrders
-from emporium.contracts._reports import Report
-from emporium.contracts.failures import OutcomeUnknown, Overloaded, Unavailable
-from emporium.contracts.order_requests import OrdersSince, Purchase, ReadOrder
-from emporium.contracts.shop_requests import ListOrders, PlaceOrder, ReadFeed, SettleOrder
+from emporium.contracts._messages.failures import OutcomeUnknown, Overloaded, Unavailable
+from emporium.contracts._messages.order_requests import OrdersSince, Purchase, ReadOrder
+from emporium.contracts._messages.order_selection import SelectOrders
+from emporium.contracts._messages.reports import Report
+from emporium.contracts._messages.shop_requests import ListOrders, PlaceOrder, ReadFeed, SettleOrder
 from emporium.node.node import Context
 from emporium.node.pending_requests import (
     CallReplica,

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import chain, islice
 
-from emporium.contracts.catalog_requests import LedgerRecord, Sale
+from emporium.contracts._messages.catalog_requests import LedgerRecord, Sale
 from emporium.ledger.order_book import OrderBook, first_page
 from emporium.ledger.records import order_count, places_order, sale_of
 from emporium.order.sequencer import SaleSequencer

@@ -15,8 +15,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from math import inf
 
-from emporium.contracts._ledger_rows import LedgerRows
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     FindOutcome,
     FollowLedger,
     LedgerMismatch,
@@ -30,8 +29,9 @@ from emporium.contracts.catalog_requests import (
     TakeFenced,
     TakeRefused,
 )
-from emporium.contracts.failures import NotLeader
-from emporium.contracts.limits import EPOCH, FOLLOWED_BYTES, FOLLOWED_SALES
+from emporium.contracts._messages.failures import NotLeader
+from emporium.contracts._messages.ledger_rows import LedgerRows
+from emporium.contracts._rules.limits import EPOCH, FOLLOWED_BYTES, FOLLOWED_SALES
 from emporium.ledger._received_rows import records_only, rows_in
 from emporium.ledger.records import payload_bytes
 from emporium.node.node import Context, GroupMember

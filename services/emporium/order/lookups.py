@@ -13,7 +13,7 @@ from collections.abc import Callable, Generator
 from math import inf
 from typing import Any, Protocol
 
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     AskLedgerLength,
     FindOutcome,
     LedgerLength,
@@ -22,9 +22,8 @@ from emporium.contracts.catalog_requests import (
     StockTaken,
     TakeRefused,
 )
-from emporium.contracts.failures import NotLeader, Unavailable
-from emporium.contracts.limits import LINEARIZABLE, LOCAL, level_problem, text_problem
-from emporium.contracts.order_requests import (
+from emporium.contracts._messages.failures import NotLeader, Unavailable
+from emporium.contracts._messages.order_requests import (
     FindPurchase,
     OrderFound,
     OrderMissing,
@@ -33,6 +32,7 @@ from emporium.contracts.order_requests import (
     PurchaseFound,
     ReadOrder,
 )
+from emporium.contracts._rules.limits import LINEARIZABLE, LOCAL, level_problem, text_problem
 from emporium.ledger._received_rows import ReceivedRow, records_only, rows_in
 from emporium.ledger.records import order_count, places_order
 from emporium.node.node import Context

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from math import inf
 
-from emporium.contracts._ledger_rows import ROWS_LEVEL, RecordRows
-from emporium.contracts.catalog_requests import LedgerRecord
-from emporium.contracts.order_requests import RecordSales, SalesRecorded
+from emporium.contracts._messages.catalog_requests import LedgerRecord
+from emporium.contracts._messages.ledger_rows import ROWS_LEVEL, RecordRows
+from emporium.contracts._messages.order_requests import RecordSales, SalesRecorded
 from emporium.node.node import Context
 from emporium.node.pending_requests import Background, CommitCommand, PendingRequests
 from emporium.order.sequencer import SaleSequencer

@@ -15,9 +15,9 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Iterable
 
-from emporium.contracts._clock import ClockShifted
-from emporium.contracts.catalog_requests import LedgerRecord, Sale
-from emporium.contracts.events import EVENTS_LEVEL
+from emporium.contracts._messages.catalog_requests import LedgerRecord, Sale
+from emporium.contracts._messages.clock import ClockShifted
+from emporium.contracts._messages.events import EVENTS_LEVEL
 from emporium.ledger._received_rows import ReceivedRow, required_level
 from emporium.ledger.records import continues, order_count
 from emporium.ledger.sales import chain_of, check_side, row_of

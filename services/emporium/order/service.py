@@ -11,29 +11,30 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from functools import partial
 
-from emporium.contracts import _reports, shop_limits
-from emporium.contracts import shop_requests as shop
-from emporium.contracts._extended import later_of, released_type
-from emporium.contracts._ledger_rows import LedgerRows
-from emporium.contracts._order_selection import SelectOrders
-from emporium.contracts.activity import ReplicaResynced
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages import reports
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.catalog_requests import (
     SIDES,
     LedgerPart,
     LedgerRecord,
     StockTaken,
     TakeDecided,
 )
-from emporium.contracts.checkpoint_requests import AskCheckpoints, CheckpointReport
-from emporium.contracts.failures import OutcomeUnknown, Overloaded
-from emporium.contracts.limits import purchase_problem
-from emporium.contracts.order_requests import (
+from emporium.contracts._messages.checkpoint_requests import AskCheckpoints, CheckpointReport
+from emporium.contracts._messages.failures import OutcomeUnknown, Overloaded
+from emporium.contracts._messages.ledger_rows import LedgerRows
+from emporium.contracts._messages.order_requests import (
     FindPurchase,
     OrderRecorded,
     OrdersSince,
     Purchase,
     ReadOrder,
 )
+from emporium.contracts._messages.order_selection import SelectOrders
+from emporium.contracts._rules import shop_limits
+from emporium.contracts._rules.extended import later_of, released_type
+from emporium.contracts._rules.limits import purchase_problem
+from emporium.contracts.activity import ReplicaResynced
 from emporium.ledger._received_rows import ReceivedRow, rows_in
 from emporium.ledger.records import order_change_of
 from emporium.node._bugs import prefetch_safely
@@ -123,10 +124,10 @@ class OrderService(Prefetching):
             shop.KeyedConfirmation: self._submit,
             shop.ListOrders: reads.list_orders,
             shop.ReadFeed: reads.read_current,
-            _reports.ReadHistory: reads.read_current,
-            _reports.ListNewest: reads.read_current,
-            _reports.ListOrdersAt: reads.read_current,
-            _reports.ReadSales: reads.read_sales,
+            reports.ReadHistory: reads.read_current,
+            reports.ListNewest: reads.read_current,
+            reports.ListOrdersAt: reads.read_current,
+            reports.ReadSales: reads.read_sales,
             SelectOrders: reads.select_orders,
             shop.AwaitFeed: reads.await_feed,
             ReadOrder: self._lookups.read,

@@ -12,11 +12,11 @@ import hashlib
 from collections.abc import Container, Iterator, Sequence
 from typing import Any
 
-from emporium.contracts._ledger_rows import RecordRows
-from emporium.contracts.catalog_requests import LedgerRecord, Sale
-from emporium.contracts.events import EVENTS_LEVEL
-from emporium.contracts.failures import Unavailable
-from emporium.contracts.order_requests import RecordSales, SalesRecorded
+from emporium.contracts._messages.catalog_requests import LedgerRecord, Sale
+from emporium.contracts._messages.events import EVENTS_LEVEL
+from emporium.contracts._messages.failures import Unavailable
+from emporium.contracts._messages.ledger_rows import RecordRows
+from emporium.contracts._messages.order_requests import RecordSales, SalesRecorded
 from emporium.ledger._received_rows import ReceivedRow, required_level, rows_in
 from emporium.ledger.checkpoints import Checkpoints
 from emporium.ledger.columns import rows_of, section

@@ -11,8 +11,10 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from emporium.contracts._order_selection import SelectOrders
-from emporium.contracts._reports import (
+from emporium.contracts._messages.catalog_requests import LedgerLength
+from emporium.contracts._messages.order_requests import OrderMissing
+from emporium.contracts._messages.order_selection import SelectOrders
+from emporium.contracts._messages.reports import (
     ListNewest,
     ListOrdersAt,
     OrderHistory,
@@ -21,16 +23,14 @@ from emporium.contracts._reports import (
     ReadSales,
     SalesReport,
 )
-from emporium.contracts.catalog_requests import LedgerLength
-from emporium.contracts.limits import LOCAL, level_problem, text_problem
-from emporium.contracts.order_requests import OrderMissing
-from emporium.contracts.shop_requests import (
+from emporium.contracts._messages.shop_requests import (
     AwaitFeed,
     CursorInvalid,
     ListOrders,
     OrderList,
     ReadFeed,
 )
+from emporium.contracts._rules.limits import LOCAL, level_problem, text_problem
 from emporium.ledger._item_creations import ItemCreations
 from emporium.ledger._order_scan import OrderScan
 from emporium.ledger._sales_tally import SalesTally

@@ -19,38 +19,38 @@ from typing import Final
 
 from msgspec import Struct, field
 
-from emporium.contracts import shop_limits
-from emporium.contracts._bugs import REQUEST_FAILED
-from emporium.contracts._missing_orders import ORDERS_MISSING
-from emporium.contracts._plain_purchases import relayed
-from emporium.contracts._retries import may_hide_success
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.bugs import REQUEST_FAILED
+from emporium.contracts._messages.catalog_requests import (
     LedgerRecord,
     TakeConflict,
     TakeDecided,
     TakeFenced,
     TakeRefused,
 )
-from emporium.contracts.failures import (
+from emporium.contracts._messages.failures import (
     Malformed,
     NotLeader,
     OutcomeUnknown,
     Overloaded,
     Unavailable,
 )
-from emporium.contracts.limits import DEADLINE, EPOCH, GROUP, TAKE_LIFE_MS
-from emporium.contracts.order_requests import (
+from emporium.contracts._messages.missing_orders import ORDERS_MISSING
+from emporium.contracts._messages.order_requests import (
     OrderMissing,
     Purchase,
     PurchaseConflict,
 )
-from emporium.contracts.shop_requests import (
+from emporium.contracts._messages.shop_requests import (
     OrderResult,
     PlaceOrder,
     Rejection,
     SettleOrder,
     SubmitOrder,
 )
+from emporium.contracts._rules import shop_limits
+from emporium.contracts._rules.limits import DEADLINE, EPOCH, GROUP, TAKE_LIFE_MS
+from emporium.contracts._rules.plain_purchases import relayed
+from emporium.contracts._rules.retries import may_hide_success
 from emporium.node.node import Context
 from emporium.node.pending_requests import (
     CorrelationId,

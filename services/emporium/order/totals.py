@@ -8,10 +8,10 @@ from typing import Any, Final
 
 from msgspec import Struct
 
-from emporium.contracts._transitions import stock_effect
-from emporium.contracts.audit_requests import MAX_SUMMARY_ROWS, TotalsAt
-from emporium.contracts.catalog_requests import LedgerRecord
-from emporium.contracts.events import OrderChange, _ExpiredBatch
+from emporium.contracts._messages.audit_requests import MAX_SUMMARY_ROWS, TotalsAt
+from emporium.contracts._messages.catalog_requests import LedgerRecord
+from emporium.contracts._messages.events import OrderChange, _ExpiredBatch
+from emporium.contracts._rules.transitions import stock_effect
 from emporium.ledger.columns import Columns
 from emporium.ledger.records import change_of
 from emporium.ledger.totals_digest import add_totals

@@ -6,7 +6,7 @@ from functools import partial
 
 from flask import Flask
 
-from emporium.contracts.audit_requests import CopyDigest
+from emporium.contracts._messages.audit_requests import CopyDigest
 from emporium.contracts.edition import Edition
 from emporium.node.app import create_app, dependencies_of
 from emporium.node.replica import build_replica

@@ -9,7 +9,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final
 
-from emporium.contracts._price_decimals import MAX_DECIMALS
+from emporium.contracts._rules.price_decimals import MAX_DECIMALS
 from emporium.ops._paths import exists
 from emporium.ops.errors import JournalError, SettingsError
 from emporium.ops.files import RESTORE, replace_file

@@ -8,7 +8,7 @@ import typing
 from random import Random
 from typing import Any
 
-from emporium.contracts import catalog_requests, order_requests
+from emporium.contracts._messages import catalog_requests, order_requests
 from emporium.replication import messages, wire
 
 KINDS = [

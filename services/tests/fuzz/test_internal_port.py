@@ -17,7 +17,7 @@ from random import Random
 
 import pytest
 
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     ChangeItem,
     ForwardChange,
     RegisterOrders,

@@ -24,7 +24,7 @@ from emporium.admin._backup.object_store import StorageError, open_target
 from emporium.cli._shared.console import Console
 from emporium.cli.main import build_parser, main
 from emporium.client.addresses import direct_request
-from emporium.contracts._archive import ROWS_PATH
+from emporium.contracts._messages.archive import ROWS_PATH
 from emporium.lab.cluster.local import LocalCluster, temporary_plan
 from emporium.local import processes
 from emporium.local.errors import LocalError

@@ -13,12 +13,12 @@ from emporium.catalog._items import item_writes
 from emporium.catalog._items.capacity import Capacity
 from emporium.catalog._items.figures import figures_of
 from emporium.cli import main as cli
-from emporium.contracts import shop_requests as shop
-from emporium.contracts._extended import attributes_of, later_of
-from emporium.contracts._housekeeping import ExpireBatch
-from emporium.contracts._used_items import uses_of
-from emporium.contracts.catalog_requests import Register, RegisterOrders, TakeConflict
-from emporium.contracts.events import RELEASED
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.catalog_requests import Register, RegisterOrders, TakeConflict
+from emporium.contracts._messages.events import RELEASED
+from emporium.contracts._messages.housekeeping import ExpireBatch
+from emporium.contracts._rules.extended import attributes_of, later_of
+from emporium.contracts._rules.used_items import uses_of
 from emporium.ledger import event_keys
 from emporium.local.folder import StoreFolder, read_store
 from emporium.replication import wire

@@ -9,8 +9,8 @@ from msgspec.structs import replace
 from emporium.admin import backup_job
 from emporium.admin._backup.store_backup import read_store_backup
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._bugs import EntryFailed
-from emporium.contracts._stopped_groups import StoppedGroups
+from emporium.contracts._health.stopped_groups import StoppedGroups
+from emporium.contracts._messages.bugs import EntryFailed
 from emporium.local.folder import StoreFolder
 from emporium.order.state_machine import OrderState
 from tests.support.apply_bug.sitecustomize import with_bug

@@ -5,15 +5,15 @@ import re
 
 import pytest
 
-from emporium.contracts import shop_requests as shop
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.catalog_requests import (
     OrdersRegistered,
     Register,
     RegisterOrders,
     StockTaken,
     TakeConflict,
 )
-from emporium.contracts.events import BASELINE, ItemBatch, ItemState
+from emporium.contracts._messages.events import BASELINE, ItemBatch, ItemState
 from emporium.ledger.event_feed import read_feed
 from emporium.local.folder import NOT_PULLED, StoreFolder
 from emporium.replication import wire

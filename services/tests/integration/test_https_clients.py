@@ -13,7 +13,7 @@ from emporium.admin import smoke, upgrade
 from emporium.admin._backup.store_backup import portable_settings
 from emporium.admin._public_ports import PublicPorts
 from emporium.cli.main import main
-from emporium.contracts._archive import ROWS_PATH
+from emporium.contracts._messages.archive import ROWS_PATH
 from emporium.lab.workload import customer_job
 from emporium.local import ports
 from emporium.local.folder import StoreFolder

@@ -16,8 +16,8 @@ from emporium.admin._backup.store_backup import read_store_backup
 from emporium.admin._recovery import force_new
 from emporium.cli._up.arguments import requested_store
 from emporium.cli.main import build_parser, main
-from emporium.contracts.catalog_requests import OrdersRegistered, Register, RegisterOrders
-from emporium.contracts.shop_requests import SettleOrder
+from emporium.contracts._messages.catalog_requests import OrdersRegistered, Register, RegisterOrders
+from emporium.contracts._messages.shop_requests import SettleOrder
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_store
 from emporium.ops.files import CONFLICT, JOURNAL

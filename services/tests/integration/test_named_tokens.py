@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 import requests
 
-from emporium.contracts._archive import ROWS_PATH
+from emporium.contracts._messages.archive import ROWS_PATH
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.readiness import status_of, wait_until_answers
 from emporium.ops.config._token_files import archive_token

@@ -14,7 +14,7 @@ from emporium.admin import smoke
 from emporium.cli._up.settings import record_settings
 from emporium.cli.main import main
 from emporium.client.addresses import direct_request
-from emporium.contracts._archive import ROWS_PATH
+from emporium.contracts._messages.archive import ROWS_PATH
 from emporium.editions import find_edition
 from emporium.http._web.feeds import LOOKING_MS
 from emporium.lab.cluster.local import LocalCluster

@@ -16,7 +16,7 @@ import pytest
 
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     ChangeItem,
     FindOutcome,
     ItemChanged,

@@ -21,7 +21,7 @@ def trial(tmp_path_factory):
     copy = tmp_path_factory.mktemp("trial")
     shutil.copytree(SERVICES / "emporium", copy / "emporium")
     (copy / "tests").symlink_to(SERVICES / "tests")
-    declaration = copy / "emporium/contracts/_attributes.py"
+    declaration = copy / "emporium/contracts/_rules/attributes.py"
     text = declaration.read_text()
     for lines, following in ((ITEM_LINES, "class OrderAttr"), (ORDER_LINES, "EDIT_ATTRIBUTES:")):
         text = text.replace(f"\n\n\n{following}", f"{lines}\n\n{following}", 1)

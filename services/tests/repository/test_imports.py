@@ -9,7 +9,7 @@ import pytest
 
 from emporium.compat.aliases import MODULES
 from emporium.compat.renames import NAMES
-from emporium.contracts.events import Part
+from emporium.contracts._messages.events import Part
 from emporium.replication.wire import Record
 from tests.support import repository
 from tests.support.repository import modules, package_modules, refuse, shown

@@ -7,8 +7,7 @@ from typing import TYPE_CHECKING, Any
 from msgspec.structs import replace
 
 from emporium.client.orders import BUY, READ, RESTOCK, SELL
-from emporium.contracts._plain_purchases import as_cart
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     ChangeItem,
     ItemChanged,
     ItemFound,
@@ -16,7 +15,7 @@ from emporium.contracts.catalog_requests import (
     ItemView,
     Sale,
 )
-from emporium.contracts.order_requests import (
+from emporium.contracts._messages.order_requests import (
     OrderFound,
     OrderMissing,
     OrderRecorded,
@@ -25,7 +24,8 @@ from emporium.contracts.order_requests import (
     PurchaseFound,
     PurchaseRefused,
 )
-from emporium.contracts.shop_requests import OrderResult, PlaceOrder, Rejection
+from emporium.contracts._messages.shop_requests import OrderResult, PlaceOrder, Rejection
+from emporium.contracts._rules.plain_purchases import as_cart
 from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation
 from emporium.ops.errors import EmporiumError
 from tests.simulation.frontend import Frontend

@@ -5,11 +5,17 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from emporium.contracts import shop_requests as shop
-from emporium.contracts._extended import batch_of, editing, later_of, with_item_values, with_later
-from emporium.contracts._offers import Offers, ReadOffers
-from emporium.contracts.catalog_requests import Order
-from emporium.contracts.events import CANCELLED, CONFIRMED, HELD
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.catalog_requests import Order
+from emporium.contracts._messages.events import CANCELLED, CONFIRMED, HELD
+from emporium.contracts._messages.offers import Offers, ReadOffers
+from emporium.contracts._rules.extended import (
+    batch_of,
+    editing,
+    later_of,
+    with_item_values,
+    with_later,
+)
 from emporium.frontend.api._availability import availability
 from tests.simulation.clock import WALL_START_MS
 from tests.simulation.shoppers import ACTIONS, CUSTOMERS, PROBED_ITEM, Shopper

@@ -6,10 +6,10 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Protocol
 
-from emporium.contracts import shop_requests as shop
-from emporium.contracts._offers import ReadOffers
-from emporium.contracts.cache_requests import item_key, topic_key
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._health.leaders import NO_REPLICA
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.cache_requests import item_key, topic_key
+from emporium.contracts._messages.catalog_requests import (
     ChangeItem,
     ItemChanged,
     ItemFound,
@@ -21,8 +21,8 @@ from emporium.contracts.catalog_requests import (
     TakeConflict,
     TakeRefused,
 )
-from emporium.contracts.leaders import NO_REPLICA
-from emporium.contracts.order_requests import (
+from emporium.contracts._messages.offers import ReadOffers
+from emporium.contracts._messages.order_requests import (
     FindPurchase,
     OrderFound,
     OrderMissing,

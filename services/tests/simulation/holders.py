@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from emporium.contracts._offers import Offers, ReadOffers, cached_offers
-from emporium.contracts.catalog_requests import ItemFound, ItemList
-from emporium.contracts.leaders import NO_REPLICA
+from emporium.contracts._health.leaders import NO_REPLICA
+from emporium.contracts._messages.catalog_requests import ItemFound, ItemList
+from emporium.contracts._messages.offers import Offers, ReadOffers, cached_offers
 from emporium.frontend.routing._sale_clock import SaleClock
 from emporium.frontend.routing.view import ClusterChange, ClusterView
 from emporium.leases.holder import LeaseHolder

@@ -10,8 +10,8 @@ from msgspec import structs
 
 from emporium.catalog import state_machine
 from emporium.catalog.service import CatalogService
-from emporium.contracts.catalog_requests import TakeRefused
-from emporium.contracts.shop_requests import Rejection
+from emporium.contracts._messages.catalog_requests import TakeRefused
+from emporium.contracts._messages.shop_requests import Rejection
 from emporium.frontend.routing.tries import Tries
 from emporium.leases.holder import LeaseHolder
 from emporium.leases.manager import LeaseManager

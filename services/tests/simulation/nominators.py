@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections import deque
 from typing import TYPE_CHECKING
 
-from emporium.contracts.leaders import NO_REPLICA
+from emporium.contracts._health.leaders import NO_REPLICA
 from emporium.frontend.routing.picker import Picker
 from emporium.replication import effects as fx
 from emporium.replication.messages import Nominate

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from emporium.catalog._replica.earlier_levels import EarlierLevels
 from emporium.catalog._replica.ledger_feed import LedgerFeed
-from emporium.contracts.catalog_requests import FollowLedger
+from emporium.contracts._messages.catalog_requests import FollowLedger
 from emporium.node.pending_requests import HeldReply, Steps
 from emporium.order.lookups import OrderLookups
 from tests.simulation.planting import Plant

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from random import Random
 
 from emporium.catalog._items.restocker import RestockPlan
-from emporium.contracts.events import EVENTS_LEVEL
+from emporium.contracts._messages.events import EVENTS_LEVEL
 from emporium.order.known_orders import answers_when_sold
 from emporium.replication import levels
 

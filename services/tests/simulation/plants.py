@@ -13,8 +13,8 @@ from msgspec.structs import replace
 
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.catalog_requests import OUT_OF_STOCK
-from emporium.contracts.shop_requests import Rejection
+from emporium.contracts._messages.catalog_requests import OUT_OF_STOCK
+from emporium.contracts._messages.shop_requests import Rejection
 from emporium.leases.holder import LeaseHolder
 from emporium.leases.manager import LeaseManager
 from emporium.node.node import Node

@@ -17,7 +17,7 @@ from msgspec import structs
 from emporium.catalog._idempotency.refusals import COST_BYTES
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.failures import Overloaded
+from emporium.contracts._messages.failures import Overloaded
 from emporium.leases.manager import LeaseManager
 from emporium.net._audience import needs_heartbeat
 from emporium.node.driver import REPEATING_TIMEOUTS

@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
 BOOTSTRAP_MS = 60.0
 SMALL_LIMITS = {
-    "emporium.contracts.shop_limits.MAX_OPEN_HOLDS": 4,
+    "emporium.contracts._rules.shop_limits.MAX_OPEN_HOLDS": 4,
     "emporium.catalog._orders.expirer._ENTRY_LINES": 2,
     "emporium.catalog._orders.holds.PAGE_ORDERS": 4,
     "emporium.catalog._items.item_writes.ROW_CHARACTERS": 1,

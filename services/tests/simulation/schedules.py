@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, cast
 
-from emporium.contracts.order_requests import Purchase
+from emporium.contracts._messages.order_requests import Purchase
 from emporium.frontend.routing.view import ClusterView
 from emporium.replication import effects as fx
 from emporium.replication import messages as m

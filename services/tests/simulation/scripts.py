@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, cast
 
-from emporium.contracts.order_requests import Purchase
+from emporium.contracts._messages.order_requests import Purchase
 from emporium.frontend.routing.view import ClusterView, ObservedLeader
 from emporium.replication import effects as fx
 from emporium.replication import messages as m

@@ -16,17 +16,17 @@ from emporium.catalog._orders.expirer import Expirer
 from emporium.catalog._orders.ordering import Ordering
 from emporium.catalog._replica import ledger_feed
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._extended import later_of
-from emporium.contracts._used_items import as_ordered
-from emporium.contracts.catalog_requests import OUT_OF_STOCK
-from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED, HELD
-from emporium.contracts.shop_requests import (
+from emporium.contracts._messages.catalog_requests import OUT_OF_STOCK
+from emporium.contracts._messages.events import CANCELLED, CONFIRMED, EXPIRED, HELD
+from emporium.contracts._messages.shop_requests import (
     FeedPage,
     ListOrders,
     OrderResult,
     PlaceOrder,
     SettleOrder,
 )
+from emporium.contracts._rules.extended import later_of
+from emporium.contracts._rules.used_items import as_ordered
 from emporium.ledger import event_feed
 from emporium.ledger.order_book import OrderBook
 from emporium.ledger.records import caused_by, order_of

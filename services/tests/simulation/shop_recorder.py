@@ -6,13 +6,20 @@ import dataclasses
 
 from msgspec import structs
 
-from emporium.contracts import catalog_requests as catalog
-from emporium.contracts import order_requests as orders
-from emporium.contracts import shop_requests as shop
-from emporium.contracts._extended import extended, extension, later_of
-from emporium.contracts._offers import Offers, ReadOffers
-from emporium.contracts._used_items import as_ordered, used_lines
-from emporium.contracts.events import CHANGED, CONFIRMED, EXPIRED, HELD, ItemBatch, ItemState
+from emporium.contracts._messages import catalog_requests as catalog
+from emporium.contracts._messages import order_requests as orders
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.events import (
+    CHANGED,
+    CONFIRMED,
+    EXPIRED,
+    HELD,
+    ItemBatch,
+    ItemState,
+)
+from emporium.contracts._messages.offers import Offers, ReadOffers
+from emporium.contracts._rules.extended import extended, extension, later_of
+from emporium.contracts._rules.used_items import as_ordered, used_lines
 from emporium.frontend.api._availability import availability
 from emporium.lab.checkers.shop_history import (
     Call,

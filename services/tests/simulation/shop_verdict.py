@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from emporium.contracts import shop_limits
-from emporium.contracts._extended import attributes_of
-from emporium.contracts.catalog_requests import BUY, QueryTopic
-from emporium.contracts.events import EXPIRED, ItemBatch
-from emporium.contracts.limits import LINEARIZABLE
-from emporium.contracts.shop_requests import ListOrders, ReadFeed
+from emporium.contracts._messages.catalog_requests import BUY, QueryTopic
+from emporium.contracts._messages.events import EXPIRED, ItemBatch
+from emporium.contracts._messages.shop_requests import ListOrders, ReadFeed
+from emporium.contracts._rules import shop_limits
+from emporium.contracts._rules.extended import attributes_of
+from emporium.contracts._rules.limits import LINEARIZABLE
 from emporium.lab.checkers import shop
 from emporium.lab.checkers.shop_history import Event, Page, SeenOrder
 from emporium.lab.checkers.shop_model import ShopModel

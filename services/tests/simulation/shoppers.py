@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from emporium.contracts import shop_requests as shop
-from emporium.contracts.catalog_requests import ItemFound, ItemList
-from emporium.contracts.events import CANCELLED, CONFIRMED, HELD, ItemState
-from emporium.contracts.limits import LINEARIZABLE
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.catalog_requests import ItemFound, ItemList
+from emporium.contracts._messages.events import CANCELLED, CONFIRMED, HELD, ItemState
+from emporium.contracts._rules.limits import LINEARIZABLE
 from emporium.ops.errors import EmporiumError, FeatureNotEnabled
 from tests.simulation.clients import PATIENCE, TOPICS, TRIES, Client
 from tests.simulation.plan import FIRST_PRICE, ITEMS

@@ -4,7 +4,7 @@ holds but no sale windows."""
 import pytest
 
 from emporium.catalog._replica import clock_reset
-from emporium.contracts._clock import ResetClock
+from emporium.contracts._messages.clock import ResetClock
 from emporium.replication import levels
 from tests.simulation import verdict, watch
 from tests.simulation.plan import base_plan_of

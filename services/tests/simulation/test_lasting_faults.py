@@ -4,8 +4,8 @@ import itertools
 
 import pytest
 
-from emporium.contracts import shop_requests as shop
-from emporium.contracts.catalog_requests import ItemFound
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.catalog_requests import ItemFound
 from emporium.replication.messages import ChooseLeader
 from tests.simulation.plan import MODES
 from tests.simulation.small_shop import Shop

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 from emporium.admin._inspect.digests import AutomaticRestock, Digest
 from emporium.admin._inspect.findings import Finding
 from emporium.client.orders import Line, Order
-from emporium.contracts._used_items import used_lines
-from emporium.contracts.catalog_requests import Sale
-from emporium.contracts.events import HELD
-from emporium.contracts.order_requests import OrderRecorded, Purchase, PurchaseRefused
+from emporium.contracts._messages.catalog_requests import Sale
+from emporium.contracts._messages.events import HELD
+from emporium.contracts._messages.order_requests import OrderRecorded, Purchase, PurchaseRefused
+from emporium.contracts._rules.used_items import used_lines
 from emporium.lab.checkers import conservation, linearizability
 from emporium.ledger.order_book import OrderBook
 from emporium.ledger.records import order_change_of, order_of

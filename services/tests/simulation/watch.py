@@ -23,8 +23,8 @@ import math
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from emporium.contracts.catalog_requests import LedgerMismatch, TakeDecided, TakeFenced
-from emporium.contracts.failures import Overloaded
+from emporium.contracts._messages.catalog_requests import LedgerMismatch, TakeDecided, TakeFenced
+from emporium.contracts._messages.failures import Overloaded
 from emporium.replication import effects as fx
 from emporium.replication import messages as m
 from emporium.replication.settings import DRIFT

@@ -7,9 +7,9 @@ from emporium.admin._archive.bases import Retention
 from emporium.admin._archive.restore import read_archive
 from emporium.catalog._replica.archive_feed import page_of
 from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.contracts import shop_requests as shop
-from emporium.contracts._archive import ReadRows, StoreInfo
-from emporium.contracts._clock import ShiftClock
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.archive import ReadRows, StoreInfo
+from emporium.contracts._messages.clock import ShiftClock
 from emporium.contracts.activity import InitialItem
 from emporium.replication import levels, wire
 from emporium.storage.row_table import RowsOfFile

@@ -2,11 +2,11 @@
 
 from msgspec.structs import asdict, replace
 
-from emporium.contracts import _reports as reports
-from emporium.contracts import shop_requests as shop
-from emporium.contracts._offers import ReadOffers, offers_of
-from emporium.contracts.catalog_requests import ItemDetails, ItemFound, Order
-from emporium.contracts.events import EVENTS_LEVEL, Line
+from emporium.contracts._messages import reports
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.catalog_requests import ItemDetails, ItemFound, Order
+from emporium.contracts._messages.events import EVENTS_LEVEL, Line
+from emporium.contracts._messages.offers import ReadOffers, offers_of
 from emporium.replication.messages import LevelHeartbeat
 from tests.support.fake_store import STAMP, FakeStore
 from tests.support.fakes import heartbeat

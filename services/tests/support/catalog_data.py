@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     BUY,
     Change,
     ChangeItem,

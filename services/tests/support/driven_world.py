@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from emporium.contracts.catalog_requests import QueryItem
+from emporium.contracts._messages.catalog_requests import QueryItem
 from emporium.net.connection_manager import Done
 from emporium.net.faults import FaultTable
 from emporium.node.driver import DEFAULTS, Driver, DriverSettings

@@ -8,9 +8,9 @@ from typing import Any
 
 from werkzeug import Request, Response
 
-from emporium.contracts.cache_requests import LookupCache, SearchCache, item_key
-from emporium.contracts.catalog_requests import ChangeItem, QueryItem, QueryTopic
-from emporium.contracts.order_requests import OrderRecorded, PurchaseRefused
+from emporium.contracts._messages.cache_requests import LookupCache, SearchCache, item_key
+from emporium.contracts._messages.catalog_requests import ChangeItem, QueryItem, QueryTopic
+from emporium.contracts._messages.order_requests import OrderRecorded, PurchaseRefused
 from emporium.editions.bookstore.routes_common import book
 from emporium.frontend.routing.copies import CachedAnswer, FoundCopy
 from emporium.lab.cluster import port as cluster

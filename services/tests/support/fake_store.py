@@ -16,11 +16,14 @@ from collections.abc import Iterable
 
 from msgspec.structs import replace
 
-from emporium.contracts._extended import LevelProbe
-from emporium.contracts._offers import ReadOffers
-from emporium.contracts._reports import ListNewest, ReadFigures, ReadHistory, ReadSales
-from emporium.contracts.cache_requests import CacheMiss, LookupCache, PutCache, SearchCache, Stored
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.cache_requests import (
+    CacheMiss,
+    LookupCache,
+    PutCache,
+    SearchCache,
+    Stored,
+)
+from emporium.contracts._messages.catalog_requests import (
     AskDigest,
     AskLedgerLength,
     ChangeItem,
@@ -37,9 +40,10 @@ from emporium.contracts.catalog_requests import (
     TakeConflict,
     TakeRefused,
 )
-from emporium.contracts.failures import LevelTooLow, Malformed
-from emporium.contracts.fault_requests import ChangeFaults, FaultsInForce
-from emporium.contracts.order_requests import (
+from emporium.contracts._messages.failures import LevelTooLow, Malformed
+from emporium.contracts._messages.fault_requests import ChangeFaults, FaultsInForce
+from emporium.contracts._messages.offers import ReadOffers
+from emporium.contracts._messages.order_requests import (
     AskOrderDigest,
     FindPurchase,
     OrderDigest,
@@ -54,7 +58,9 @@ from emporium.contracts.order_requests import (
     PurchaseRefused,
     ReadOrder,
 )
-from emporium.contracts.shop_requests import ShopRecord
+from emporium.contracts._messages.reports import ListNewest, ReadFigures, ReadHistory, ReadSales
+from emporium.contracts._messages.shop_requests import ShopRecord
+from emporium.contracts._rules.extended import LevelProbe
 from emporium.replication.messages import (
     NOT_READY,
     ChangeRefused,

@@ -6,8 +6,8 @@ import json
 
 from emporium.admin._backup.store_backup import StoreBackup
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.catalog_requests import BUY, Sale
-from emporium.contracts.order_requests import RecordSales
+from emporium.contracts._messages.catalog_requests import BUY, Sale
+from emporium.contracts._messages.order_requests import RecordSales
 from emporium.ledger.sales import next_chain, row_for_new_group
 from emporium.order.state_machine import OrderState
 from emporium.replication import wire

@@ -8,8 +8,7 @@ from typing import Any
 import pytest
 from msgspec.structs import astuple, replace
 
-from emporium.contracts._plain_purchases import as_cart
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     BUY,
     LedgerPart,
     OrdersRegistered,
@@ -21,8 +20,14 @@ from emporium.contracts.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
-from emporium.contracts.order_requests import OrderRecorded, Purchase, PurchaseRefused
-from emporium.contracts.shop_requests import OrderResult, PlaceOrder, Rejection, SubmitOrder
+from emporium.contracts._messages.order_requests import OrderRecorded, Purchase, PurchaseRefused
+from emporium.contracts._messages.shop_requests import (
+    OrderResult,
+    PlaceOrder,
+    Rejection,
+    SubmitOrder,
+)
+from emporium.contracts._rules.plain_purchases import as_cart
 from emporium.ledger.records import order_of
 from emporium.order.service import OrderService
 from emporium.order.state_machine import OrderState

@@ -1,10 +1,10 @@
 """A catalog at feature level 3 and an order state that copies its ledger, without any process."""
 
 from emporium.catalog.state_machine import data_set
-from emporium.contracts import shop_requests as shop
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.events import EVENTS_LEVEL
+from emporium.contracts._messages.order_requests import RecordSales
 from emporium.contracts.activity import InitialItem
-from emporium.contracts.events import EVENTS_LEVEL
-from emporium.contracts.order_requests import RecordSales
 from emporium.order.state_machine import OrderState
 from emporium.replication import wire
 from emporium.replication.messages import SetLevel

@@ -6,10 +6,10 @@ import json
 from collections.abc import Sequence
 
 from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.contracts import shop_requests as shop
-from emporium.contracts.catalog_requests import Register, RegisterOrders
-from emporium.contracts.events import EVENTS_LEVEL, ItemState
-from emporium.contracts.order_requests import RecordSales
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.catalog_requests import Register, RegisterOrders
+from emporium.contracts._messages.events import EVENTS_LEVEL, ItemState
+from emporium.contracts._messages.order_requests import RecordSales
 from emporium.local.folder import StoreFolder, write_json
 from emporium.ops.files import JOURNAL
 from emporium.replication import levels, wire

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from emporium.admin._inspect.replay import read_log, replay
 from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     Register,
     RegisterOrders,
     Sale,
@@ -18,7 +18,7 @@ from emporium.contracts.catalog_requests import (
     Take,
     TakeStock,
 )
-from emporium.contracts.order_requests import RecordSales
+from emporium.contracts._messages.order_requests import RecordSales
 from emporium.editions import find_edition
 from emporium.local.folder import StoreFolder, write_json
 from emporium.ops.files import JOURNAL

@@ -12,8 +12,8 @@ import pytest
 from emporium import Client, RejectedError
 from emporium.admin._inspect.replay import read_log
 from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.contracts._attributes import OrderAttributes
-from emporium.contracts._extended import extended
+from emporium.contracts._rules.attributes import OrderAttributes
+from emporium.contracts._rules.extended import extended
 from emporium.editions.files import FileError, items_as_lines, parse_items
 from emporium.frontend.api.order_access import Viewer
 from emporium.http._web.access import Scope

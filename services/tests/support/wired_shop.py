@@ -4,7 +4,7 @@ from itertools import count
 
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.contracts import shop_requests as shop
+from emporium.contracts._messages import shop_requests as shop
 from emporium.contracts.activity import InitialItem
 from emporium.order.service import OrderService
 from emporium.order.state_machine import OrderState

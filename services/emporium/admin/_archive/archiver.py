@@ -22,10 +22,10 @@ from emporium.admin._archive.proofs import proofs_before
 from emporium.admin._archive.source import NoLeader, OtherHistory, Source, next_object, read_after
 from emporium.admin._archive.target_check import check_target
 from emporium.admin._backup.object_store import Objects, StorageError
-from emporium.contracts._archive import LATE_S, MAX_PROBLEM, ROLLED_BACK, ReadRows, RowPage
-from emporium.contracts._attribute_kinds import time_text
-from emporium.contracts._missing_orders import PROCEDURE
-from emporium.contracts.events import EVENTS_LEVEL
+from emporium.contracts._messages.archive import LATE_S, MAX_PROBLEM, ROLLED_BACK, ReadRows, RowPage
+from emporium.contracts._messages.events import EVENTS_LEVEL
+from emporium.contracts._messages.missing_orders import PROCEDURE
+from emporium.contracts._rules.attribute_kinds import time_text
 from emporium.ledger.sales import orders_in
 from emporium.local.errors import LocalError
 from emporium.ops.terminal import plural

@@ -5,7 +5,7 @@ from __future__ import annotations
 from emporium.admin._archive.layout import Header, History, Say
 from emporium.admin._archive.markers import find_end
 from emporium.admin._backup.object_store import Objects
-from emporium.contracts._attribute_kinds import time_text
+from emporium.contracts._rules.attribute_kinds import time_text
 from emporium.local.errors import LocalError
 from emporium.ops.config._archive_target import is_url
 from emporium.ops.terminal import plural

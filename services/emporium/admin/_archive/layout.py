@@ -26,7 +26,7 @@ import msgspec
 
 from emporium.admin._backup.object_store import CONNECTIONS, Objects, StorageError
 from emporium.admin._inspect.replay import UnsupportedState
-from emporium.contracts._archive import StoreInfo
+from emporium.contracts._messages.archive import StoreInfo
 from emporium.ledger.sales import Ledger, chain_of, decode_row
 from emporium.local.errors import LocalError
 from emporium.ops.config._archive_target import is_url

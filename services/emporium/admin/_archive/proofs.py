@@ -20,7 +20,7 @@ from emporium.admin._archive.layout import History, Say
 from emporium.admin._archive.markers import find_end
 from emporium.admin._backup.object_store import Objects, open_target
 from emporium.admin._inspect.quarantine import outline
-from emporium.contracts._missing_orders import ARCHIVE, PROCEDURE
+from emporium.contracts._messages.missing_orders import ARCHIVE, PROCEDURE
 from emporium.local.errors import LocalError
 from emporium.ops.errors import FatalError
 from emporium.replication._proofs import Proofs, RowProof

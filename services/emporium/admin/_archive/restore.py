@@ -24,9 +24,9 @@ from emporium.admin._inspect.replay import ReplayedState, UnsupportedState
 from emporium.admin._inspect.rules import cut_batch
 from emporium.admin._recovery.catalog_catch_up import catalog_from_baseline, catch_up, records
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._archive import StoreInfo
-from emporium.contracts._attribute_kinds import TimeKind, time_text
-from emporium.contracts.catalog_requests import LedgerRecord
+from emporium.contracts._messages.archive import StoreInfo
+from emporium.contracts._messages.catalog_requests import LedgerRecord
+from emporium.contracts._rules.attribute_kinds import TimeKind, time_text
 from emporium.contracts.roles import GROUPS
 from emporium.ledger.event_keys import BASELINE_END
 from emporium.ledger.records import continues

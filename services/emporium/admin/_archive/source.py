@@ -13,8 +13,8 @@ from msgspec.structs import asdict, replace
 from emporium.admin._archive.connections import HttpsConnections
 from emporium.admin._archive.layout import Header, History
 from emporium.admin._public_ports import PLAIN, PublicPorts
-from emporium.contracts._archive import MAX_PROBLEM, ROWS_PATH, ReadRows, RowPage
-from emporium.contracts.text import in_a_line
+from emporium.contracts._messages.archive import MAX_PROBLEM, ROWS_PATH, ReadRows, RowPage
+from emporium.contracts._rules.text import in_a_line
 from emporium.ledger.records import order_count
 from emporium.ledger.sales import decode_row, with_index
 from emporium.local._private_format import fenced

@@ -10,9 +10,15 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from emporium.contracts._extended import later_of
-from emporium.contracts.catalog_requests import LedgerRecord
-from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED, OrderChange, _ExpiredBatch
+from emporium.contracts._messages.catalog_requests import LedgerRecord
+from emporium.contracts._messages.events import (
+    CANCELLED,
+    CONFIRMED,
+    EXPIRED,
+    OrderChange,
+    _ExpiredBatch,
+)
+from emporium.contracts._rules.extended import later_of
 from emporium.ledger.records import change_of, order_count, places_order
 from emporium.ledger.sales import decode_rows
 from emporium.ops.terminal import plural

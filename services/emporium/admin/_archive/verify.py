@@ -15,7 +15,7 @@ from emporium.admin._backup.object_store import Objects, StorageError
 from emporium.admin._backup.store_backup import Progress
 from emporium.admin._inspect.findings import Finding
 from emporium.admin._inspect.rules import broken_rules
-from emporium.contracts._attribute_kinds import time_text
+from emporium.contracts._rules.attribute_kinds import time_text
 from emporium.local.errors import LocalError
 from emporium.ops.terminal import plural
 

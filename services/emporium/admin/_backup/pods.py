@@ -27,7 +27,7 @@ from typing import IO, Any, Final, Protocol
 from emporium.admin._backup import in_pod
 from emporium.admin._inspect import quarantine
 from emporium.admin._inspect.survey import PULLED
-from emporium.contracts._price_decimals import DEFAULT_DECIMALS, decimals_in, decimals_record
+from emporium.contracts._rules.price_decimals import DEFAULT_DECIMALS, decimals_in, decimals_record
 from emporium.contracts.edition import COURSE
 from emporium.contracts.roles import GROUPS
 from emporium.local._private_format import fenced, is_private

@@ -42,8 +42,8 @@ from emporium.admin._inspect.replay import (
 from emporium.admin._inspect.standalone import StandaloneFolder
 from emporium.admin._inspect.survey import GroupSurvey, remedy, survey_group
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._missing_orders import PROCEDURE, source_text
-from emporium.contracts._price_decimals import DEFAULT_DECIMALS, decimals_in, decimals_record
+from emporium.contracts._messages.missing_orders import PROCEDURE, source_text
+from emporium.contracts._rules.price_decimals import DEFAULT_DECIMALS, decimals_in, decimals_record
 from emporium.contracts.edition import COURSE
 from emporium.contracts.roles import GROUPS
 from emporium.editions import EditionError, find_edition

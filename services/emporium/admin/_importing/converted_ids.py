@@ -11,7 +11,7 @@ from itertools import combinations
 from typing import Final
 
 from emporium.client.catalog import ReadItem
-from emporium.contracts._spreadsheet import MONTHS, is_converted
+from emporium.contracts._rules.spreadsheet import MONTHS, is_converted
 from emporium.editions.item_files.ids import ids_of
 from emporium.ledger._item_export import by_hash, parse_record
 

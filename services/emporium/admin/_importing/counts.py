@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from emporium.admin._importing.converted_ids import ConvertedIds
 from emporium.client.catalog import ReadItem
-from emporium.contracts.text import in_a_line
+from emporium.contracts._rules.text import in_a_line
 from emporium.editions.item_files import _invalid_rows
 from emporium.editions.item_files._quantities import repeated_lines
 from emporium.editions.item_files.drafts import CellError, FileCell, ItemFile

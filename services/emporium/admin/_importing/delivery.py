@@ -18,8 +18,8 @@ from pathlib import Path
 from emporium.admin._importing.counts import UnknownIds, reject
 from emporium.admin._importing.import_plan import ImportPlan, ItemWrite
 from emporium.client.http_client import Client, ReadItem, RejectedError
-from emporium.contracts.catalog_requests import MOST_STOCK
-from emporium.contracts.limits import QUANTITY_LIMIT
+from emporium.contracts._messages.catalog_requests import MOST_STOCK
+from emporium.contracts._rules.limits import QUANTITY_LIMIT
 from emporium.editions.item_files.drafts import ItemFile
 from emporium.local.errors import LocalError
 

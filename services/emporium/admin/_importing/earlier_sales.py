@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from emporium.client._paths import path_to
 from emporium.client.http_client import Client, ReadItem, StoreError
-from emporium.contracts._attributes import OCCUPANCY_LEVEL
+from emporium.contracts._rules.attributes import OCCUPANCY_LEVEL
 
 DEDUCT: Final = "deduct_earlier_sales"
 _PAGE_ITEMS: Final = 25  # the limit of /v1/sales

@@ -10,11 +10,11 @@ from typing import Any, Final, NamedTuple
 from emporium.admin._importing.converted_ids import ConvertedIds
 from emporium.admin._importing.earlier_sales import deducted, is_room
 from emporium.client.catalog import ReadItem
-from emporium.contracts._attribute_kinds import json_values
-from emporium.contracts._attributes import ITEM_ATTRIBUTES
-from emporium.contracts._spreadsheet import is_converted
+from emporium.contracts._rules.attribute_kinds import json_values
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
+from emporium.contracts._rules.limits import ITEM_ID
+from emporium.contracts._rules.spreadsheet import is_converted
 from emporium.contracts.activity import InitialItem
-from emporium.contracts.limits import ITEM_ID
 from emporium.editions.item_files._draft import ExportCells
 from emporium.editions.item_files.amounts import readings
 from emporium.editions.item_files.drafts import ItemFile, ItemSource

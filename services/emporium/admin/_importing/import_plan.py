@@ -17,13 +17,17 @@ from emporium.admin._importing.rule_changes import CLOSES, rule_changes
 from emporium.admin._importing.writes import ImportPlan as ImportPlan  # noqa: PLC0414 - released
 from emporium.admin._importing.writes import ItemWrite as ItemWrite  # noqa: PLC0414 - released
 from emporium.client.catalog import ReadItem
-from emporium.contracts._attribute_kinds import json_values
-from emporium.contracts._attributes import ITEM_ATTRIBUTES, LATER_ITEM_ATTRIBUTES, ItemAttributes
-from emporium.contracts._extended import item_values
-from emporium.contracts._item_rules import first_problem
+from emporium.contracts._messages.catalog_requests import MOST_STOCK
+from emporium.contracts._rules.attribute_kinds import json_values
+from emporium.contracts._rules.attributes import (
+    ITEM_ATTRIBUTES,
+    LATER_ITEM_ATTRIBUTES,
+    ItemAttributes,
+)
+from emporium.contracts._rules.extended import item_values
+from emporium.contracts._rules.item_rules import first_problem
+from emporium.contracts._rules.shop_limits import MAX_ITEMS
 from emporium.contracts.activity import InitialItem
-from emporium.contracts.catalog_requests import MOST_STOCK
-from emporium.contracts.shop_limits import MAX_ITEMS
 from emporium.editions.item_files.columns import key_of
 from emporium.editions.item_files.drafts import MAX_LINES_SHOWN, ItemFile, ItemSource
 from emporium.editions.item_files.reader import NO_STOCK

@@ -7,8 +7,8 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from emporium.client.http_client import Client, ReadItem, StoreError
-from emporium.contracts._attributes import ITEM_ATTRIBUTES, ItemAttributes
-from emporium.contracts._still_selling import RULES, WINDOW, still_selling
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES, ItemAttributes
+from emporium.contracts._rules.still_selling import RULES, WINDOW, still_selling
 
 _KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES if each.name in RULES}
 

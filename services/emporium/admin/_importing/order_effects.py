@@ -11,7 +11,7 @@ from emporium.admin._importing.earlier_sales import DEDUCT, Forecast, deducted, 
 from emporium.admin._importing.edited_cells import Supply, Versions
 from emporium.admin._importing.writes import ImportPlan, ItemWrite, Returning
 from emporium.client.catalog import ReadItem
-from emporium.contracts.text import in_a_line
+from emporium.contracts._rules.text import in_a_line
 from emporium.editions.item_files import _invalid_rows
 from emporium.editions.item_files.drafts import MAX_LINES_SHOWN, ItemFile
 from emporium.local.errors import LocalError

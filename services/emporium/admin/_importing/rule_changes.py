@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
 from emporium.client.catalog import ReadItem
-from emporium.contracts._attribute_kinds import time_text
-from emporium.contracts._attributes import ITEM_ATTRIBUTES
+from emporium.contracts._rules.attribute_kinds import time_text
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
 
 CLOSES: Final = "the import closes a running sale"
 _OPENS: Final = "the import opens a sale"

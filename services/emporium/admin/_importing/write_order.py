@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 
 from emporium.admin._importing.writes import ItemWrite
-from emporium.contracts.shop_limits import MAX_EDITED_ITEMS
+from emporium.contracts._rules.shop_limits import MAX_EDITED_ITEMS
 from emporium.local.errors import LocalError
 
 Step = list[ItemWrite]

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from emporium.client.catalog import ReadItem
-from emporium.contracts.limits import QUANTITY_LIMIT
+from emporium.contracts._rules.limits import QUANTITY_LIMIT
 
 
 class ItemWrite(NamedTuple):

@@ -11,7 +11,7 @@ import msgspec
 import requests
 
 from emporium.client.addresses import base_url, direct_request
-from emporium.contracts.audit_requests import StateSummary
+from emporium.contracts._messages.audit_requests import StateSummary
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,7 +6,12 @@ import shlex
 from collections.abc import Sequence
 
 from emporium.admin._inspect.replay import ReplayedState, ReplicaLog
-from emporium.contracts._missing_orders import PROCEDURE, best_source, history_option, is_history
+from emporium.contracts._messages.missing_orders import (
+    PROCEDURE,
+    best_source,
+    history_option,
+    is_history,
+)
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.ops.errors import JournalError

@@ -6,8 +6,8 @@ from collections import Counter
 from collections.abc import Iterator
 
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._item_rules import first_problem
-from emporium.contracts._used_items import as_ordered
+from emporium.contracts._rules.item_rules import first_problem
+from emporium.contracts._rules.used_items import as_ordered
 from emporium.ledger._live_orders import live_changes
 
 

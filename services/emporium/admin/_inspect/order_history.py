@@ -9,13 +9,8 @@ from typing import Final, get_args
 
 import msgspec
 
-from emporium.contracts._attribute_kinds import Attribute, time_text
-from emporium.contracts._attributes import LATER_ORDER_ATTRIBUTES
-from emporium.contracts._extended import extension, later_of, order_values, with_later
-from emporium.contracts._used_items import as_ordered
-from emporium.contracts.catalog_requests import LedgerRecord, Order, Sale
-from emporium.contracts.csv_table import Table, csv_lines
-from emporium.contracts.events import (
+from emporium.contracts._messages.catalog_requests import LedgerRecord, Order, Sale
+from emporium.contracts._messages.events import (
     CANCELLED,
     CONFIRMED,
     EXPIRED,
@@ -25,7 +20,12 @@ from emporium.contracts.events import (
     OrderStatus,
     _ExpiredBatch,
 )
-from emporium.contracts.prices import format_price
+from emporium.contracts._rules.attribute_kinds import Attribute, time_text
+from emporium.contracts._rules.attributes import LATER_ORDER_ATTRIBUTES
+from emporium.contracts._rules.extended import extension, later_of, order_values, with_later
+from emporium.contracts._rules.prices import format_price
+from emporium.contracts._rules.used_items import as_ordered
+from emporium.contracts.csv_table import Table, csv_lines
 from emporium.ledger._row_pages import records_of
 from emporium.ledger.order_book import OrderBook
 from emporium.ledger.records import order_change_of, order_count, order_of, places_order

@@ -20,8 +20,8 @@ from functools import cached_property
 from pathlib import Path
 
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._bugs import PROCEDURE, EntryFailed
-from emporium.contracts.events import BASELINE, ItemBatch
+from emporium.contracts._messages.bugs import PROCEDURE, EntryFailed
+from emporium.contracts._messages.events import BASELINE, ItemBatch
 from emporium.ledger._row_pages import rows_for_new_group
 from emporium.ledger.json_text import BadState
 from emporium.ledger.records import change_of

@@ -14,9 +14,9 @@ from emporium.admin._inspect.occupancy import miscounted
 from emporium.catalog._items.inventory import Inventory, Item
 from emporium.catalog._items.item_writes import ROW_CHARACTERS
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES
-from emporium.contracts._item_rules import first_problem
-from emporium.contracts.events import BASELINE, ItemBatch
+from emporium.contracts._messages.events import BASELINE, ItemBatch
+from emporium.contracts._rules.attributes import NO_ITEM_ATTRIBUTES
+from emporium.contracts._rules.item_rules import first_problem
 from emporium.ledger.json_text import load_object
 from emporium.ledger.records import change_of, payload_bytes
 from emporium.ledger.sales import Ledger

@@ -14,8 +14,8 @@ from emporium.admin._inspect.replay import (
     reading,
     replay,
 )
-from emporium.contracts._ledger_rows import RecordRows
-from emporium.contracts.order_requests import RecordSales
+from emporium.contracts._messages.ledger_rows import RecordRows
+from emporium.contracts._messages.order_requests import RecordSales
 from emporium.ledger._received_rows import rows_in
 from emporium.order.state_machine import OrderState
 from emporium.replication import levels, unsupported

@@ -22,7 +22,7 @@ import msgspec
 
 from emporium.admin._inspect.histories import find_evidence
 from emporium.admin._inspect.replay import read_log, voters_at_end
-from emporium.contracts._price_decimals import DEFAULT_DECIMALS, decimals_record
+from emporium.contracts._rules.price_decimals import DEFAULT_DECIMALS, decimals_record
 from emporium.contracts.roles import GROUPS
 from emporium.editions import DEFAULT
 from emporium.local import modes

@@ -22,7 +22,7 @@ from emporium.admin._inspect.placed import is_placed
 from emporium.admin._inspect.replay import ReplicaLog, UnsupportedState, choose_log
 from emporium.admin._inspect.salvage import salvage
 from emporium.admin._inspect.standalone import StandaloneFolder
-from emporium.contracts._missing_orders import source_text
+from emporium.contracts._messages.missing_orders import source_text
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_json
 

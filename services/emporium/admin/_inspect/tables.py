@@ -24,9 +24,9 @@ from emporium.admin._inspect.replay import ReplayedState, read_log, reading
 from emporium.admin._inspect.salvage import salvage
 from emporium.catalog._items.inventory import details_of
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._extended import in_use
-from emporium.contracts._reports import ItemFigures
-from emporium.contracts._spreadsheet import is_converted
+from emporium.contracts._messages.reports import ItemFigures
+from emporium.contracts._rules.extended import in_use
+from emporium.contracts._rules.spreadsheet import is_converted
 from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import SHOP, Edition
 from emporium.ledger._item_export import BOM, RECORD_COLUMN, page_text

@@ -14,8 +14,8 @@ from emporium.admin._items.order_search import Progress, scan
 from emporium.client._paths import path_to
 from emporium.client.http_client import Client, Line, OrderOutcome, Refused, StoreError, Unknown
 from emporium.client.orders import BUY, Order, order_from
-from emporium.contracts.events import CANCELLED, CONFIRMED, HELD
-from emporium.contracts.shop_limits import MAX_HOLD_SECONDS
+from emporium.contracts._messages.events import CANCELLED, CONFIRMED, HELD
+from emporium.contracts._rules.shop_limits import MAX_HOLD_SECONDS
 
 DEADLINE_LEVEL: Final = 7
 """The feature level of `keep_deadline`."""

@@ -18,11 +18,8 @@ from emporium.catalog._items.inventory import Inventory
 from emporium.catalog._items.item_writes import ItemWrites
 from emporium.catalog._orders.stock import move_stock, return_stock
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._attributes import CAPACITY_LEVEL
-from emporium.contracts._extended import attributes_of, editing, item_values
-from emporium.contracts._level_preparation import counting_levels
-from emporium.contracts.catalog_requests import SELL, LedgerRecord, Sale
-from emporium.contracts.events import (
+from emporium.contracts._messages.catalog_requests import SELL, LedgerRecord, Sale
+from emporium.contracts._messages.events import (
     BASELINE,
     CREATED,
     EVENTS_LEVEL,
@@ -30,7 +27,10 @@ from emporium.contracts.events import (
     OrderChange,
     _ExpiredBatch,
 )
-from emporium.contracts.shop_requests import ItemEdit
+from emporium.contracts._messages.level_preparation import counting_levels
+from emporium.contracts._messages.shop_requests import ItemEdit
+from emporium.contracts._rules.attributes import CAPACITY_LEVEL
+from emporium.contracts._rules.extended import attributes_of, editing, item_values
 from emporium.ledger import event_keys
 from emporium.ledger._live_orders import UsedUnits
 from emporium.ledger._received_rows import required_level

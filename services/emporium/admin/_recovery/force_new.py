@@ -30,8 +30,8 @@ from emporium.admin._recovery.recovered_state import (
 from emporium.admin._recovery.survivors import Remains, defect, read_remains
 from emporium.admin._recovery.unmerged import find_unmerged
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._bugs import PROCEDURE
-from emporium.contracts._price_decimals import decimals_in
+from emporium.contracts._messages.bugs import PROCEDURE
+from emporium.contracts._rules.price_decimals import decimals_in
 from emporium.contracts.edition import COURSE
 from emporium.editions import EditionError, find_edition
 from emporium.local.errors import LocalError

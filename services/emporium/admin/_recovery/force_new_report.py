@@ -12,8 +12,8 @@ from emporium.admin._inspect.superseded import outdated_text
 from emporium.admin._recovery.force_new_plan import ForceNewPlan
 from emporium.admin._recovery.survivors import defect
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._missing_orders import is_history, source_text
-from emporium.contracts.events import EVENTS_LEVEL
+from emporium.contracts._messages.events import EVENTS_LEVEL
+from emporium.contracts._messages.missing_orders import is_history, source_text
 from emporium.ops.terminal import plural
 
 _COUNTED = {"catalog": "sale", "order": "order"}

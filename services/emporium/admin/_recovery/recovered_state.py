@@ -20,9 +20,9 @@ from emporium.admin._recovery.catalog_catch_up import catalog_from_baseline, cat
 from emporium.admin._recovery.survivors import LedgerCopy, Remains, Survivor, defect
 from emporium.catalog._items.inventory import BrokenInventory
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._ledger_rows import ROWS_LEVEL, RecordRows
-from emporium.contracts.events import EVENTS_LEVEL
-from emporium.contracts.order_requests import RecordSales
+from emporium.contracts._messages.events import EVENTS_LEVEL
+from emporium.contracts._messages.ledger_rows import ROWS_LEVEL, RecordRows
+from emporium.contracts._messages.order_requests import RecordSales
 from emporium.ledger._received_rows import required_level
 from emporium.ledger.sales import BrokenLedger, Ledger, chain_of
 from emporium.local.errors import LocalError

@@ -15,7 +15,7 @@ from emporium.admin._inspect.tables import write_orders
 from emporium.admin._recovery.catalog_catch_up import records
 from emporium.admin._recovery.recovered_state import contains
 from emporium.admin._recovery.survivors import LedgerCopy
-from emporium.contracts.events import OrderChange
+from emporium.contracts._messages.events import OrderChange
 from emporium.ledger.records import change_of
 from emporium.ledger.sales import Ledger
 from emporium.local.errors import LocalError

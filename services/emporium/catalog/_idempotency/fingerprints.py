@@ -12,10 +12,8 @@ from msgspec.structs import replace
 
 from emporium.catalog._idempotency.outcomes import Fingerprint
 from emporium.catalog._items.inventory import text_hash
-from emporium.contracts._extended import extension
-from emporium.contracts.catalog_requests import BUY, ChangeItem, TakeStock
-from emporium.contracts.shop_limits import summed
-from emporium.contracts.shop_requests import (
+from emporium.contracts._messages.catalog_requests import BUY, ChangeItem, TakeStock
+from emporium.contracts._messages.shop_requests import (
     ANY_PRICE,
     PRICE_CHANGED,
     CreateItems,
@@ -23,6 +21,8 @@ from emporium.contracts.shop_requests import (
     PlaceOrder,
     Rejection,
 )
+from emporium.contracts._rules.extended import extension
+from emporium.contracts._rules.shop_limits import summed
 from emporium.ledger.json_text import dump
 from emporium.ledger.sales import fingerprint
 

@@ -15,8 +15,13 @@ from typing import Any
 from emporium.catalog._idempotency.pages import pages
 from emporium.catalog._idempotency.refusals import KEEP_MS, MOST_AGED
 from emporium.catalog._items.inventory import add_hash, text_hash
-from emporium.contracts.catalog_requests import REASONS, ItemChanged, ItemMissing, TakeRefused
-from emporium.contracts.shop_requests import ALL_REASONS, Rejection
+from emporium.contracts._messages.catalog_requests import (
+    REASONS,
+    ItemChanged,
+    ItemMissing,
+    TakeRefused,
+)
+from emporium.contracts._messages.shop_requests import ALL_REASONS, Rejection
 from emporium.ledger.json_text import dump
 from emporium.replication import unsupported, wire
 from emporium.replication.state_machine import Section

@@ -10,8 +10,8 @@ from __future__ import annotations
 from typing import Final
 
 from emporium.catalog._idempotency.refusals import Refusals
-from emporium.contracts._housekeeping import LimitRejections
-from emporium.contracts.shop_requests import NOT_ON_SALE, TOO_EARLY, Rejection
+from emporium.contracts._messages.housekeeping import LimitRejections
+from emporium.contracts._messages.shop_requests import NOT_ON_SALE, TOO_EARLY, Rejection
 
 BRIEF_MS: Final = 60_000
 """In addition to the request timeout."""

@@ -24,8 +24,8 @@ from typing import Final
 
 from emporium.catalog._idempotency.pages import pages
 from emporium.catalog._items.inventory import add_hash
-from emporium.contracts.catalog_requests import REASONS
-from emporium.contracts.shop_requests import ALL_REASONS, Rejection
+from emporium.contracts._messages.catalog_requests import REASONS
+from emporium.contracts._messages.shop_requests import ALL_REASONS, Rejection
 from emporium.ledger.records import fingerprint_digest
 from emporium.replication import unsupported
 from emporium.replication.state_machine import Section

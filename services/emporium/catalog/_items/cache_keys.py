@@ -8,7 +8,7 @@ from itertools import filterfalse
 from operator import attrgetter
 
 from emporium.catalog._items.inventory import Item
-from emporium.contracts.cache_requests import LISTS, item_key, topic_key
+from emporium.contracts._messages.cache_requests import LISTS, item_key, topic_key
 
 _FEW_ITEMS = 4  # orders repeat such combinations, as of a ticket and its hall
 _id_and_topic = attrgetter("item", "topic")

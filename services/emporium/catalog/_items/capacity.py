@@ -20,12 +20,12 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 
 from emporium.catalog._items.inventory import Inventory, Item
-from emporium.contracts._attribute_kinds import MAX_USES
-from emporium.contracts._attributes import CAPACITY_LEVEL, OCCUPANCY_LEVEL
-from emporium.contracts._extended import editing
-from emporium.contracts._used_items import uses_of
-from emporium.contracts.events import OrderChange
-from emporium.contracts.shop_requests import ItemEdit
+from emporium.contracts._messages.events import OrderChange
+from emporium.contracts._messages.shop_requests import ItemEdit
+from emporium.contracts._rules.attribute_kinds import MAX_USES
+from emporium.contracts._rules.attributes import CAPACITY_LEVEL, OCCUPANCY_LEVEL
+from emporium.contracts._rules.extended import editing
+from emporium.contracts._rules.used_items import uses_of
 from emporium.ledger._live_orders import UsedUnits
 
 MAX_BALANCES: Final = 4 * MAX_USES

@@ -13,7 +13,7 @@ from math import inf
 from typing import Any, Final, TypeVar
 
 from emporium.catalog._items.item import Item
-from emporium.contracts._reports import CurrentSales
+from emporium.contracts._messages.reports import CurrentSales
 
 BLOCK_ITEMS: Final = 2_048
 MAX_OPEN: Final = 20

@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from typing import Any
 
 from emporium.catalog._items.item import Item
-from emporium.contracts._attribute_kinds import EXTENDED_LEVEL
-from emporium.contracts._attributes import ITEM_ATTRIBUTES
-from emporium.contracts._extended import item_values
-from emporium.contracts._item_rules import first_problem
+from emporium.contracts._rules.attribute_kinds import EXTENDED_LEVEL
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
+from emporium.contracts._rules.extended import item_values
+from emporium.contracts._rules.item_rules import first_problem
 from emporium.contracts.activity import InitialItem
 from emporium.ledger.json_text import BadState, dump
 from emporium.replication import levels, unsupported

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from emporium.catalog._items.capacity import taken_by
 from emporium.catalog._items.inventory import Inventory, Item, details_of, text_hash
-from emporium.contracts._attributes import ITEM_ATTRIBUTES
-from emporium.contracts._reports import FiguresReport, ItemFigures, OccupancyReport
-from emporium.contracts.catalog_requests import ItemMissing
+from emporium.contracts._messages.catalog_requests import ItemMissing
+from emporium.contracts._messages.reports import FiguresReport, ItemFigures, OccupancyReport
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
 from emporium.ledger.json_text import dump
 
 

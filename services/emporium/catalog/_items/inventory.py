@@ -21,13 +21,13 @@ from emporium.catalog._items.item import Item as Item  # noqa: PLC0414 - release
 from emporium.catalog._items.item import stored_attributes
 from emporium.catalog._items.moved_units import MovedUnits
 from emporium.catalog._items.search import SearchIndex
-from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
-from emporium.contracts._extended import edited_values, extended, extension, split
-from emporium.contracts._item_rules import ItemProblem, first_problem
-from emporium.contracts.audit_requests import MAX_PAGE_ITEMS, ItemCounts, ItemCountsPage
-from emporium.contracts.catalog_requests import ItemDetails, ItemView
-from emporium.contracts.events import ItemState, Line
-from emporium.contracts.shop_requests import ItemEdit
+from emporium.contracts._messages.audit_requests import MAX_PAGE_ITEMS, ItemCounts, ItemCountsPage
+from emporium.contracts._messages.catalog_requests import ItemDetails, ItemView
+from emporium.contracts._messages.events import ItemState, Line
+from emporium.contracts._messages.shop_requests import ItemEdit
+from emporium.contracts._rules.attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
+from emporium.contracts._rules.extended import edited_values, extended, extension, split
+from emporium.contracts._rules.item_rules import ItemProblem, first_problem
 from emporium.ledger.columns import Columns, rows_of
 from emporium.ledger.json_text import dump
 from emporium.ledger.totals_digest import add_totals

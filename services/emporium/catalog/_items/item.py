@@ -8,10 +8,10 @@ from typing import Any, Final
 import msgspec
 from msgspec import Struct
 
-from emporium.contracts._attribute_kinds import EXTENDED_LEVEL
-from emporium.contracts._attributes import ITEM_ATTRIBUTES, NO_ITEM_ATTRIBUTES, ItemAttributes
-from emporium.contracts._extended import extended
-from emporium.contracts.events import ItemState
+from emporium.contracts._messages.events import ItemState
+from emporium.contracts._rules.attribute_kinds import EXTENDED_LEVEL
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES, NO_ITEM_ATTRIBUTES, ItemAttributes
+from emporium.contracts._rules.extended import extended
 from emporium.replication import unsupported
 
 _DEFAULT_DETAILS: Final = (0, True, 0)  # held, on_sale, limit_per_customer

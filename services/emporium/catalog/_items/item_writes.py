@@ -12,13 +12,16 @@ from emporium.catalog._items.capacity import Capacity
 from emporium.catalog._items.figures import revision_of
 from emporium.catalog._items.inventory import Inventory, Item, details_of
 from emporium.catalog._items.supply import apply_edit, moving_rooms, supply_rejection
-from emporium.contracts import shop_limits
-from emporium.contracts._extended import attributes_of, batch_of, extension
-from emporium.contracts._item_rules import ITEM_CHANGED
-from emporium.contracts.activity import ItemUpdated
-from emporium.contracts.catalog_requests import UNKNOWN_ITEM, TakeConflict
-from emporium.contracts.events import BASELINE, CHANGED, CREATED, ItemAction, ItemBatch, ItemState
-from emporium.contracts.shop_requests import (
+from emporium.contracts._messages.catalog_requests import UNKNOWN_ITEM, TakeConflict
+from emporium.contracts._messages.events import (
+    BASELINE,
+    CHANGED,
+    CREATED,
+    ItemAction,
+    ItemBatch,
+    ItemState,
+)
+from emporium.contracts._messages.shop_requests import (
     INVALID_ITEM,
     ITEM_EXISTS,
     ITEM_LIMIT,
@@ -28,6 +31,10 @@ from emporium.contracts.shop_requests import (
     Rejection,
     _ExplainedRejection,
 )
+from emporium.contracts._rules import shop_limits
+from emporium.contracts._rules.extended import attributes_of, batch_of, extension
+from emporium.contracts._rules.item_rules import ITEM_CHANGED
+from emporium.contracts.activity import ItemUpdated
 from emporium.ledger import event_keys
 from emporium.ledger.json_text import dump
 from emporium.ledger.records import change_of

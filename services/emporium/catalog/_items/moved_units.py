@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable
 
-from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
+from emporium.contracts._rules.attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
 
 
 class MovedUnits:

@@ -11,7 +11,7 @@ import math
 from dataclasses import dataclass
 
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.catalog_requests import ItemsRestocked, RestockItems
+from emporium.contracts._messages.catalog_requests import ItemsRestocked, RestockItems
 from emporium.node.node import Context
 from emporium.node.pending_requests import Background, CommitCommand, PendingRequests
 from emporium.replication import wire

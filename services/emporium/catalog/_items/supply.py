@@ -7,9 +7,14 @@ from collections.abc import Container, Iterable
 from msgspec.structs import replace
 
 from emporium.catalog._items.inventory import Inventory, Item
-from emporium.contracts._extended import attributes_of, editing
-from emporium.contracts.catalog_requests import MOST_STOCK, OUT_OF_STOCK, STOCK_LIMIT
-from emporium.contracts.shop_requests import INVALID_ITEM, ItemEdit, Rejection, _ExplainedRejection
+from emporium.contracts._messages.catalog_requests import MOST_STOCK, OUT_OF_STOCK, STOCK_LIMIT
+from emporium.contracts._messages.shop_requests import (
+    INVALID_ITEM,
+    ItemEdit,
+    Rejection,
+    _ExplainedRejection,
+)
+from emporium.contracts._rules.extended import attributes_of, editing
 
 
 def supply_rejection(

@@ -6,8 +6,8 @@ import math
 from typing import Final
 
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._housekeeping import ExpireBatch
-from emporium.contracts.shop_requests import ExpireHolds
+from emporium.contracts._messages.housekeeping import ExpireBatch
+from emporium.contracts._messages.shop_requests import ExpireHolds
 from emporium.node.node import Context
 from emporium.node.pending_requests import Background, CommitCommand, PendingRequests
 from emporium.replication import wire

@@ -13,9 +13,9 @@ from itertools import chain
 from typing import Any, Final
 
 from emporium.catalog._orders.queued_order import QueuedOrder
-from emporium.contracts.catalog_requests import Take
-from emporium.contracts.failures import Malformed, Unavailable
-from emporium.contracts.shop_requests import OrderBatch, OrderCommand
+from emporium.contracts._messages.catalog_requests import Take
+from emporium.contracts._messages.failures import Malformed, Unavailable
+from emporium.contracts._messages.shop_requests import OrderBatch, OrderCommand
 from emporium.node.node import Context
 from emporium.node.pending_requests import (
     Background,

@@ -1,6 +1,6 @@
 """The life cycle of every order, as `apply` decides it (PROTOCOL 6.2 and 6.3).
 
-Each transition of `contracts/_transitions.py` is one ledger record. Stamps here are cluster time.
+Each transition of `contracts/_rules/transitions.py` is one ledger record. Stamps here are cluster time.
 """
 
 from __future__ import annotations
@@ -19,20 +19,14 @@ from emporium.catalog._items.inventory import Inventory
 from emporium.catalog._orders.holds import Holds
 from emporium.catalog._orders.sale_rule import Basket, SaleRule, price_of
 from emporium.catalog._orders.stock import move_stock, return_stock
-from emporium.contracts import shop_limits
-from emporium.contracts._extended import extended, later_of, with_later
-from emporium.contracts._plain_purchases import is_cart
-from emporium.contracts._transitions import NEW, TRANSITIONS
-from emporium.contracts._used_items import positions
-from emporium.contracts.activity import ItemUpdated
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     BUY,
     SELL,
     LedgerRecord,
     Order,
     StockTaken,
 )
-from emporium.contracts.events import (
+from emporium.contracts._messages.events import (
     CANCELLED,
     CONFIRMED,
     EXPIRED,
@@ -42,14 +36,20 @@ from emporium.contracts.events import (
     OrderStatus,
     _ExpiredBatch,
 )
-from emporium.contracts.order_requests import OrderMissing
-from emporium.contracts.shop_requests import (
+from emporium.contracts._messages.order_requests import OrderMissing
+from emporium.contracts._messages.shop_requests import (
     KeyedConfirmation,
     OrderResult,
     PlaceOrder,
     Rejection,
     SettleOrder,
 )
+from emporium.contracts._rules import shop_limits
+from emporium.contracts._rules.extended import extended, later_of, with_later
+from emporium.contracts._rules.plain_purchases import is_cart
+from emporium.contracts._rules.transitions import NEW, TRANSITIONS
+from emporium.contracts._rules.used_items import positions
+from emporium.contracts.activity import ItemUpdated
 from emporium.ledger import event_keys
 from emporium.ledger.order_book import OrderBook
 from emporium.ledger.records import order_change_of, order_of

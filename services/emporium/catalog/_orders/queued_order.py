@@ -7,8 +7,8 @@ from typing import TypeAlias
 
 from msgspec import Struct
 
-from emporium.contracts.catalog_requests import Take
-from emporium.contracts.shop_requests import OrderCommand
+from emporium.contracts._messages.catalog_requests import Take
+from emporium.contracts._messages.shop_requests import OrderCommand
 from emporium.node.node import Context
 from emporium.replication.effects import Answer
 

@@ -9,12 +9,8 @@ from msgspec import Struct
 from emporium.catalog._items.capacity import Capacity
 from emporium.catalog._items.inventory import Inventory, Item
 from emporium.catalog._orders.holds import Holds
-from emporium.contracts import shop_limits
-from emporium.contracts import shop_requests as shop
-from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES
-from emporium.contracts._extended import attributes_of, later_of
-from emporium.contracts._used_items import Use, uses_of
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.catalog_requests import (
     MOST_STOCK,
     OUT_OF_STOCK,
     SELL,
@@ -23,8 +19,8 @@ from emporium.contracts.catalog_requests import (
     LedgerRecord,
     Order,
 )
-from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED, HELD, Line
-from emporium.contracts.shop_requests import (
+from emporium.contracts._messages.events import CANCELLED, CONFIRMED, EXPIRED, HELD, Line
+from emporium.contracts._messages.shop_requests import (
     LINE_LIMIT,
     ORDER_STATE,
     ORDER_STATES,
@@ -35,6 +31,10 @@ from emporium.contracts.shop_requests import (
     Rejection,
     _ExplainedRejection,
 )
+from emporium.contracts._rules import shop_limits
+from emporium.contracts._rules.attributes import NO_ITEM_ATTRIBUTES
+from emporium.contracts._rules.extended import attributes_of, later_of
+from emporium.contracts._rules.used_items import Use, uses_of
 from emporium.ledger.order_book import OrderBook
 from emporium.ledger.records import order_change_of
 

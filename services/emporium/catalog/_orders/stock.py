@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from emporium.catalog._items.inventory import Inventory
 from emporium.catalog._orders.holds import Holds
-from emporium.contracts._transitions import stock_effect
-from emporium.contracts.events import OrderChange, _ExpiredBatch
+from emporium.contracts._messages.events import OrderChange, _ExpiredBatch
+from emporium.contracts._rules.transitions import stock_effect
 
 
 def move_stock(inventory: Inventory, holds: Holds, change: OrderChange, shift: int = 0) -> int:

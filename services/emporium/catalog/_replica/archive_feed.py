@@ -10,8 +10,8 @@ from typing import Final
 from msgspec.structs import replace
 
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._archive import ReadRows, RowPage, StoreInfo
-from emporium.contracts.limits import LINEARIZABLE
+from emporium.contracts._messages.archive import ReadRows, RowPage, StoreInfo
+from emporium.contracts._rules.limits import LINEARIZABLE
 from emporium.node.node import Context
 from emporium.node.pending_requests import HeldReply, ReadState, Steps, not_leader, unread
 from emporium.replication.effects import READY, Request

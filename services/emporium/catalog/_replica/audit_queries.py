@@ -9,10 +9,10 @@ from msgspec.structs import replace
 from emporium.catalog._items.inventory import COUNTS
 from emporium.catalog._items.restocker import RestockPlan
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts import audit_requests as audit
-from emporium.contracts._capacity_counts import CapacityCountsPage
-from emporium.contracts.catalog_requests import AskDigest, StateDigest
-from emporium.contracts.failures import Malformed
+from emporium.contracts._messages import audit_requests as audit
+from emporium.contracts._messages.capacity_counts import CapacityCountsPage
+from emporium.contracts._messages.catalog_requests import AskDigest, StateDigest
+from emporium.contracts._messages.failures import Malformed
 
 QUERIES: Final = (
     AskDigest,

@@ -8,17 +8,17 @@ from typing import Any, Final
 
 from emporium.catalog._items.inventory import Item
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES
-from emporium.contracts._clock import (
+from emporium.contracts._health.verdict import MAX_CLOCK_OFFSET_S
+from emporium.contracts._messages.clock import (
     MIN_RESET_MS,
     ClockReport,
     ClocksDiffer,
     ResetClock,
     ShiftClock,
 )
-from emporium.contracts._health.verdict import MAX_CLOCK_OFFSET_S
-from emporium.contracts.failures import OutcomeUnknown
-from emporium.contracts.limits import LINEARIZABLE
+from emporium.contracts._messages.failures import OutcomeUnknown
+from emporium.contracts._rules.attributes import NO_ITEM_ATTRIBUTES
+from emporium.contracts._rules.limits import LINEARIZABLE
 from emporium.node.node import Context, GroupMember
 from emporium.node.pending_requests import (
     Background,

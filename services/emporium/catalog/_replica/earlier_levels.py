@@ -12,9 +12,9 @@ from msgspec.structs import replace
 
 from emporium.catalog._idempotency.outcomes import Outcomes
 from emporium.catalog._idempotency.refusals import Refusals
-from emporium.contracts.catalog_requests import STOCK_LIMIT, Sale
-from emporium.contracts.events import OrderChange
-from emporium.contracts.shop_requests import Rejection
+from emporium.contracts._messages.catalog_requests import STOCK_LIMIT, Sale
+from emporium.contracts._messages.events import OrderChange
+from emporium.contracts._messages.shop_requests import Rejection
 from emporium.ledger.sales import Ledger, next_chain
 from emporium.migrations import commands
 

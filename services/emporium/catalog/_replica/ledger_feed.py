@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from emporium.contracts._ledger_rows import LedgerRows
-from emporium.contracts.catalog_requests import FollowLedger, LedgerPart
-from emporium.contracts.limits import FOLLOWED_BYTES, FOLLOWED_MS, FOLLOWED_SALES
+from emporium.contracts._messages.catalog_requests import FollowLedger, LedgerPart
+from emporium.contracts._messages.ledger_rows import LedgerRows
+from emporium.contracts._rules.limits import FOLLOWED_BYTES, FOLLOWED_MS, FOLLOWED_SALES
 from emporium.ledger.records import payload_bytes
 from emporium.ledger.sales import PAGE_CHARACTERS, Ledger
 from emporium.node.node import Context

@@ -12,20 +12,20 @@ from typing import Final
 from msgspec.structs import replace
 
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._missing_orders import (
-    ORDERS_MISSING,
-    AbandonedSources,
-    best_source,
-    source_text,
-)
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     LedgerMismatch,
     OrdersBehind,
     OrdersRegistered,
     RegisterOrders,
 )
-from emporium.contracts.failures import Overloaded, Unavailable
-from emporium.contracts.limits import LINEARIZABLE
+from emporium.contracts._messages.failures import Overloaded, Unavailable
+from emporium.contracts._messages.missing_orders import (
+    ORDERS_MISSING,
+    AbandonedSources,
+    best_source,
+    source_text,
+)
+from emporium.contracts._rules.limits import LINEARIZABLE
 from emporium.node.node import Context
 from emporium.node.pending_requests import (
     Background,

@@ -13,7 +13,7 @@ from emporium.catalog._idempotency.refusals import Refusals
 from emporium.catalog._items.data_sets import sells_within_stock_of
 from emporium.catalog._items.inventory import Inventory
 from emporium.catalog._orders.holds import Holds
-from emporium.contracts._housekeeping import LimitRejections
+from emporium.contracts._messages.housekeeping import LimitRejections
 from emporium.ledger.json_text import check_snapshot_layout, dump
 from emporium.ledger.sales import Ledger
 from emporium.replication import levels, unsupported

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from emporium.cli._selection.connection import frontends_of, token_source
 from emporium.cli._selection.options import Use, declare, given_urls
 from emporium.client.http_client import Client, StoreError
-from emporium.contracts.text import RULE, is_text
+from emporium.contracts._rules.text import RULE, is_text
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.ops.config._token_files import rejection_hint
 

@@ -7,8 +7,8 @@ import re
 from decimal import Decimal
 
 from emporium.client.http_client import Client, StoreError
-from emporium.contracts._price_decimals import decimals_in, price_rule
-from emporium.contracts.limits import PRICE_LIMIT
+from emporium.contracts._rules.limits import PRICE_LIMIT
+from emporium.contracts._rules.price_decimals import decimals_in, price_rule
 from emporium.local.errors import CommandLineError
 
 

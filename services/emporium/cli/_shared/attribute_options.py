@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from functools import partial
 from typing import Any
 
-from emporium.contracts._attribute_kinds import Attribute, Kind, json_values
+from emporium.contracts._rules.attribute_kinds import Attribute, Kind, json_values
 
 
 class _Merge(argparse.Action):

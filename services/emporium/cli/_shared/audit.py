@@ -19,7 +19,7 @@ from emporium.admin._inspect.standalone import StandaloneFolder
 from emporium.cli._selection.stored_data import data_of
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import folder_of, store_in
-from emporium.contracts.text import in_a_line
+from emporium.contracts._rules.text import in_a_line
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.folder import StoreFolder
 from emporium.ops._paths import exists

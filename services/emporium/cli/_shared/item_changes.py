@@ -21,8 +21,8 @@ from emporium.cli._shared.console import Console
 from emporium.client._paths import path_to
 from emporium.client.catalog import ReadItem, item_from
 from emporium.client.http_client import Client, RejectedError, StoreError
-from emporium.contracts._attributes import OCCUPANCY_LEVEL
-from emporium.contracts.catalog_requests import OUT_OF_STOCK
+from emporium.contracts._messages.catalog_requests import OUT_OF_STOCK
+from emporium.contracts._rules.attributes import OCCUPANCY_LEVEL
 from emporium.local.errors import LocalError
 
 

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from emporium.admin._importing.writes import ImportPlan
 from emporium.cli._shared.confirmation import require_yes
 from emporium.cli._shared.console import Console
-from emporium.contracts.prices import format_price
+from emporium.contracts._rules.prices import format_price
 from emporium.editions.item_files.drafts import MAX_LINES_SHOWN
 
 

@@ -11,11 +11,11 @@ from emporium.cli._shared.attribute_options import default_texts, set_texts, tex
 from emporium.cli._shared.console import Console
 from emporium.client.catalog import ReadItem
 from emporium.client.orders import CONFIRMED, Order, order_from
-from emporium.contracts._attribute_kinds import json_values
-from emporium.contracts._attributes import ORDER_ATTRIBUTES, SHOWN_ITEM_ATTRIBUTES
-from emporium.contracts._extended import item_values
+from emporium.contracts._rules.attribute_kinds import json_values
+from emporium.contracts._rules.attributes import ORDER_ATTRIBUTES, SHOWN_ITEM_ATTRIBUTES
+from emporium.contracts._rules.extended import item_values
+from emporium.contracts._rules.prices import format_price
 from emporium.contracts.activity import InitialItem
-from emporium.contracts.prices import format_price
 
 
 def print_items(

@@ -10,12 +10,12 @@ from typing import Final
 from emporium.cli._selection import advice
 from emporium.cli._shared.console import Console
 from emporium.cli._status.table import ProcessReport
-from emporium.contracts._bugs import CANNOT_APPLY
 from emporium.contracts._health.kinds import NEEDS_OPERATOR, SEEN_BY_FRONTENDS, SEVERITY
 from emporium.contracts._health.processes import process_of
+from emporium.contracts._health.store_health import FrontendHealth, HealthProblem
 from emporium.contracts._health.verdict import diagnose
+from emporium.contracts._messages.bugs import CANNOT_APPLY
 from emporium.contracts.roles import GROUPS
-from emporium.contracts.store_health import FrontendHealth, HealthProblem
 
 NOT_SELLING: Final = "not_selling"
 """The kind of problem for a frontend that cannot sell while another frontend can."""

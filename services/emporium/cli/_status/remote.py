@@ -11,9 +11,13 @@ from emporium.admin.upgrade import Frontends
 from emporium.cli._status.table import ProcessReport, divergence_note, frontend_health
 from emporium.client.http_client import Client, StoreError
 from emporium.contracts._health.processes import current_facts
-from emporium.contracts._replica_gauges import ReplicaGauges, catalog_fields, condition_fields
+from emporium.contracts._health.store_health import FrontendHealth
+from emporium.contracts._messages.replica_gauges import (
+    ReplicaGauges,
+    catalog_fields,
+    condition_fields,
+)
 from emporium.contracts.roles import GROUPS
-from emporium.contracts.store_health import FrontendHealth
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.ops.config._token_files import rejection_hint
 

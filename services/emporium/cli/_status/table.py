@@ -12,17 +12,17 @@ import msgspec
 
 from emporium.cli._selection import advice
 from emporium.cli._shared.console import Console
-from emporium.contracts._attribute_kinds import time_text
-from emporium.contracts._bugs import CANNOT_APPLY
-from emporium.contracts._replica_gauges import (
+from emporium.contracts._health.leaders import NO_REPLICA
+from emporium.contracts._health.store_health import FrontendHealth
+from emporium.contracts._messages.bugs import CANNOT_APPLY
+from emporium.contracts._messages.replica_gauges import (
     ReplicaGauges,
     archive_fields,
     catalog_fields,
     condition_fields,
 )
-from emporium.contracts.leaders import NO_REPLICA
+from emporium.contracts._rules.attribute_kinds import time_text
 from emporium.contracts.roles import GROUPS
-from emporium.contracts.store_health import FrontendHealth
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
 from emporium.local.modes import DEFAULT_MODE

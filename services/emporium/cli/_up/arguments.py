@@ -19,7 +19,7 @@ from emporium.cli._shared.options import check_settings
 from emporium.cli._up.last_run import Run, next_run
 from emporium.cli._up.options import CONFIG, FRONTENDS, OPTIONS, chosen_text
 from emporium.cli._up.settings import chosen_settings, ignored_settings
-from emporium.contracts._price_decimals import DEFAULT_DECIMALS, decimals_in, decimals_record
+from emporium.contracts._rules.price_decimals import DEFAULT_DECIMALS, decimals_in, decimals_record
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.edition import COURSE, ConfiguredProcess, Edition, StoreDefaults
 from emporium.contracts.roles import GROUPS

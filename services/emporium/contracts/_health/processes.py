@@ -7,7 +7,7 @@ from dataclasses import dataclass, fields
 from typing import Any, Final
 
 from emporium.contracts._health.kinds import LINKS_AND_DISKS
-from emporium.contracts.store_health import FrontendHealth
+from emporium.contracts._health.store_health import FrontendHealth
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,12 +9,17 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from emporium.contracts._archive import ROLLED_BACK
 from emporium.contracts._health.processes import Process, source_of_missing_orders
-from emporium.contracts._missing_orders import PROCEDURE, history_option, is_history, source_text
-from emporium.contracts._replica_gauges import COPYING_LEDGER
+from emporium.contracts._health.store_health import HealthProblem
+from emporium.contracts._messages.archive import ROLLED_BACK
+from emporium.contracts._messages.missing_orders import (
+    PROCEDURE,
+    history_option,
+    is_history,
+    source_text,
+)
+from emporium.contracts._messages.replica_gauges import COPYING_LEDGER
 from emporium.contracts.roles import GROUPS
-from emporium.contracts.store_health import HealthProblem
 
 
 def _manual(section: str, page: str = "recovery") -> str:

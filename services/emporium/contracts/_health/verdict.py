@@ -7,13 +7,13 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from emporium.contracts._archive import LATE_S
 from emporium.contracts._health.kinds import NOTICE, SEVERITY
 from emporium.contracts._health.processes import Process, source_of_missing_orders
 from emporium.contracts._health.remedies import Remedies
-from emporium.contracts._missing_orders import source_text
+from emporium.contracts._health.store_health import HealthProblem, mismatch_reason
+from emporium.contracts._messages.archive import LATE_S
+from emporium.contracts._messages.missing_orders import source_text
 from emporium.contracts.roles import GROUPS
-from emporium.contracts.store_health import HealthProblem, mismatch_reason
 
 MAX_CLOCK_OFFSET_S: Final = 10
 LOW_FRACTION: Final = 0.5

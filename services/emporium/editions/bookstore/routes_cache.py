@@ -19,7 +19,7 @@ from flask import Blueprint, Response
 
 from emporium.cache.app import CacheDependencies
 from emporium.cache.service import CacheService
-from emporium.contracts.cache_requests import (
+from emporium.contracts._messages.cache_requests import (
     CacheHit,
     CacheMiss,
     LookupCache,
@@ -29,8 +29,8 @@ from emporium.contracts.cache_requests import (
     item_key,
     topic_key,
 )
-from emporium.contracts.catalog_requests import MOST_STOCK, ItemFound, ItemList, ItemView
-from emporium.contracts.limits import LONGEST_TITLE, LONGEST_TOPIC
+from emporium.contracts._messages.catalog_requests import MOST_STOCK, ItemFound, ItemList, ItemView
+from emporium.contracts._rules.limits import LONGEST_TITLE, LONGEST_TOPIC
 from emporium.editions.bookstore.routes_common import book, item_number, titles
 from emporium.editions.money import text_as_cents
 from emporium.http._web import web

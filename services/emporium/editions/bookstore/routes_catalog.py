@@ -11,7 +11,7 @@ from typing import Final
 
 from flask import Blueprint, Response, request
 
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     ChangeItem,
     ItemChanged,
     ItemFound,
@@ -22,7 +22,7 @@ from emporium.contracts.catalog_requests import (
     TakeConflict,
     TakeRefused,
 )
-from emporium.contracts.limits import LONGEST_TOPIC, QUANTITY_LIMIT
+from emporium.contracts._rules.limits import LONGEST_TOPIC, QUANTITY_LIMIT
 from emporium.editions.activity import AS_IT_IS
 from emporium.editions.bookstore.routes_common import book, item_number, titles
 from emporium.editions.money import text_as_cents

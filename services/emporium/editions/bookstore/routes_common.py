@@ -7,9 +7,9 @@ from typing import Final
 
 from flask import Response
 
-from emporium.contracts.catalog_requests import BUY, ItemView
-from emporium.contracts.limits import ITEM_ID
-from emporium.contracts.order_requests import Purchase
+from emporium.contracts._messages.catalog_requests import BUY, ItemView
+from emporium.contracts._messages.order_requests import Purchase
+from emporium.contracts._rules.limits import ITEM_ID
 from emporium.editions.money import cents_as_text
 from emporium.http._web import documents, request_ids, web
 from emporium.http._web.web import KEY_HEADER

@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from flask import Blueprint, Response
 
-from emporium.contracts.catalog_requests import ItemFound, ItemList
-from emporium.contracts.order_requests import OrderRecorded, PurchaseConflict
+from emporium.contracts._messages.catalog_requests import ItemFound, ItemList
+from emporium.contracts._messages.order_requests import OrderRecorded, PurchaseConflict
 from emporium.editions.bookstore import routes_common as common
 from emporium.frontend.api import fields
 from emporium.frontend.api.answer_headers import write_headers

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from flask import Blueprint, Response
 
-from emporium.contracts.order_requests import (
+from emporium.contracts._messages.order_requests import (
     OrderRecorded,
     PurchaseConflict,
     PurchaseRefused,

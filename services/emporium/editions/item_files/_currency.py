@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from emporium.contracts._price_decimals import DEFAULT_DECIMALS
+from emporium.contracts._rules.price_decimals import DEFAULT_DECIMALS
 from emporium.editions.item_files.amounts import AROUND, CURRENCY, RARE_CODES
 from emporium.editions.item_files.drafts import Draft
 

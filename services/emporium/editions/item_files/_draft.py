@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from emporium.contracts._attribute_kinds import Attribute
+from emporium.contracts._rules.attribute_kinds import Attribute
 
 
 class FileCell(NamedTuple):

@@ -6,10 +6,10 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final
 
-from emporium.contracts._attribute_kinds import Attribute
-from emporium.contracts._attributes import ITEM_ATTRIBUTES
-from emporium.contracts._spreadsheet import unescaped
-from emporium.contracts._still_selling import WINDOW
+from emporium.contracts._rules.attribute_kinds import Attribute
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
+from emporium.contracts._rules.spreadsheet import unescaped
+from emporium.contracts._rules.still_selling import WINDOW
 from emporium.editions.item_files._column_names import is_nonzero, is_reduction, price_role
 from emporium.editions.item_files.columns import SALE_RULES, fields_in, key_of, may_mean_discounted
 

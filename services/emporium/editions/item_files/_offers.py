@@ -9,7 +9,7 @@ import shlex
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
-from emporium.contracts._still_selling import WINDOW
+from emporium.contracts._rules.still_selling import WINDOW
 from emporium.editions.item_files._column_names import is_nonzero, is_reduction
 from emporium.editions.item_files._prices import Prices
 from emporium.editions.item_files._quantities import with_one_quantity

@@ -7,8 +7,8 @@ import shlex
 from collections.abc import Sequence
 from typing import Final
 
-from emporium.contracts._attributes import ITEM_ATTRIBUTES
-from emporium.contracts.text import in_a_line
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
+from emporium.contracts._rules.text import in_a_line
 from emporium.editions.item_files._column_names import SAMPLE, is_reduction
 from emporium.editions.item_files._foreign_columns import attribute_named, is_valid
 from emporium.editions.item_files.columns import key_of, may_mean_limit

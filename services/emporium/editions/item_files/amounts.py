@@ -11,8 +11,8 @@ from collections.abc import Iterable
 from decimal import ROUND_HALF_UP, Decimal
 from typing import Final
 
-from emporium.contracts._price_decimals import DEFAULT_DECIMALS, MAX_DECIMALS, price_rule
-from emporium.contracts.catalog_requests import MOST_STOCK
+from emporium.contracts._messages.catalog_requests import MOST_STOCK
+from emporium.contracts._rules.price_decimals import DEFAULT_DECIMALS, MAX_DECIMALS, price_rule
 from emporium.editions.item_files.drafts import CellError, FileCell
 from emporium.editions.money import LARGEST_CENTS, text_as_cents
 

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from emporium.contracts._attributes import ITEM_ATTRIBUTES
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
 from emporium.editions.item_files._column_names import (
     MEASURE,
     NOT_MONEY,

@@ -6,8 +6,8 @@ from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
+from emporium.contracts._rules.text import in_a_line
 from emporium.contracts.activity import InitialItem
-from emporium.contracts.text import in_a_line
 from emporium.editions.item_files import _invalid_rows
 from emporium.editions.item_files._draft import NO_CELL as NO_CELL  # noqa: PLC0414 - released here
 from emporium.editions.item_files._draft import Draft as Draft  # noqa: PLC0414 - released here

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final
 
-from emporium.contracts.limits import ITEM_ID
+from emporium.contracts._rules.limits import ITEM_ID
 from emporium.editions.item_files.drafts import CellError, FileCell
 
 _MAX_STEM: Final = 53  # with a dash and ten hex digits, the 64 characters of an id

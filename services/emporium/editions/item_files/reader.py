@@ -13,14 +13,14 @@ from typing import Any, Final
 
 from msgspec import structs
 
-from emporium.contracts import shop_limits
-from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
-from emporium.contracts._item_rules import first_problem
-from emporium.contracts._price_decimals import price_rule
-from emporium.contracts._still_selling import still_selling
+from emporium.contracts._rules import shop_limits
+from emporium.contracts._rules.attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
+from emporium.contracts._rules.item_rules import first_problem
+from emporium.contracts._rules.limits import ITEM_ID, LONGEST_TITLE, LONGEST_TOPIC
+from emporium.contracts._rules.price_decimals import price_rule
+from emporium.contracts._rules.still_selling import still_selling
+from emporium.contracts._rules.text import RULE, in_a_line, is_text
 from emporium.contracts.activity import InitialItem
-from emporium.contracts.limits import ITEM_ID, LONGEST_TITLE, LONGEST_TOPIC
-from emporium.contracts.text import RULE, in_a_line, is_text
 from emporium.editions.item_files import (
     _currency,
     _invalid_rows,

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final, NamedTuple
 
-from emporium.contracts._attributes import LATER_ITEM_ATTRIBUTES
+from emporium.contracts._rules.attributes import LATER_ITEM_ATTRIBUTES
 from emporium.editions.item_files._column_names import is_nonzero, unknown_words
 from emporium.editions.item_files._foreign_columns import foreign_columns
 from emporium.editions.item_files._stock_columns import StockColumns

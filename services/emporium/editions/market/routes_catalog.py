@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from flask import Blueprint, Response
 
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     ChangeItem,
     ItemChanged,
     ItemFound,
@@ -13,7 +13,7 @@ from emporium.contracts.catalog_requests import (
     TakeConflict,
     TakeRefused,
 )
-from emporium.contracts.limits import LINEARIZABLE, TEXT_LIMIT
+from emporium.contracts._rules.limits import LINEARIZABLE, TEXT_LIMIT
 from emporium.editions.market import routes_requests as requests
 from emporium.editions.market.dialects import ITEM, Dialect
 from emporium.editions.market.routes_requests import reply

@@ -5,9 +5,9 @@ from __future__ import annotations
 
 from flask import Blueprint, Response
 
-from emporium.contracts.catalog_requests import ItemFound, ItemList
-from emporium.contracts.limits import LINEARIZABLE, TEXT_LIMIT
-from emporium.contracts.order_requests import ReadOrder
+from emporium.contracts._messages.catalog_requests import ItemFound, ItemList
+from emporium.contracts._messages.order_requests import ReadOrder
+from emporium.contracts._rules.limits import LINEARIZABLE, TEXT_LIMIT
 from emporium.editions.market import routes_requests as requests
 from emporium.editions.market.dialects import ITEM, Dialect
 from emporium.editions.market.routes_requests import reply

@@ -7,9 +7,9 @@ from typing import Final
 
 from flask import Blueprint, Response, request
 
-from emporium.contracts.catalog_requests import Order, Sale
-from emporium.contracts.limits import LAST_NUMBER, LINEARIZABLE
-from emporium.contracts.order_requests import OrderPage, OrdersSince, ReadOrder
+from emporium.contracts._messages.catalog_requests import Order, Sale
+from emporium.contracts._messages.order_requests import OrderPage, OrdersSince, ReadOrder
+from emporium.contracts._rules.limits import LAST_NUMBER, LINEARIZABLE
 from emporium.editions.market import routes_requests as requests
 from emporium.editions.market.dialects import Dialect, with_lines
 from emporium.editions.market.routes_requests import reply

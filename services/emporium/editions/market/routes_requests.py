@@ -8,9 +8,8 @@ from typing import Any, Final
 
 from flask import Blueprint, Response, request
 
-from emporium.contracts.catalog_requests import BUY
-from emporium.contracts.limits import LAST_NUMBER, QUANTITY_LIMIT, TEXT_LIMIT
-from emporium.contracts.order_requests import (
+from emporium.contracts._messages.catalog_requests import BUY
+from emporium.contracts._messages.order_requests import (
     OrderFound,
     OrderMissing,
     OrderRecorded,
@@ -18,6 +17,7 @@ from emporium.contracts.order_requests import (
     PurchaseConflict,
     PurchaseRefused,
 )
+from emporium.contracts._rules.limits import LAST_NUMBER, QUANTITY_LIMIT, TEXT_LIMIT
 from emporium.editions.market.dialects import ORDER, Dialect, Reply, with_lines
 from emporium.http._web import access, request_ids, web
 from emporium.http._web.nulls import without_nulls

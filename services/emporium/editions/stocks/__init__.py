@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from emporium.contracts.catalog_requests import BUY, SELL
+from emporium.contracts._messages.catalog_requests import BUY, SELL
 from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import StoreDefaults
 from emporium.editions.market import Market

@@ -7,8 +7,8 @@ from typing import Annotated, Any, Literal, TypeVar, cast
 
 from msgspec import UNSET, Meta, Struct, UnsetType, defstruct
 
-from emporium.contracts._attribute_kinds import EXTENDED_LEVEL, Attribute, declared
-from emporium.contracts._extended import shown_attributes
+from emporium.contracts._rules.attribute_kinds import EXTENDED_LEVEL, Attribute, declared
+from emporium.contracts._rules.extended import shown_attributes
 
 S = TypeVar("S", bound=Struct)
 

@@ -9,7 +9,7 @@ from typing import Final
 import msgspec
 from flask import Response
 
-from emporium.contracts.audit_requests import MAX_PAGE_ITEMS
+from emporium.contracts._messages.audit_requests import MAX_PAGE_ITEMS
 from emporium.frontend.api import responses
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.dependencies import FrontendDependencies

@@ -9,9 +9,9 @@ from typing import Annotated, Final, Literal, TypeAlias, cast
 from flask import Blueprint
 from msgspec import Meta, Struct
 
-from emporium.contracts._extended import attributes_of
-from emporium.contracts._offers import Offers
-from emporium.contracts.catalog_requests import ItemDetails
+from emporium.contracts._messages.catalog_requests import ItemDetails
+from emporium.contracts._messages.offers import Offers
+from emporium.contracts._rules.extended import attributes_of
 from emporium.frontend.api import responses
 from emporium.frontend.api._sales import ItemIds
 from emporium.frontend.api.representations import timestamp

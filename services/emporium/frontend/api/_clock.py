@@ -10,7 +10,7 @@ from http import HTTPStatus
 from flask import Blueprint, Response
 from msgspec import Struct
 
-from emporium.contracts._clock import ClockReport, ClocksDiffer, ResetClock
+from emporium.contracts._messages.clock import ClockReport, ClocksDiffer, ResetClock
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.api.representations import timestamp
 from emporium.frontend.api.responses import Timestamp

@@ -10,8 +10,8 @@ from typing import Final
 from flask import Blueprint
 from msgspec import Struct
 
-from emporium.contracts._reports import FiguresReport, ReadFigures
-from emporium.contracts.catalog_requests import ItemList
+from emporium.contracts._messages.catalog_requests import ItemList
+from emporium.contracts._messages.reports import FiguresReport, ReadFigures
 from emporium.frontend.api import fields
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.dependencies import FrontendDependencies

@@ -9,13 +9,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple, TypeVar
 
-from emporium.contracts._order_selection import OrderFilter, SelectedOrders, SelectOrders
-from emporium.contracts._plain_purchases import as_order
-from emporium.contracts._reports import ListOrdersAt, OrdersAt
-from emporium.contracts.catalog_requests import Order, Sale
-from emporium.contracts.events import OrderStatus
-from emporium.contracts.limits import LINEARIZABLE, LOCAL
-from emporium.contracts.shop_requests import CursorInvalid
+from emporium.contracts._messages.catalog_requests import Order, Sale
+from emporium.contracts._messages.events import OrderStatus
+from emporium.contracts._messages.order_selection import OrderFilter, SelectedOrders, SelectOrders
+from emporium.contracts._messages.reports import ListOrdersAt, OrdersAt
+from emporium.contracts._messages.shop_requests import CursorInvalid
+from emporium.contracts._rules.limits import LINEARIZABLE, LOCAL
+from emporium.contracts._rules.plain_purchases import as_order
 from emporium.frontend.api import fields
 from emporium.frontend.api._sales import ItemIds
 from emporium.frontend.events.cursors import Cursor, CursorGone

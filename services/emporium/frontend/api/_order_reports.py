@@ -11,10 +11,10 @@ from typing import Annotated, Final
 from flask import Blueprint
 from msgspec import Struct
 
-from emporium.contracts._spreadsheet import as_text
+from emporium.contracts._messages.events import OrderStatus
+from emporium.contracts._rules.prices import format_price
+from emporium.contracts._rules.spreadsheet import as_text
 from emporium.contracts.csv_table import csv_lines
-from emporium.contracts.events import OrderStatus
-from emporium.contracts.prices import format_price
 from emporium.frontend.api import fields, responses
 from emporium.frontend.api._order_lists import FILTERS, Listed, OrderLister
 from emporium.frontend.api.answer_headers import NO_STORE

@@ -12,7 +12,7 @@ from typing import Final
 from flask import Blueprint, Response
 from msgspec import Struct
 
-from emporium.contracts._missing_orders import AbandonedSources, ResumeSales
+from emporium.contracts._messages.missing_orders import AbandonedSources, ResumeSales
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.http._web import web

@@ -11,9 +11,8 @@ from typing import Annotated, Final, Literal
 from flask import Blueprint
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from emporium.contracts._attribute_kinds import time_text
-from emporium.contracts._extended import item_values
-from emporium.contracts._reports import (
+from emporium.contracts._messages.catalog_requests import ItemFound, ItemList, ItemMissing, ItemView
+from emporium.contracts._messages.reports import (
     CurrentSales,
     FiguresReport,
     FindCurrentSales,
@@ -24,8 +23,9 @@ from emporium.contracts._reports import (
     ReadSales,
     SalesReport,
 )
-from emporium.contracts.catalog_requests import ItemFound, ItemList, ItemMissing, ItemView
-from emporium.contracts.limits import ITEM_ID
+from emporium.contracts._rules.attribute_kinds import time_text
+from emporium.contracts._rules.extended import item_values
+from emporium.contracts._rules.limits import ITEM_ID
 from emporium.frontend.api import responses
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.api.representations import item_of

@@ -6,8 +6,8 @@ from __future__ import annotations
 from dataclasses import asdict
 from datetime import UTC, datetime
 
-from emporium.contracts.frontend_reports import HistoryChange, SalesSecond
-from emporium.contracts.store_health import FrontendHealth
+from emporium.contracts._health.store_health import FrontendHealth
+from emporium.contracts._messages.frontend_reports import HistoryChange, SalesSecond
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.monitor._rows import replica_rows
 from emporium.frontend.monitor.health import assess

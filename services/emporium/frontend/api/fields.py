@@ -8,9 +8,13 @@ from typing import Annotated, Any, Final, Literal, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from emporium.contracts._attributes import EDIT_ATTRIBUTES, ITEM_ATTRIBUTES, LATER_CART_ATTRIBUTES
-from emporium.contracts.catalog_requests import BUY, MOST_STOCK
-from emporium.contracts.limits import (
+from emporium.contracts._messages.catalog_requests import BUY, MOST_STOCK
+from emporium.contracts._rules.attributes import (
+    EDIT_ATTRIBUTES,
+    ITEM_ATTRIBUTES,
+    LATER_CART_ATTRIBUTES,
+)
+from emporium.contracts._rules.limits import (
     ITEM_ID,
     LAST_NUMBER,
     LEVELS,
@@ -21,13 +25,13 @@ from emporium.contracts.limits import (
     QUANTITY_LIMIT,
     TEXT_LIMIT,
 )
-from emporium.contracts.shop_limits import (
+from emporium.contracts._rules.shop_limits import (
     MAX_CREATED_ITEMS,
     MAX_EDITED_ITEMS,
     MAX_HOLD_SECONDS,
     MAX_LINES,
 )
-from emporium.contracts.text import PATTERN, RULE
+from emporium.contracts._rules.text import PATTERN, RULE
 from emporium.frontend.api._attribute_fields import with_fields
 from emporium.frontend.monitor.controls import GROUPS, OF_PROCESSES, OF_REPLICAS
 from emporium.http._web import web

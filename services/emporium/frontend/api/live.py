@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from emporium.contracts.frontend_reports import HistoryChange
+from emporium.contracts._messages.frontend_reports import HistoryChange
 from emporium.frontend.api import cluster_document
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.monitor.observer import REPORT_MS, News

@@ -5,9 +5,9 @@ from __future__ import annotations
 import hmac
 from dataclasses import dataclass
 
-from emporium.contracts._attributes import ORDER_ATTRIBUTES
-from emporium.contracts._plain_purchases import is_cart
-from emporium.contracts.catalog_requests import Sale
+from emporium.contracts._messages.catalog_requests import Sale
+from emporium.contracts._rules.attributes import ORDER_ATTRIBUTES
+from emporium.contracts._rules.plain_purchases import is_cart
 from emporium.frontend.api import responses
 from emporium.frontend.api.representations import order_of
 from emporium.http._web import access

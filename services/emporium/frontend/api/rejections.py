@@ -6,12 +6,15 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final, NamedTuple
 
-from emporium.contracts import shop_requests as shop
-from emporium.contracts._attribute_kinds import time_text
-from emporium.contracts._item_rules import ITEM_CHANGED
-from emporium.contracts.catalog_requests import MOST_STOCK, OUT_OF_STOCK, STOCK_LIMIT, UNKNOWN_ITEM
-from emporium.contracts.events import CANCELLED
-from emporium.contracts.shop_requests import (
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.catalog_requests import (
+    MOST_STOCK,
+    OUT_OF_STOCK,
+    STOCK_LIMIT,
+    UNKNOWN_ITEM,
+)
+from emporium.contracts._messages.events import CANCELLED
+from emporium.contracts._messages.shop_requests import (
     INVALID_ITEM,
     LINE_LIMIT,
     ORDER_STATE,
@@ -19,6 +22,8 @@ from emporium.contracts.shop_requests import (
     UNKNOWN_ORDER,
     _ExplainedRejection,
 )
+from emporium.contracts._rules.attribute_kinds import time_text
+from emporium.contracts._rules.item_rules import ITEM_CHANGED
 from emporium.ops import errors
 
 _Members = dict[str, str | int]

@@ -7,10 +7,10 @@ from functools import lru_cache
 
 from msgspec import UNSET
 
-from emporium.contracts._attribute_kinds import time_text
-from emporium.contracts._plain_purchases import as_order
-from emporium.contracts.catalog_requests import ItemDetails, ItemView, Sale
-from emporium.contracts.events import EXPIRED, HELD, Line
+from emporium.contracts._messages.catalog_requests import ItemDetails, ItemView, Sale
+from emporium.contracts._messages.events import EXPIRED, HELD, Line
+from emporium.contracts._rules.attribute_kinds import time_text
+from emporium.contracts._rules.plain_purchases import as_order
 from emporium.frontend.api import responses
 from emporium.frontend.api._attribute_fields import filled
 

@@ -9,8 +9,8 @@ from typing import Annotated
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from emporium.contracts._attributes import LATER_ORDER_ATTRIBUTES, LATER_SHOWN_ITEM_ATTRIBUTES
-from emporium.contracts.events import OrderStatus
+from emporium.contracts._messages.events import OrderStatus
+from emporium.contracts._rules.attributes import LATER_ORDER_ATTRIBUTES, LATER_SHOWN_ITEM_ATTRIBUTES
 from emporium.frontend.api._attribute_fields import with_fields
 from emporium.frontend.api.fields import Action, ReplicaId
 from emporium.http._web.documents import SCOPE

@@ -5,8 +5,7 @@ from __future__ import annotations
 from flask import Blueprint, Response, request
 from msgspec import to_builtins
 
-from emporium.contracts._extended import without_resets
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     MOST_STOCK,
     STOCK_LIMIT,
     ChangeItem,
@@ -18,13 +17,14 @@ from emporium.contracts.catalog_requests import (
     TakeConflict,
     TakeRefused,
 )
-from emporium.contracts.shop_requests import (
+from emporium.contracts._messages.shop_requests import (
     CreateItems,
     EditItems,
     ItemsWritten,
     Rejection,
     SearchItems,
 )
+from emporium.contracts._rules.extended import without_resets
 from emporium.frontend.api import fields, rejections, responses, write_requests
 from emporium.frontend.api.answer_headers import write_headers
 from emporium.frontend.api.representations import item_of

@@ -9,13 +9,10 @@ from typing import Any, Literal
 from flask import Blueprint
 from msgspec import UNSET, to_builtins
 
-from emporium.contracts._extended import later_of
-from emporium.contracts._missing_orders import ORDERS_MISSING
-from emporium.contracts._plain_purchases import as_order
-from emporium.contracts.catalog_requests import REASONS, SELL, UNKNOWN_ITEM, Sale
-from emporium.contracts.events import CANCELLED, CONFIRMED
-from emporium.contracts.limits import LINEARIZABLE
-from emporium.contracts.order_requests import (
+from emporium.contracts._messages.catalog_requests import REASONS, SELL, UNKNOWN_ITEM, Sale
+from emporium.contracts._messages.events import CANCELLED, CONFIRMED
+from emporium.contracts._messages.missing_orders import ORDERS_MISSING
+from emporium.contracts._messages.order_requests import (
     FindPurchase,
     OrderFound,
     OrderMissing,
@@ -26,7 +23,7 @@ from emporium.contracts.order_requests import (
     PurchaseRefused,
     ReadOrder,
 )
-from emporium.contracts.shop_requests import (
+from emporium.contracts._messages.shop_requests import (
     KeyedConfirmation,
     OrderResult,
     PlaceOrder,
@@ -35,6 +32,9 @@ from emporium.contracts.shop_requests import (
     _ConditionalSettle,
     _ExplainedPurchaseRefused,
 )
+from emporium.contracts._rules.extended import later_of
+from emporium.contracts._rules.limits import LINEARIZABLE
+from emporium.contracts._rules.plain_purchases import as_order
 from emporium.frontend.api import fields, rejections, responses, write_requests
 from emporium.frontend.api._order_lists import FILTERS, OrderLister
 from emporium.frontend.api.answer_headers import NO_STORE, write_headers

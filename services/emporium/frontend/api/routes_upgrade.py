@@ -6,7 +6,7 @@ from http import HTTPStatus
 
 from flask import Blueprint, Response
 
-from emporium.contracts._missing_orders import ORDERS_MISSING
+from emporium.contracts._messages.missing_orders import ORDERS_MISSING
 from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.api.responses import UpgradeStatus
 from emporium.frontend.dependencies import FrontendDependencies

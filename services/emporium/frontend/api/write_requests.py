@@ -7,14 +7,9 @@ from typing import Any, Final, TypeVar
 from msgspec import UNSET, structs
 from werkzeug.exceptions import RequestEntityTooLarge
 
-from emporium.contracts import shop_limits
-from emporium.contracts._attribute_kinds import InvalidValueError, json_values
-from emporium.contracts._attributes import EDIT_ATTRIBUTES, ITEM_ATTRIBUTES, LATER_CART_ATTRIBUTES
-from emporium.contracts._extended import batch_of, editing, with_item_values, with_order_values
-from emporium.contracts._supply_rules import NOT_WITH_CAPACITY, supply_problems
-from emporium.contracts.catalog_requests import ChangeItem
-from emporium.contracts.events import ItemState
-from emporium.contracts.shop_requests import (
+from emporium.contracts._messages.catalog_requests import ChangeItem
+from emporium.contracts._messages.events import ItemState
+from emporium.contracts._messages.shop_requests import (
     ANY_PRICE,
     CartLine,
     CreateItems,
@@ -22,6 +17,20 @@ from emporium.contracts.shop_requests import (
     ItemEdit,
     PlaceOrder,
 )
+from emporium.contracts._rules import shop_limits
+from emporium.contracts._rules.attribute_kinds import InvalidValueError, json_values
+from emporium.contracts._rules.attributes import (
+    EDIT_ATTRIBUTES,
+    ITEM_ATTRIBUTES,
+    LATER_CART_ATTRIBUTES,
+)
+from emporium.contracts._rules.extended import (
+    batch_of,
+    editing,
+    with_item_values,
+    with_order_values,
+)
+from emporium.contracts._rules.supply_rules import NOT_WITH_CAPACITY, supply_problems
 from emporium.frontend.api import fields
 from emporium.http._server import batch_bodies
 from emporium.http._web import validation, web

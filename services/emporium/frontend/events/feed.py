@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from emporium.contracts.shop_requests import FeedPage
+from emporium.contracts._messages.shop_requests import FeedPage
 from emporium.frontend.events import pages
 from emporium.frontend.events.cursors import Cursor
 from emporium.frontend.events.source import FeedSource

@@ -12,10 +12,10 @@ from typing import Annotated, Final, Literal
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from emporium.contracts._attributes import LATER_ORDER_ATTRIBUTES, LATER_SHOWN_ITEM_ATTRIBUTES
-from emporium.contracts._used_items import as_ordered, used_lines
-from emporium.contracts.events import CHANGED, ItemState, OrderChange, OrderStatus
-from emporium.contracts.shop_requests import FeedEntry, FeedPage
+from emporium.contracts._messages.events import CHANGED, ItemState, OrderChange, OrderStatus
+from emporium.contracts._messages.shop_requests import FeedEntry, FeedPage
+from emporium.contracts._rules.attributes import LATER_ORDER_ATTRIBUTES, LATER_SHOWN_ITEM_ATTRIBUTES
+from emporium.contracts._rules.used_items import as_ordered, used_lines
 from emporium.frontend.api._attribute_fields import filled, with_fields
 from emporium.frontend.api.representations import expiry, timestamp, total_of
 from emporium.frontend.api.responses import Cents, OrderLine, Timestamp

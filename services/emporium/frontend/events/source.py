@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import contextlib
 
-from emporium.contracts.limits import LINEARIZABLE
-from emporium.contracts.shop_requests import AwaitFeed, CursorInvalid, FeedPage, ReadFeed
+from emporium.contracts._messages.shop_requests import AwaitFeed, CursorInvalid, FeedPage, ReadFeed
+from emporium.contracts._rules.limits import LINEARIZABLE
 from emporium.frontend.events import pages
 from emporium.frontend.events.cursors import Cursor, CursorGone
 from emporium.frontend.routing.cluster_client import ClusterClient

@@ -6,8 +6,8 @@ import threading
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from emporium.contracts._replica_gauges import ReplicaConfiguration
-from emporium.contracts.store_health import HealthProblem
+from emporium.contracts._health.store_health import HealthProblem
+from emporium.contracts._messages.replica_gauges import ReplicaConfiguration
 from emporium.ops.clock import Clock
 
 VALID_MS: Final = 5_000

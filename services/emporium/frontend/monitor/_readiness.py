@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from emporium.contracts.frontend_reports import FrontendReport
+from emporium.contracts._messages.frontend_reports import FrontendReport
 from emporium.contracts.roles import GROUPS
 from emporium.frontend.monitor.peers import Peers
 from emporium.frontend.routing.cluster_client import ClusterClient

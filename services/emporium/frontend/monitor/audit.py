@@ -10,8 +10,7 @@ from typing import Final
 
 from msgspec.structs import astuple
 
-from emporium.contracts._capacity_counts import CapacityCountsPage
-from emporium.contracts.audit_requests import (
+from emporium.contracts._messages.audit_requests import (
     MAX_PAGE_ITEMS,
     MESSAGE_VERSION,
     AskItemCounts,
@@ -19,8 +18,9 @@ from emporium.contracts.audit_requests import (
     ItemCountsPage,
     StateSummary,
 )
-from emporium.contracts.catalog_requests import AskDigest, StateDigest
-from emporium.contracts.order_requests import AskOrderDigest, OrderDigest
+from emporium.contracts._messages.capacity_counts import CapacityCountsPage
+from emporium.contracts._messages.catalog_requests import AskDigest, StateDigest
+from emporium.contracts._messages.order_requests import AskOrderDigest, OrderDigest
 from emporium.frontend.routing.cluster_client import ClusterClient
 from emporium.ledger.compared_states import ComparedStates, item_errors
 from emporium.ledger.compared_summaries import ComparedSummaries

@@ -15,8 +15,8 @@ from collections import OrderedDict
 from dataclasses import dataclass
 from typing import Final
 
-from emporium.contracts.catalog_requests import Sale
-from emporium.contracts.limits import LAST_NUMBER, LOCAL
+from emporium.contracts._messages.catalog_requests import Sale
+from emporium.contracts._rules.limits import LAST_NUMBER, LOCAL
 from emporium.frontend.monitor.audit import Audit, Auditor
 from emporium.frontend.monitor.divergence import MAX_AUDITED_ITEMS, DivergenceMonitor
 from emporium.frontend.routing.reading import Reader

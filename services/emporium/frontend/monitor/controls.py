@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Final, Protocol
 
-from emporium.contracts.fault_requests import (
+from emporium.contracts._messages.fault_requests import (
     MAX_DISK_DELAY_MS,
     ChangeFaults,
     DiskAndLinkFaults,

@@ -14,9 +14,13 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final
 
-from emporium.contracts.catalog_requests import StateDigest
-from emporium.contracts.checkpoint_requests import MESSAGE_VERSION, AskCheckpoints, CheckpointReport
-from emporium.contracts.order_requests import OrderDigest
+from emporium.contracts._messages.catalog_requests import StateDigest
+from emporium.contracts._messages.checkpoint_requests import (
+    MESSAGE_VERSION,
+    AskCheckpoints,
+    CheckpointReport,
+)
+from emporium.contracts._messages.order_requests import OrderDigest
 from emporium.frontend.monitor.audit import ANSWER_MS, QUESTIONS
 from emporium.frontend.routing.cluster_client import ClusterClient
 from emporium.ledger.digest_votes import DigestVotes

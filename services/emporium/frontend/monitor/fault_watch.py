@@ -13,7 +13,12 @@ from dataclasses import dataclass
 
 from msgspec.structs import asdict
 
-from emporium.contracts._replica_gauges import (
+from emporium.contracts._messages.fault_requests import (
+    DiskAndLinkFaults,
+    FaultsInForce,
+    StreamFault,
+)
+from emporium.contracts._messages.replica_gauges import (
     REFRESH_MS,
     CapacityGauges,
     CatalogCondition,
@@ -22,7 +27,6 @@ from emporium.contracts._replica_gauges import (
     ReplicaConfiguration,
     ReplicaGauges,
 )
-from emporium.contracts.fault_requests import DiskAndLinkFaults, FaultsInForce, StreamFault
 from emporium.contracts.roles import GROUPS
 from emporium.frontend.monitor._configuration import GroupWatch
 from emporium.frontend.monitor.history import ObservedChange

@@ -6,11 +6,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from emporium.contracts._health.leaders import NO_REPLICA
 from emporium.contracts._health.processes import current_facts, process_of
+from emporium.contracts._health.store_health import FrontendHealth, HealthProblem
 from emporium.contracts._health.verdict import diagnose
-from emporium.contracts._replica_gauges import COPYING_LEDGER
-from emporium.contracts.leaders import NO_REPLICA
-from emporium.contracts.store_health import FrontendHealth, HealthProblem
+from emporium.contracts._messages.replica_gauges import COPYING_LEDGER
 from emporium.frontend.monitor._configuration import reload_problems
 from emporium.frontend.monitor._rows import replica_rows
 from emporium.frontend.monitor.divergence import Divergence

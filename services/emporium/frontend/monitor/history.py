@@ -17,7 +17,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from emporium.contracts.frontend_reports import HistoryChange, HistoryPart
+from emporium.contracts._messages.frontend_reports import HistoryChange, HistoryPart
 
 WINDOW_MS: Final = 600_000
 MOST_CHANGES: Final = 2_048

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 from typing import Any, Final, Protocol
 
-from emporium.contracts.frontend_reports import (
+from emporium.contracts._messages.frontend_reports import (
     FrontendReport,
     HistoryChange,
     HistoryPart,

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from msgspec.structs import astuple
 
-from emporium.contracts.frontend_reports import FrontendReport, HistoryPart, ShowHistory
+from emporium.contracts._messages.frontend_reports import FrontendReport, HistoryPart, ShowHistory
 from emporium.frontend.monitor._readiness import DEGRADED_VERSION, DegradedReport
 from emporium.frontend.monitor.peers import FRONTEND, Peers
 from emporium.net.connection_manager import ConnectionManager

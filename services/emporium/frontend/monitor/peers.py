@@ -8,7 +8,7 @@ from __future__ import annotations
 import threading
 from dataclasses import dataclass
 
-from emporium.contracts.frontend_reports import FrontendReport
+from emporium.contracts._messages.frontend_reports import FrontendReport
 
 FRONTEND = "frontend"
 

@@ -14,7 +14,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final, Self
 
-from emporium.contracts.frontend_reports import SalesSecond
+from emporium.contracts._messages.frontend_reports import SalesSecond
 from emporium.frontend.monitor.latencies import bucket_of
 from emporium.http._overload.request_queue import arrival_ms
 from emporium.ops.clock import SYSTEM, Clock

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Final
 
-from emporium.contracts.frontend_reports import SalesSecond
+from emporium.contracts._messages.frontend_reports import SalesSecond
 from emporium.frontend.monitor.latencies import percentile, total
 from emporium.frontend.monitor.sales_meter import SECOND_MS
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from emporium.contracts._level_preparation import (
+from emporium.contracts._messages.level_preparation import (
     COMPLETE,
     CountProgress,
     PrepareCount,

@@ -11,8 +11,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from emporium.contracts._extended import attributes_of
-from emporium.contracts._offers import Offers
+from emporium.contracts._messages.offers import Offers
+from emporium.contracts._rules.extended import attributes_of
 
 MAX_AGE_MS: Final = 1_000
 MARGIN_MS: Final = 5_000  # covers that age, and small jumps of cluster time

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
+from emporium.contracts._messages.cache_requests import item_key
 from emporium.contracts.activity import CacheRead, CopyInvalidated
-from emporium.contracts.cache_requests import item_key
 from emporium.leases.client import CacheClient, Streams
 from emporium.leases.holder import LeaseHolder
 

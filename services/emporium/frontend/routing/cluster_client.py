@@ -13,7 +13,7 @@ from typing import Protocol
 
 from msgspec import Struct
 
-from emporium.contracts._stopped_groups import StoppedGroups
+from emporium.contracts._health.stopped_groups import StoppedGroups
 from emporium.frontend.routing.diagnosis import Problem
 from emporium.frontend.routing.picker import Picker
 from emporium.frontend.routing.view import ClusterChange, ClusterView, ObservedLeader

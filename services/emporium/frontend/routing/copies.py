@@ -8,8 +8,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from emporium.contracts._offers import Offers, ReadOffers, cached_offers, read_together
-from emporium.contracts.cache_requests import (
+from emporium.contracts._messages.cache_requests import (
     CacheHit,
     CacheMiss,
     CopiesDropped,
@@ -20,7 +19,8 @@ from emporium.contracts.cache_requests import (
     SearchCache,
     keys_showing,
 )
-from emporium.contracts.catalog_requests import ItemFound, ItemList
+from emporium.contracts._messages.catalog_requests import ItemFound, ItemList
+from emporium.contracts._messages.offers import Offers, ReadOffers, cached_offers, read_together
 from emporium.frontend.routing.cluster_client import ClusterClient
 from emporium.ops import errors
 from emporium.ops.coroutines import blocking

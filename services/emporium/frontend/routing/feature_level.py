@@ -7,12 +7,12 @@ through old levels while it replays its log.
 
 from __future__ import annotations
 
-from emporium.contracts._extended import LevelProbe
-from emporium.contracts.catalog_requests import AskLedgerLength
-from emporium.contracts.events import EVENTS_LEVEL
-from emporium.contracts.limits import LOCAL
+from emporium.contracts._messages.catalog_requests import AskLedgerLength
+from emporium.contracts._messages.events import EVENTS_LEVEL
+from emporium.contracts._messages.shop_requests import SearchItems
+from emporium.contracts._rules.extended import LevelProbe
+from emporium.contracts._rules.limits import LOCAL
 from emporium.contracts.roles import GROUPS
-from emporium.contracts.shop_requests import SearchItems
 from emporium.frontend.routing.cluster_client import ClusterClient
 from emporium.ops import errors
 from emporium.replication import levels

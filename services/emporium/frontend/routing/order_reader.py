@@ -10,12 +10,12 @@ from dataclasses import dataclass
 from math import inf
 from typing import Final
 
-from emporium.contracts._plain_purchases import as_order
-from emporium.contracts._reports import ListNewest, OrderHistory, ReadHistory
-from emporium.contracts.catalog_requests import Order, Sale
-from emporium.contracts.limits import LAST_NUMBER, LINEARIZABLE, LOCAL
-from emporium.contracts.order_requests import OrderFound, OrderMissing, ReadOrder
-from emporium.contracts.shop_requests import ListOrders, OrderList
+from emporium.contracts._messages.catalog_requests import Order, Sale
+from emporium.contracts._messages.order_requests import OrderFound, OrderMissing, ReadOrder
+from emporium.contracts._messages.reports import ListNewest, OrderHistory, ReadHistory
+from emporium.contracts._messages.shop_requests import ListOrders, OrderList
+from emporium.contracts._rules.limits import LAST_NUMBER, LINEARIZABLE, LOCAL
+from emporium.contracts._rules.plain_purchases import as_order
 from emporium.frontend.routing import feature_level
 from emporium.frontend.routing.cluster_client import ClusterClient
 from emporium.frontend.routing.reading import LEADER_FIRST, Reader

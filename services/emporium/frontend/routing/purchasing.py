@@ -13,16 +13,16 @@ from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from typing import cast
 
-from emporium.contracts._retries import may_hide_success
-from emporium.contracts.catalog_requests import Sale
-from emporium.contracts.leaders import NO_REPLICA
-from emporium.contracts.order_requests import (
+from emporium.contracts._health.leaders import NO_REPLICA
+from emporium.contracts._messages.catalog_requests import Sale
+from emporium.contracts._messages.order_requests import (
     OrderRecorded,
     Purchase,
     PurchaseConflict,
     PurchaseRefused,
 )
-from emporium.contracts.shop_requests import OrderResult, PlaceOrder, Rejection
+from emporium.contracts._messages.shop_requests import OrderResult, PlaceOrder, Rejection
+from emporium.contracts._rules.retries import may_hide_success
 from emporium.frontend.monitor.sales_meter import SalesMeter
 from emporium.frontend.routing import feature_level
 from emporium.frontend.routing.cluster_client import ClusterClient

@@ -13,21 +13,26 @@ from dataclasses import dataclass, field
 from functools import partial
 from math import inf
 
-from emporium.contracts._offers import Offers, ReadOffers
-from emporium.contracts._order_selection import SelectOrders
-from emporium.contracts._reports import ListNewest, ListOrdersAt, ReadSales
-from emporium.contracts.cache_requests import LookupCache, SearchCache, item_key, topic_key
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._health.leaders import NO_REPLICA
+from emporium.contracts._messages.cache_requests import (
+    LookupCache,
+    SearchCache,
+    item_key,
+    topic_key,
+)
+from emporium.contracts._messages.catalog_requests import (
     ItemFound,
     ItemList,
     ItemMissing,
     QueryItem,
     QueryTopic,
 )
-from emporium.contracts.leaders import NO_REPLICA
-from emporium.contracts.limits import LINEARIZABLE, LOCAL, PRIMARY
-from emporium.contracts.order_requests import OrderPage, OrdersSince
-from emporium.contracts.shop_requests import ListOrders, SearchItems
+from emporium.contracts._messages.offers import Offers, ReadOffers
+from emporium.contracts._messages.order_requests import OrderPage, OrdersSince
+from emporium.contracts._messages.order_selection import SelectOrders
+from emporium.contracts._messages.reports import ListNewest, ListOrdersAt, ReadSales
+from emporium.contracts._messages.shop_requests import ListOrders, SearchItems
+from emporium.contracts._rules.limits import LINEARIZABLE, LOCAL, PRIMARY
 from emporium.frontend.routing import feature_level
 from emporium.frontend.routing._sale_clock import SaleClock
 from emporium.frontend.routing.cluster_client import ClusterClient

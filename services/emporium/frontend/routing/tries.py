@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import Protocol
 
-from emporium.contracts._missing_orders import ORDERS_MISSING
-from emporium.contracts.leaders import NO_REPLICA
+from emporium.contracts._health.leaders import NO_REPLICA
+from emporium.contracts._messages.missing_orders import ORDERS_MISSING
 from emporium.frontend.routing.view import ObservedLeader
 from emporium.ops import errors
 

@@ -22,8 +22,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from operator import attrgetter
 
-from emporium.contracts.leaders import NO_REPLICA, newest_leader
-from emporium.contracts.revision import store_delay_of
+from emporium.contracts._health.leaders import NO_REPLICA, newest_leader
+from emporium.contracts._rules.revision import store_delay_of
 from emporium.frontend.routing.diagnosis import FRONTEND, Diagnosis, Problem
 from emporium.frontend.routing.routes import Routes
 from emporium.replication.messages import Heartbeat, Nominate

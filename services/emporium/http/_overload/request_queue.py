@@ -24,7 +24,7 @@ from contextvars import ContextVar
 from types import TracebackType
 from typing import Final
 
-from emporium.contracts.failures import RETRY_AFTER_MS
+from emporium.contracts._messages.failures import RETRY_AFTER_MS
 from emporium.ops.clock import SYSTEM, Clock
 from emporium.ops.coroutines import Wakeup, on_loop
 from emporium.ops.errors import Overloaded

@@ -12,8 +12,8 @@ from functools import partial
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, Final
 
-from emporium.contracts.failures import RETRY_AFTER_MS
-from emporium.contracts.limits import MAX_STALL_MS
+from emporium.contracts._messages.failures import RETRY_AFTER_MS
+from emporium.contracts._rules.limits import MAX_STALL_MS
 from emporium.http._overload.admission import Admission
 from emporium.http._overload.lanes import Lane
 from emporium.http._overload.passes import IN_PASSES, MIN_ORDERS, next_pass

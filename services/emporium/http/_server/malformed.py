@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 from http import HTTPStatus
 from typing import Any, Final
 
-from emporium.contracts.failures import RETRY_AFTER_MS
+from emporium.contracts._messages.failures import RETRY_AFTER_MS
 from emporium.http._web import documents
 
 LONGEST_DETAIL: Final = 200

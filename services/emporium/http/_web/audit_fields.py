@@ -8,8 +8,8 @@ import re
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import parse_qsl
 
-from emporium.contracts._attributes import ITEM_ATTRIBUTES
-from emporium.contracts.shop_limits import MAX_CREATED_ITEMS
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
+from emporium.contracts._rules.shop_limits import MAX_CREATED_ITEMS
 from emporium.http._web.request_spans import ROUTE
 from emporium.ops.config._named_tokens import Holder
 

@@ -9,7 +9,12 @@ from typing import Final
 import msgspec
 from flask import Response
 
-from emporium.contracts.audit_requests import MAX_SUMMARY_ROWS, AskSummary, ColumnCopy, DigestCopy
+from emporium.contracts._messages.audit_requests import (
+    MAX_SUMMARY_ROWS,
+    AskSummary,
+    ColumnCopy,
+    DigestCopy,
+)
 from emporium.http._web import web
 from emporium.ledger.json_text import dump
 from emporium.ops import errors

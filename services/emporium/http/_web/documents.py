@@ -9,7 +9,7 @@ from typing import Final
 
 import msgspec
 
-from emporium.contracts.failures import RETRY_AFTER_MS
+from emporium.contracts._messages.failures import RETRY_AFTER_MS
 
 PROBLEM_TYPE: Final = "urn:emporium:problem:"
 SCOPE: Final = "this request"

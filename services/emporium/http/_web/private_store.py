@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from flask import Response
 
-from emporium.contracts._archive import ROWS_PATH
+from emporium.contracts._messages.archive import ROWS_PATH
 from emporium.http._web import access, cross_site
 from emporium.http._web.current import current_request
 from emporium.http._web.limits import Limits

@@ -5,9 +5,9 @@ Only the outcome tells: the request may be the retry of a one-line cart, whose k
 
 from __future__ import annotations
 
-from emporium.contracts._plain_purchases import is_cart
-from emporium.contracts.catalog_requests import Sale
-from emporium.contracts.order_requests import OrderRecorded, PurchaseRefused
+from emporium.contracts._messages.catalog_requests import Sale
+from emporium.contracts._messages.order_requests import OrderRecorded, PurchaseRefused
+from emporium.contracts._rules.plain_purchases import is_cart
 from emporium.http._web import audit, logged_keys
 from emporium.http._web.current import current_request
 from emporium.http._web.limits import Limits

@@ -25,8 +25,8 @@ from werkzeug.exceptions import (
 )
 from werkzeug.wrappers import Request
 
+from emporium.contracts._rules.text import RULE, is_text
 from emporium.contracts.edition import SHOP
-from emporium.contracts.text import RULE, is_text
 from emporium.http._overload import request_queue
 from emporium.http._overload.rates import ADDRESS, PurchaseRate
 from emporium.http._web import access, audit, cross_site, documents

@@ -10,7 +10,7 @@ from itertools import count
 from pathlib import Path
 from typing import Any, Final
 
-from emporium.contracts._spreadsheet import as_text
+from emporium.contracts._rules.spreadsheet import as_text
 from emporium.contracts.csv_table import csv_lines
 from emporium.lab._check_lab import report
 from emporium.lab._check_lab.labs import ALL

@@ -11,9 +11,9 @@ from typing import Any, Final
 
 from emporium.admin._inspect.findings import Finding
 from emporium.client.http_client import Client, NoAnswerError, StoreError
-from emporium.contracts.catalog_requests import OUT_OF_STOCK
-from emporium.contracts.events import EXPIRED
-from emporium.contracts.shop_requests import CUSTOMER_LIMIT
+from emporium.contracts._messages.catalog_requests import OUT_OF_STOCK
+from emporium.contracts._messages.events import EXPIRED
+from emporium.contracts._messages.shop_requests import CUSTOMER_LIMIT
 from emporium.lab.bench import _rush_history
 from emporium.lab.bench._rush_checks import check, check_memory
 from emporium.lab.bench._rush_sale import INTERVAL_S, Progress, Sale, require_open_files

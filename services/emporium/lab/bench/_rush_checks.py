@@ -8,9 +8,9 @@ from dataclasses import dataclass
 
 from emporium.admin._inspect.findings import Finding
 from emporium.client.http_client import Order
-from emporium.contracts.catalog_requests import OUT_OF_STOCK
-from emporium.contracts.events import CONFIRMED, EXPIRED, HELD
-from emporium.contracts.shop_requests import CUSTOMER_LIMIT
+from emporium.contracts._messages.catalog_requests import OUT_OF_STOCK
+from emporium.contracts._messages.events import CONFIRMED, EXPIRED, HELD
+from emporium.contracts._messages.shop_requests import CUSTOMER_LIMIT
 from emporium.lab.workload._crowd import LIMIT, REJECTED, Purchase
 
 SHOWN = 3

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from emporium.admin._inspect.findings import Finding
-from emporium.contracts.events import CANCELLED, CONFIRMED
-from emporium.contracts.shop_requests import CartLine, PlaceOrder, SettleOrder
+from emporium.contracts._messages.events import CANCELLED, CONFIRMED
+from emporium.contracts._messages.shop_requests import CartLine, PlaceOrder, SettleOrder
 from emporium.lab.checkers import shop
 from emporium.lab.checkers.shop_history import Call, Event, Page, ReadAvailability, SeenOrder
 from emporium.lab.workload._crowd import CONFIRM, TICKET, Crowd

@@ -7,10 +7,10 @@ from collections.abc import Callable, Sequence
 
 from emporium.catalog._idempotency.fingerprints import fingerprint_of
 from emporium.catalog.state_machine import CatalogState, data_set
+from emporium.contracts._messages.order_requests import RecordSales
+from emporium.contracts._messages.shop_requests import CartLine, PlaceOrder
+from emporium.contracts._rules.shop_limits import MAX_HOLD_SECONDS
 from emporium.contracts.activity import InitialItem
-from emporium.contracts.order_requests import RecordSales
-from emporium.contracts.shop_limits import MAX_HOLD_SECONDS
-from emporium.contracts.shop_requests import CartLine, PlaceOrder
 from emporium.lab.bench.sold_store import place_replicas
 from emporium.ledger.records import fingerprint_digest
 from emporium.ledger.sales import keys_of_rows

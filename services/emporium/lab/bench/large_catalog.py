@@ -17,9 +17,9 @@ from typing import Any, Final
 
 from emporium.client.addresses import direct_request
 from emporium.client.http_client import Client, Order
+from emporium.contracts._rules.shop_limits import MAX_LINES
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.roles import GROUPS
-from emporium.contracts.shop_limits import MAX_LINES
 from emporium.editions.files import init_line
 from emporium.lab.bench import process_costs
 from emporium.lab.bench._histograms import buckets, longest_ms

@@ -9,7 +9,7 @@ from typing import Any, Final
 import msgspec
 
 from emporium.client.http_client import Order, Recorded, Refused, Unknown
-from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED
+from emporium.contracts._messages.events import CANCELLED, CONFIRMED, EXPIRED
 from emporium.lab.checkers import history
 from emporium.lab.checkers.history import Operation
 

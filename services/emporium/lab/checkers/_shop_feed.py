@@ -16,13 +16,13 @@ from emporium.admin._inspect.findings import Finding
 from emporium.client import feed
 from emporium.client.http_client import Client, Order
 from emporium.client.orders import READ, RESTOCK, Line
-from emporium.contracts import shop_requests as requests
-from emporium.contracts._attributes import SHOWN_ITEM_ATTRIBUTES
-from emporium.contracts._extended import with_item_values
-from emporium.contracts.catalog_requests import QueryItem, QueryTopic
-from emporium.contracts.events import CANCELLED, CONFIRMED, ItemState
-from emporium.contracts.limits import LINEARIZABLE
-from emporium.contracts.order_requests import Purchase
+from emporium.contracts._messages import shop_requests as requests
+from emporium.contracts._messages.catalog_requests import QueryItem, QueryTopic
+from emporium.contracts._messages.events import CANCELLED, CONFIRMED, ItemState
+from emporium.contracts._messages.order_requests import Purchase
+from emporium.contracts._rules.attributes import SHOWN_ITEM_ATTRIBUTES
+from emporium.contracts._rules.extended import with_item_values
+from emporium.contracts._rules.limits import LINEARIZABLE
 from emporium.lab.checkers import shop
 from emporium.lab.checkers._order_operations import CANCEL, CONFIRM, lines_of
 from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation, now_ns

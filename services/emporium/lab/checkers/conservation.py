@@ -13,7 +13,7 @@ from collections.abc import Container, Iterable, Mapping, Sequence
 from emporium.admin._inspect.digests import Digest
 from emporium.admin._inspect.findings import Finding
 from emporium.client.orders import BUY, SELL, Line, Order
-from emporium.contracts.events import RELEASED
+from emporium.contracts._messages.events import RELEASED
 from emporium.lab.checkers.history import REFUSED, Operation
 
 SHOWN = 5

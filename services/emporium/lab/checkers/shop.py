@@ -25,16 +25,16 @@ from msgspec import structs
 
 from emporium.admin._inspect.digests import AutomaticRestock
 from emporium.admin._inspect.findings import Finding
-from emporium.contracts._extended import later_of
-from emporium.contracts.events import CONFIRMED, EXPIRED, HELD, ItemState
-from emporium.contracts.order_requests import Purchase
-from emporium.contracts.shop_requests import (
+from emporium.contracts._messages.events import CONFIRMED, EXPIRED, HELD, ItemState
+from emporium.contracts._messages.order_requests import Purchase
+from emporium.contracts._messages.shop_requests import (
     CreateItems,
     EditItems,
     PlaceOrder,
     Rejection,
     SettleOrder,
 )
+from emporium.contracts._rules.extended import later_of
 from emporium.lab.checkers.conservation import SHOWN
 from emporium.lab.checkers.shop_history import (
     Call,

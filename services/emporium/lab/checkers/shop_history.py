@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from emporium.contracts.catalog_requests import BUY, QueryItem, QueryTopic
-from emporium.contracts.events import ItemState
-from emporium.contracts.order_requests import Purchase
-from emporium.contracts.shop_requests import (
+from emporium.contracts._messages.catalog_requests import BUY, QueryItem, QueryTopic
+from emporium.contracts._messages.events import ItemState
+from emporium.contracts._messages.order_requests import Purchase
+from emporium.contracts._messages.shop_requests import (
     CartLine,
     CreateItems,
     EditItems,

@@ -24,20 +24,27 @@ from typing import Generic, TypeVar
 
 from msgspec import structs
 
-from emporium.contracts import shop_requests as shop
-from emporium.contracts._attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
-from emporium.contracts._extended import extended, later_of, with_later
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.catalog_requests import (
     BUY,
     MOST_STOCK,
     OUT_OF_STOCK,
     STOCK_LIMIT,
     UNKNOWN_ITEM,
 )
-from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED, HELD, RELEASED, ItemState
-from emporium.contracts.order_requests import Purchase
-from emporium.contracts.shop_limits import MAX_ITEMS, MAX_OPEN_HOLDS, MAX_RECOUNTED_LINES
-from emporium.contracts.shop_requests import CartLine, Rejection, _ExplainedRejection
+from emporium.contracts._messages.events import (
+    CANCELLED,
+    CONFIRMED,
+    EXPIRED,
+    HELD,
+    RELEASED,
+    ItemState,
+)
+from emporium.contracts._messages.order_requests import Purchase
+from emporium.contracts._messages.shop_requests import CartLine, Rejection, _ExplainedRejection
+from emporium.contracts._rules.attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
+from emporium.contracts._rules.extended import extended, later_of, with_later
+from emporium.contracts._rules.shop_limits import MAX_ITEMS, MAX_OPEN_HOLDS, MAX_RECOUNTED_LINES
 from emporium.lab.checkers.shop_history import Event, KeyedWrite, SeenOrder
 
 _TRANSITIONS = {(HELD, CONFIRMED), (HELD, CANCELLED), (HELD, EXPIRED), (CONFIRMED, CANCELLED)}

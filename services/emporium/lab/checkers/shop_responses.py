@@ -6,12 +6,12 @@ from collections.abc import Iterable
 from dataclasses import replace
 from itertools import islice
 
-from emporium.contracts import shop_requests as shop
-from emporium.contracts._extended import attributes_of
-from emporium.contracts.catalog_requests import BUY, OUT_OF_STOCK, QueryItem, QueryTopic
-from emporium.contracts.events import RELEASED, ItemState
-from emporium.contracts.order_requests import Purchase
-from emporium.contracts.shop_requests import _ExplainedRejection
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.catalog_requests import BUY, OUT_OF_STOCK, QueryItem, QueryTopic
+from emporium.contracts._messages.events import RELEASED, ItemState
+from emporium.contracts._messages.order_requests import Purchase
+from emporium.contracts._messages.shop_requests import _ExplainedRejection
+from emporium.contracts._rules.extended import attributes_of
 from emporium.lab.checkers.shop_history import (
     Call,
     KeyedWrite,

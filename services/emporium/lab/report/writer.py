@@ -12,7 +12,7 @@ from typing import Any, Final, Protocol
 from urllib.parse import quote
 
 from emporium.admin._inspect.findings import Finding
-from emporium.contracts._spreadsheet import without_formulas
+from emporium.contracts._rules.spreadsheet import without_formulas
 from emporium.contracts.csv_table import csv_lines
 from emporium.lab.report.document import (
     Block,

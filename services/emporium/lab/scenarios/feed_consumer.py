@@ -7,7 +7,7 @@ from collections import Counter
 
 from emporium.client.http_client import Client, Event, Order
 from emporium.client.orders import SELL
-from emporium.contracts.events import CANCELLED, CONFIRMED, EXPIRED, HELD
+from emporium.contracts._messages.events import CANCELLED, CONFIRMED, EXPIRED, HELD
 
 NEXT_STATES = {
     None: (HELD, CONFIRMED),

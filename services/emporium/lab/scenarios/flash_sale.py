@@ -13,9 +13,9 @@ from typing import Final
 
 from emporium.admin._inspect.digests import Digest
 from emporium.client.http_client import Client, Refused
-from emporium.contracts.events import EVENTS_LEVEL, EXPIRED
+from emporium.contracts._messages.events import EVENTS_LEVEL, EXPIRED
+from emporium.contracts._messages.shop_requests import CUSTOMER_LIMIT
 from emporium.contracts.roles import GROUPS
-from emporium.contracts.shop_requests import CUSTOMER_LIMIT
 from emporium.lab.cluster.port import KILL, Cluster, MemberStatus
 from emporium.lab.faults import kinds
 from emporium.lab.scenarios import flash_sale_checks

@@ -9,8 +9,8 @@ from dataclasses import replace
 from emporium.admin._inspect.findings import Finding
 from emporium.client._types import OrderState
 from emporium.client.http_client import Order, ReadItem
-from emporium.contracts.catalog_requests import OUT_OF_STOCK
-from emporium.contracts.events import CONFIRMED, EXPIRED
+from emporium.contracts._messages.catalog_requests import OUT_OF_STOCK
+from emporium.contracts._messages.events import CONFIRMED, EXPIRED
 from emporium.lab.checkers._orders import in_full
 from emporium.lab.scenarios.feed_consumer import FeedConsumer
 from emporium.lab.scenarios.flash_sale_customers import LIMIT, Customer

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from emporium.admin._inspect.digests import AutomaticRestock, Digest
 from emporium.admin._inspect.findings import Finding
 from emporium.client.orders import READ, Order
-from emporium.contracts.events import EVENTS_LEVEL
+from emporium.contracts._messages.events import EVENTS_LEVEL
 from emporium.contracts.roles import GROUPS
 from emporium.lab.checkers import conservation, linearizability
 from emporium.lab.checkers._order_operations import Tally

@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from emporium.client.http_client import Client, Order, Recorded, Refused, StoreError, Unknown
 from emporium.client.orders import BUY, SELL
-from emporium.contracts.events import EVENTS_LEVEL
+from emporium.contracts._messages.events import EVENTS_LEVEL
 from emporium.lab.checkers._order_operations import CANCEL, CONFIRM, RETRY, Outcome, operation
 from emporium.lab.checkers.history import Operation, now_ns
 from emporium.lab.scenarios.items import LOAD_ITEMS

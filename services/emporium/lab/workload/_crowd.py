@@ -24,8 +24,8 @@ from typing import Any, Final
 
 import msgspec
 
-from emporium.contracts.catalog_requests import OUT_OF_STOCK
-from emporium.contracts.events import CONFIRMED, HELD
+from emporium.contracts._messages.catalog_requests import OUT_OF_STOCK
+from emporium.contracts._messages.events import CONFIRMED, HELD
 from emporium.lab.checkers.shop_history import SeenAvailability
 from emporium.lab.workload import event_loop
 from emporium.lab.workload.connection import LoadConnection, LoadRequest

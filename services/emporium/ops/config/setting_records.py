@@ -12,9 +12,9 @@ from fnmatch import fnmatchcase
 from functools import cache
 from typing import Any, Final, TypeVar, cast
 
-from emporium.contracts._price_decimals import DEFAULT_DECIMALS, MAX_DECIMALS
+from emporium.contracts._rules.price_decimals import DEFAULT_DECIMALS, MAX_DECIMALS
+from emporium.contracts._rules.revision import with_store_delay
 from emporium.contracts.edition import SHOP
-from emporium.contracts.revision import with_store_delay
 from emporium.ops.config._archive_target import TARGET
 from emporium.ops.config._token_files import MAX_TOKENS
 from emporium.ops.config.setting_kinds import (

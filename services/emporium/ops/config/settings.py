@@ -17,7 +17,7 @@ from itertools import combinations, permutations
 from pathlib import Path
 from typing import Any
 
-from emporium.contracts._price_decimals import DEFAULT_DECIMALS
+from emporium.contracts._rules.price_decimals import DEFAULT_DECIMALS
 from emporium.ops.config._store_variable import STORE_VARIABLE
 from emporium.ops.config.setting_kinds import (
     LAST_PORT,

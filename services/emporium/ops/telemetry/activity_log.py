@@ -19,7 +19,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final, TextIO
 
-from emporium.contracts.text import in_a_line
+from emporium.contracts._rules.text import in_a_line
 from emporium.ops import files
 from emporium.ops.errors import SettingsError
 from emporium.ops.telemetry import logs

@@ -33,8 +33,8 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Final, TextIO
 
-from emporium.contracts._attribute_kinds import time_text
-from emporium.contracts.text import in_a_line
+from emporium.contracts._rules.attribute_kinds import time_text
+from emporium.contracts._rules.text import in_a_line
 
 ROOT: Final = "emporium"
 WINDOW_S: Final = 10.0

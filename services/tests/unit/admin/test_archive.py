@@ -16,8 +16,8 @@ from emporium.admin._archive.source import NoLeader
 from emporium.admin._archive.verify import verify_archive
 from emporium.admin._backup.object_store import StorageError, open_target
 from emporium.catalog._replica import archive_feed
-from emporium.contracts.events import ItemState
-from emporium.contracts.shop_requests import CreateItems, EditItems, ItemEdit
+from emporium.contracts._messages.events import ItemState
+from emporium.contracts._messages.shop_requests import CreateItems, EditItems, ItemEdit
 from emporium.local.errors import LocalError
 from tests.support import s3_server
 from tests.support.archived_shop import DAMAGE, HOUR, START, Shop, contents, damage, restored

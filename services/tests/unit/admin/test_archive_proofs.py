@@ -8,7 +8,7 @@ import pytest
 
 from emporium.admin._archive import proofs, restore_replica
 from emporium.admin._backup.object_store import StorageError, open_target
-from emporium.contracts._missing_orders import ARCHIVE
+from emporium.contracts._messages.missing_orders import ARCHIVE
 from emporium.storage._proofs_file import read_proofs
 from tests.support.archived_shop import HOUR, START, Shop, restored
 from tests.support.waiting import eventually

@@ -9,8 +9,8 @@ import pytest
 from emporium.admin._backup.store_backup import restore
 from emporium.admin._inspect import order_history
 from emporium.admin._inspect.tables import table_of
-from emporium.contracts.events import EVENTS_LEVEL
-from emporium.contracts.shop_requests import SettleOrder
+from emporium.contracts._messages.events import EVENTS_LEVEL
+from emporium.contracts._messages.shop_requests import SettleOrder
 from emporium.editions import find_edition
 from emporium.ledger._row_pages import records_of, rows_for_new_group
 from emporium.ledger.sales import row_of

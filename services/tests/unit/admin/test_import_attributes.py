@@ -8,7 +8,7 @@ import pytest
 
 from emporium import ReadItem
 from emporium.admin._importing.import_plan import plan_import
-from emporium.contracts._extended import item_values
+from emporium.contracts._rules.extended import item_values
 from emporium.editions.files import FileError, items_as_lines, parse_items
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.drafts import ItemFile, ReadOptions

@@ -5,9 +5,9 @@ import re
 import pytest
 
 from emporium.admin._archive.undone import ADVICE, REPLACED, undone_changes
-from emporium.contracts._extended import with_later
-from emporium.contracts.events import CANCELLED, CONFIRMED
-from emporium.contracts.shop_requests import CartLine, PlaceOrder, SettleOrder
+from emporium.contracts._messages.events import CANCELLED, CONFIRMED
+from emporium.contracts._messages.shop_requests import CartLine, PlaceOrder, SettleOrder
+from emporium.contracts._rules.extended import with_later
 from tests.support.archived_shop import HOUR, Shop
 
 

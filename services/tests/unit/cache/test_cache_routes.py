@@ -9,7 +9,7 @@ from flask.testing import FlaskClient
 
 from emporium.cache.app import CacheDependencies, create_app
 from emporium.cache.service import CacheService
-from emporium.contracts.cache_requests import (
+from emporium.contracts._messages.cache_requests import (
     CacheHit,
     CacheMiss,
     LookupCache,
@@ -17,8 +17,8 @@ from emporium.contracts.cache_requests import (
     SearchCache,
     Stored,
 )
-from emporium.contracts.catalog_requests import ItemFound, ItemList, ItemView
-from emporium.contracts.failures import Malformed
+from emporium.contracts._messages.catalog_requests import ItemFound, ItemList, ItemView
+from emporium.contracts._messages.failures import Malformed
 from emporium.editions import find_edition
 from emporium.editions.activity import line_of
 from emporium.http._web import web

@@ -7,8 +7,7 @@ from collections.abc import Iterable
 import pytest
 
 from emporium.cache.service import CacheService
-from emporium.contracts._offers import ReadOffers, cached_offers
-from emporium.contracts.cache_requests import (
+from emporium.contracts._messages.cache_requests import (
     CacheHit,
     CacheMiss,
     CopiesDropped,
@@ -18,14 +17,15 @@ from emporium.contracts.cache_requests import (
     SearchCache,
     Stored,
 )
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     ItemDetails,
     ItemFound,
     ItemList,
     ItemMissing,
     ItemView,
 )
-from emporium.contracts.failures import Malformed
+from emporium.contracts._messages.failures import Malformed
+from emporium.contracts._messages.offers import ReadOffers, cached_offers
 from emporium.editions.activity import line_of
 from emporium.replication.messages import Invalidate
 

@@ -12,8 +12,7 @@ from emporium.catalog._idempotency.refusals import COST_BYTES, KEEP_MS
 from emporium.catalog._items.inventory import LIST_BYTES, Inventory, view_of
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.contracts import limits
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     SELL,
     AskLedgerLength,
     ChangeItem,
@@ -28,7 +27,8 @@ from emporium.contracts.catalog_requests import (
     RequestTake,
     TakeFenced,
 )
-from emporium.contracts.failures import Malformed, NotLeader, Overloaded
+from emporium.contracts._messages.failures import Malformed, NotLeader, Overloaded
+from emporium.contracts._rules import limits
 from emporium.ledger.json_text import BadState
 from emporium.replication import wire
 from tests.support.catalog_data import DATA, START, change, open_catalog, register, take, take_stock

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 from flask.testing import FlaskClient
 
+from emporium.contracts._messages.catalog_requests import AskDigest, StateDigest
+from emporium.contracts._messages.failures import NotLeader, Unavailable
 from emporium.contracts.activity import FaultHookCalled
-from emporium.contracts.catalog_requests import AskDigest, StateDigest
-from emporium.contracts.failures import NotLeader, Unavailable
 from emporium.editions import find_edition
 from emporium.http._web import web
 from emporium.node.app import ReplicaDependencies, create_app

@@ -13,7 +13,7 @@ from emporium.catalog._idempotency.refusals import COST_BYTES, KEEP_MS
 from emporium.catalog._replica.ledger_feed import FOLLOWERS_LIMIT
 from emporium.catalog.service import OPEN_LIMIT, CatalogService
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     SELL,
     AskDigest,
     ChangeItem,
@@ -39,15 +39,15 @@ from emporium.contracts.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
-from emporium.contracts.failures import (
+from emporium.contracts._messages.failures import (
     Malformed,
     NotLeader,
     OutcomeUnknown,
     Overloaded,
     Unavailable,
 )
-from emporium.contracts.limits import FOLLOWED_MS, FOLLOWED_SALES
-from emporium.contracts.shop_requests import EditItems, ItemEdit
+from emporium.contracts._messages.shop_requests import EditItems, ItemEdit
+from emporium.contracts._rules.limits import FOLLOWED_MS, FOLLOWED_SALES
 from emporium.replication import wire
 from emporium.replication.effects import (
     NOT_LEADER,

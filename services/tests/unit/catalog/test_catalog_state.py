@@ -11,7 +11,7 @@ import pytest
 from emporium.catalog._idempotency.refusals import KEEP_MS
 from emporium.catalog._items.inventory import BrokenInventory
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     SELL,
     ItemChanged,
     ItemMissing,
@@ -23,7 +23,7 @@ from emporium.contracts.catalog_requests import (
     TakeFenced,
     TakeRefused,
 )
-from emporium.contracts.failures import Malformed
+from emporium.contracts._messages.failures import Malformed
 from emporium.editions.activity import line_of
 from emporium.ledger.json_text import BadState
 from emporium.ledger.sales import BrokenLedger, Ledger, next_chain

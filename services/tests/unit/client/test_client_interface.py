@@ -13,8 +13,8 @@ import pytest
 from emporium import AsyncClient, Client, ItemNotFoundError, NoAnswerError, RejectedError
 from emporium import Client as BlockingClient
 from emporium.client.responses import REJECTIONS
-from emporium.contracts import _attributes
-from emporium.contracts.shop_requests import ORDER_STATES
+from emporium.contracts._messages.shop_requests import ORDER_STATES
+from emporium.contracts._rules import attributes as _attributes
 from emporium.lab.checkers._orders import in_full
 from tests.support.fake_server import serve
 from tests.support.frontend import TOKEN

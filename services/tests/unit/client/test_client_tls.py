@@ -14,7 +14,7 @@ from emporium import Client, StoreError, Unknown
 from emporium.admin._archive.source import CatalogLeader, NoLeader
 from emporium.admin._public_ports import PublicPorts
 from emporium.cli.main import main
-from emporium.contracts._archive import ReadRows
+from emporium.contracts._messages.archive import ReadRows
 from emporium.ops.config._token_files import archive_token
 from emporium.ops.config.settings import Address
 from tests.support.certificates import Authority, needs_openssl

@@ -10,8 +10,8 @@ import pytest
 import emporium
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.shop_output import print_items
-from emporium.contracts._attributes import ITEM_ATTRIBUTES
-from emporium.contracts._extended import item_values
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
+from emporium.contracts._rules.extended import item_values
 from emporium.editions.files import FileError, items_as_lines, read_items
 from emporium.editions.item_files.columns import FIELDS
 from emporium.ledger.tables import ITEM_COLUMNS

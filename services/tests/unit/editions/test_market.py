@@ -9,7 +9,7 @@ from unittest.mock import ANY
 import pytest
 from msgspec.structs import replace
 
-from emporium.contracts.failures import OutcomeUnknown, Overloaded
+from emporium.contracts._messages.failures import OutcomeUnknown, Overloaded
 from emporium.editions.market.dialects import DIALECTS
 from emporium.editions.market.routes_requests import FORM
 from tests.support.frontend import OPERATOR, Frontend, make_frontend

@@ -8,10 +8,10 @@ import pytest
 from flask.testing import FlaskClient
 from msgspec.structs import replace
 
-from emporium.contracts.cache_requests import CopiesDropped, DropCopies
-from emporium.contracts.catalog_requests import ItemFound, Order, QueryItem
-from emporium.contracts.events import Line
-from emporium.contracts.order_requests import OrderPage
+from emporium.contracts._messages.cache_requests import CopiesDropped, DropCopies
+from emporium.contracts._messages.catalog_requests import ItemFound, Order, QueryItem
+from emporium.contracts._messages.events import Line
+from emporium.contracts._messages.order_requests import OrderPage
 from emporium.editions import find_edition
 from emporium.editions.market.dialects import DIALECTS
 from emporium.editions.market.routes_requests import MESSAGES

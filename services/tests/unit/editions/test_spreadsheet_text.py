@@ -8,9 +8,9 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
+from emporium.contracts._messages.cache_requests import SearchCache
+from emporium.contracts._messages.catalog_requests import QueryTopic
 from emporium.contracts.activity import InitialItem
-from emporium.contracts.cache_requests import SearchCache
-from emporium.contracts.catalog_requests import QueryTopic
 from emporium.contracts.csv_table import Table, csv_lines
 from emporium.editions.activity import line_of
 from emporium.editions.files import items_as_lines, parse_items

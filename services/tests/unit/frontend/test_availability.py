@@ -2,8 +2,8 @@
 
 import pytest
 
-from emporium.contracts import shop_requests as shop
-from emporium.contracts._extended import batch_of, editing
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._rules.extended import batch_of, editing
 from tests.support.wired_frontend import CACHE_MODES, WiredFrontend
 from tests.support.wired_shop import cancel, cart, confirm, edit, key
 

@@ -5,9 +5,9 @@ from unittest.mock import Mock
 import pytest
 from msgspec.structs import replace
 
-from emporium.contracts import shop_requests as shop
-from emporium.contracts.catalog_requests import AskLedgerLength, ItemList, Sale
-from emporium.contracts.failures import LevelTooLow, Unavailable
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.catalog_requests import AskLedgerLength, ItemList, Sale
+from emporium.contracts._messages.failures import LevelTooLow, Unavailable
 from emporium.frontend.api.order_access import Viewer
 from emporium.frontend.monitor.sales_meter import SalesMeter
 from emporium.frontend.routing import order_reader

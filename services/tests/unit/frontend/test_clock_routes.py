@@ -1,6 +1,6 @@
 """Resetting cluster time through a frontend."""
 
-from emporium.contracts._clock import ClockReport, ClocksDiffer
+from emporium.contracts._messages.clock import ClockReport, ClocksDiffer
 from emporium.frontend.routing._sale_clock import MAX_AGE_MS
 from emporium.ops.clock import SYSTEM
 from tests.support.frontend import OPERATOR

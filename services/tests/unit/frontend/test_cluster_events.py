@@ -7,7 +7,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from emporium.contracts.frontend_reports import FrontendReport
+from emporium.contracts._messages.frontend_reports import FrontendReport
 from emporium.frontend.monitor.peers import Peers
 from emporium.http._web.feeds import Feed, Follows
 from emporium.ops.clock import SYSTEM

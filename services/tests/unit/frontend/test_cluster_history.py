@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.contracts.frontend_reports import FrontendReport, ShowHistory
+from emporium.contracts._messages.frontend_reports import FrontendReport, ShowHistory
 from emporium.frontend.monitor.checks import Verdict
 from emporium.frontend.monitor.history import WINDOW_MS, ObservedChange
 from emporium.frontend.monitor.observer import REPORT_MS, ClusterObserver

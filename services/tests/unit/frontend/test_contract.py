@@ -17,12 +17,12 @@ import pytest
 from flask import Response
 from flask.testing import FlaskClient
 
-from emporium.contracts._clock import ClockReport, ClocksDiffer
-from emporium.contracts._missing_orders import AbandonedSources
-from emporium.contracts.catalog_requests import TakeConflict
-from emporium.contracts.order_requests import OrderMissing
-from emporium.contracts.shop_requests import CursorInvalid, Rejection
-from emporium.contracts.text import is_text
+from emporium.contracts._messages.catalog_requests import TakeConflict
+from emporium.contracts._messages.clock import ClockReport, ClocksDiffer
+from emporium.contracts._messages.missing_orders import AbandonedSources
+from emporium.contracts._messages.order_requests import OrderMissing
+from emporium.contracts._messages.shop_requests import CursorInvalid, Rejection
+from emporium.contracts._rules.text import is_text
 from emporium.editions import OURS, find_edition
 from emporium.frontend.api import openapi
 from emporium.ops import errors

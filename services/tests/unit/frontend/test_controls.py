@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from emporium.contracts.fault_requests import ChangeFaults, FaultsInForce, StreamFault
+from emporium.contracts._messages.fault_requests import ChangeFaults, FaultsInForce, StreamFault
 from emporium.frontend.monitor.controls import kubectl
 from emporium.replication.messages import ChooseLeader, LeaderChosen
 from tests.support.frontend import OPERATOR, Frontend, make_frontend

@@ -3,7 +3,7 @@
 import pytest
 
 from emporium.catalog.service import CatalogService
-from emporium.contracts.catalog_requests import AskDigest
+from emporium.contracts._messages.catalog_requests import AskDigest
 from emporium.frontend.monitor.audit import Auditor
 from emporium.frontend.monitor.checks import LATE_MS, Checks
 from emporium.frontend.monitor.divergence import DivergenceMonitor

@@ -5,10 +5,16 @@ from unittest.mock import patch
 
 import pytest
 
-from emporium.contracts.catalog_requests import LedgerLength
-from emporium.contracts.events import ItemBatch, ItemState, Line, OrderChange
-from emporium.contracts.failures import LevelTooLow, Unavailable
-from emporium.contracts.shop_requests import AwaitFeed, CursorInvalid, FeedEntry, FeedPage, ReadFeed
+from emporium.contracts._messages.catalog_requests import LedgerLength
+from emporium.contracts._messages.events import ItemBatch, ItemState, Line, OrderChange
+from emporium.contracts._messages.failures import LevelTooLow, Unavailable
+from emporium.contracts._messages.shop_requests import (
+    AwaitFeed,
+    CursorInvalid,
+    FeedEntry,
+    FeedPage,
+    ReadFeed,
+)
 from emporium.frontend.events.cursors import Cursor, CursorGone
 from emporium.frontend.events.feed import EventFeed
 from emporium.frontend.events.source import FeedSource

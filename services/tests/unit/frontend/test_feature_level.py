@@ -2,9 +2,9 @@
 
 import pytest
 
-from emporium.contracts._extended import LevelProbe
-from emporium.contracts.failures import LevelTooLow, Malformed
-from emporium.contracts.shop_requests import _ExtendedCreateItems, _ExtendedItemState
+from emporium.contracts._messages.failures import LevelTooLow, Malformed
+from emporium.contracts._messages.shop_requests import _ExtendedCreateItems, _ExtendedItemState
+from emporium.contracts._rules.extended import LevelProbe
 from emporium.ops import errors
 from emporium.replication import levels
 from tests.support.cart_frontend import cart_frontend

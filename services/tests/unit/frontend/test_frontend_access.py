@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from emporium.contracts.shop_requests import KeyedConfirmation
+from emporium.contracts._messages.shop_requests import KeyedConfirmation
 from emporium.ops.telemetry._audit_log import MAX_SUMS, AuditLog
 from tests.support.cart_frontend import cart_frontend
 from tests.support.frontend import OPERATOR, Frontend, make_frontend

@@ -9,16 +9,22 @@ from functools import partial
 import pytest
 from flask.testing import FlaskClient
 
-from emporium.contracts.cache_requests import CacheHit, CacheMiss, LookupCache, PutCache, Stored
-from emporium.contracts.catalog_requests import ItemFound, QueryItem
-from emporium.contracts.failures import (
+from emporium.contracts._messages.cache_requests import (
+    CacheHit,
+    CacheMiss,
+    LookupCache,
+    PutCache,
+    Stored,
+)
+from emporium.contracts._messages.catalog_requests import ItemFound, QueryItem
+from emporium.contracts._messages.failures import (
     Malformed,
     NotLeader,
     OutcomeUnknown,
     Overloaded,
     Unavailable,
 )
-from emporium.contracts.order_requests import Purchase
+from emporium.contracts._messages.order_requests import Purchase
 from emporium.frontend.api.response_cache import REMEMBERED, ResponseCache
 from emporium.frontend.routing.copies import CacheServer, OwnCopies
 from emporium.frontend.routing.reading import ReadResult

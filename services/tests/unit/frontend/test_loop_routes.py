@@ -8,8 +8,8 @@ from unittest.mock import Mock
 import pytest
 
 from emporium.compat.plain_purchases import PlainPurchases
-from emporium.contracts.failures import Unavailable
-from emporium.contracts.order_requests import Purchase
+from emporium.contracts._messages.failures import Unavailable
+from emporium.contracts._messages.order_requests import Purchase
 from emporium.frontend.app import create_app
 from emporium.frontend.wsgi import LOOP_PERMITS
 from emporium.http._overload.request_queue import Line

@@ -7,7 +7,7 @@ from urllib.parse import urlencode
 
 import pytest
 
-from emporium.contracts.shop_requests import ORDER_STATES
+from emporium.contracts._messages.shop_requests import ORDER_STATES
 from emporium.ledger import _item_creations, _order_scan
 from emporium.order import state_reads
 from tests.support.frontend import OPERATOR

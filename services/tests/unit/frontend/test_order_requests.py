@@ -5,9 +5,9 @@ import logging
 import jsonschema
 import pytest
 
-from emporium.contracts import shop_requests as shop
-from emporium.contracts.failures import OutcomeUnknown
-from emporium.contracts.order_requests import OrderRecorded, Purchase
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.failures import OutcomeUnknown
+from emporium.contracts._messages.order_requests import OrderRecorded, Purchase
 from tests.support.cart_frontend import CART, CART_KEY, cart_frontend
 from tests.support.frontend import OPERATOR
 

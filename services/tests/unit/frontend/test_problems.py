@@ -15,9 +15,9 @@ from emporium.admin import smoke
 from emporium.cli import main as cli
 from emporium.cli._status import table
 from emporium.client.http_client import Client
-from emporium.contracts._archive import ROLLED_BACK
-from emporium.contracts._bugs import EntryFailed
 from emporium.contracts._health.kinds import SEVERITY
+from emporium.contracts._messages.archive import ROLLED_BACK
+from emporium.contracts._messages.bugs import EntryFailed
 from emporium.frontend.api import cluster_document
 from emporium.frontend.monitor.divergence import Divergence
 from emporium.frontend.routing.diagnosis import Problem

@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium.contracts.order_requests import ReadOrder
+from emporium.contracts._messages.order_requests import ReadOrder
 from emporium.frontend.monitor.controls import Controls
 from emporium.frontend.monitor.upgrade import Upgrade
 from emporium.frontend.routing.cluster_client import ClusterClient

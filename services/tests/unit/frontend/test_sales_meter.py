@@ -6,7 +6,7 @@ import contextlib
 
 import pytest
 
-from emporium.contracts.frontend_reports import SalesSecond
+from emporium.contracts._messages.frontend_reports import SalesSecond
 from emporium.frontend.monitor.latencies import bucket_of, percentile
 from emporium.frontend.monitor.sales_meter import DENSE_MS, FAILED_MS, KEPT_SECONDS, SalesMeter
 from emporium.frontend.monitor.sales_record import Gap, SalesRecord

@@ -4,10 +4,10 @@ import pytest
 from msgspec.structs import replace
 
 from emporium.catalog._items.inventory import details_of
-from emporium.contracts._extended import with_item_values
-from emporium.contracts._reports import ReadSales
-from emporium.contracts.catalog_requests import ItemView, QueryTopic
-from emporium.contracts.events import ItemState
+from emporium.contracts._messages.catalog_requests import ItemView, QueryTopic
+from emporium.contracts._messages.events import ItemState
+from emporium.contracts._messages.reports import ReadSales
+from emporium.contracts._rules.extended import with_item_values
 from tests.support.cart_frontend import cart_frontend
 from tests.support.frontend import OPERATOR
 

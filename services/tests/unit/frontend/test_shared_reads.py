@@ -5,8 +5,8 @@ from itertools import count
 
 import pytest
 
-from emporium.contracts import shop_requests as shop
-from emporium.contracts.failures import Malformed
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.failures import Malformed
 from emporium.frontend.routing import copies
 from emporium.http._overload import shared_reads
 from emporium.lab.checkers.shop import check

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from emporium.contracts.fault_requests import (
+from emporium.contracts._messages.fault_requests import (
     MAX_DISK_DELAY_MS,
     DiskAndLinkFaults,
     FaultsInForce,

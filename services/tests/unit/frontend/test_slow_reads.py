@@ -2,9 +2,9 @@
 
 import pytest
 
-from emporium.contracts.catalog_requests import QueryItem
-from emporium.contracts.failures import Overloaded
-from emporium.contracts.shop_requests import SearchItems
+from emporium.contracts._messages.catalog_requests import QueryItem
+from emporium.contracts._messages.failures import Overloaded
+from emporium.contracts._messages.shop_requests import SearchItems
 from emporium.frontend.routing.copies import NoCopies
 from emporium.frontend.routing.reading import Reader
 from emporium.http._overload.one_at_a_time import OneAtATime

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from emporium.contracts.catalog_requests import StateDigest
-from emporium.contracts.order_requests import OrderDigest, OrderPage, Purchase
+from emporium.contracts._messages.catalog_requests import StateDigest
+from emporium.contracts._messages.order_requests import OrderDigest, OrderPage, Purchase
 from emporium.frontend.monitor.audit import FRESH_MS
 from emporium.frontend.monitor.checks import LATE_MS
 from emporium.ops.errors import NotServing

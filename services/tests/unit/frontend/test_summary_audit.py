@@ -7,7 +7,7 @@ import pytest
 from flask import Flask
 
 from emporium.catalog._replica import audit_queries as catalog_queries
-from emporium.contracts.audit_requests import AskSummary, CopyDigest
+from emporium.contracts._messages.audit_requests import AskSummary, CopyDigest
 from emporium.frontend.monitor.audit import Auditor
 from emporium.frontend.monitor.checks import LATE_MS
 from emporium.http._web.digest_response import digest_response

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.contracts.leaders import NO_REPLICA
+from emporium.contracts._health.leaders import NO_REPLICA
 from emporium.frontend.routing.tries import LONGEST_PAUSE_MS, Tries
 from emporium.frontend.routing.view import ObservedLeader
 from emporium.ops import errors

@@ -2,7 +2,7 @@
 
 from emporium.admin.upgrade import _stage_of
 from emporium.client.responses import HttpAnswer
-from emporium.contracts._level_preparation import COMPLETE, CountProgress, PrepareCount
+from emporium.contracts._messages.level_preparation import COMPLETE, CountProgress, PrepareCount
 from emporium.ops.errors import TimedOut, Unreachable
 from emporium.replication.levels import NEWEST
 from emporium.replication.messages import LevelChecked, RaiseLevel

@@ -15,11 +15,11 @@ from functools import partial
 import pytest
 from msgspec.structs import asdict, replace
 
-from emporium.contracts import shop_requests as shop
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.catalog_requests import AskDigest, ItemFound
+from emporium.contracts._messages.events import CANCELLED, CONFIRMED, EVENTS_LEVEL, HELD
+from emporium.contracts._messages.failures import LevelTooLow, OutcomeUnknown
 from emporium.contracts.activity import InitialItem
-from emporium.contracts.catalog_requests import AskDigest, ItemFound
-from emporium.contracts.events import CANCELLED, CONFIRMED, EVENTS_LEVEL, HELD
-from emporium.contracts.failures import LevelTooLow, OutcomeUnknown
 from emporium.lab.checkers import history
 from emporium.lab.checkers.shop_history import Event
 from emporium.lab.report.results import FAILED, NOT_SHOWN

@@ -13,8 +13,8 @@ from emporium.cli._commands.lab import bench
 from emporium.cli._shared.console import Console
 from emporium.cli.main import build_parser
 from emporium.client.http_client import Order
-from emporium.contracts.events import ItemState
-from emporium.contracts.shop_requests import CartLine
+from emporium.contracts._messages.events import ItemState
+from emporium.contracts._messages.shop_requests import CartLine
 from emporium.lab.bench import _rush, _rush_history
 from emporium.lab.bench._rush_checks import CHART_LIMITS_MIB, Stored, check, check_memory
 from emporium.lab.checkers.shop_history import Event, SeenAvailability, SeenOrder

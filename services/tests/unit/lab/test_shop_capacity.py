@@ -2,11 +2,11 @@
 
 import pytest
 
-from emporium.contracts._extended import with_item_values
-from emporium.contracts.catalog_requests import QueryItem
-from emporium.contracts.events import ItemState
-from emporium.contracts.limits import LINEARIZABLE
-from emporium.contracts.shop_requests import CartLine
+from emporium.contracts._messages.catalog_requests import QueryItem
+from emporium.contracts._messages.events import ItemState
+from emporium.contracts._messages.shop_requests import CartLine
+from emporium.contracts._rules.extended import with_item_values
+from emporium.contracts._rules.limits import LINEARIZABLE
 from emporium.lab.checkers import shop
 from emporium.lab.checkers.shop_history import Call, Event, Page, SeenOrder
 from emporium.lab.checkers.shop_model import ShopModel

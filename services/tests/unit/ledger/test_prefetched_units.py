@@ -5,7 +5,7 @@ from contextlib import closing
 
 import pytest
 
-from emporium.contracts.events import Line, OrderChange
+from emporium.contracts._messages.events import Line, OrderChange
 from emporium.ledger.order_book import OrderBook, _units_key
 from emporium.ledger.sales import Ledger, keys_of_rows
 from emporium.ops.errors import JournalError

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from emporium.catalog.service import CatalogService
-from emporium.contracts.catalog_requests import Sale
+from emporium.contracts._messages.catalog_requests import Sale
 from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import Edition
 from emporium.editions import find_edition

@@ -8,7 +8,7 @@ import pytest
 
 from emporium.catalog._idempotency.refusals import KEEP_MS
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.catalog_requests import MOST_STOCK, STOCK_LIMIT, TakeRefused
+from emporium.contracts._messages.catalog_requests import MOST_STOCK, STOCK_LIMIT, TakeRefused
 from emporium.migrations import commands, states
 from emporium.replication import wire
 from emporium.replication.migrated import MigratedCommand

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from emporium.contracts.catalog_requests import QueryItem
+from emporium.contracts._messages.catalog_requests import QueryItem
 from emporium.net import connection_manager
 from emporium.net.connection_manager import ConnectionManager, build_connections
 from emporium.net.frames import Answered, Ask

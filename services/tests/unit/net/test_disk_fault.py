@@ -8,8 +8,8 @@ from dataclasses import replace
 
 import pytest
 
-from emporium.contracts.failures import Malformed
-from emporium.contracts.fault_requests import (
+from emporium.contracts._messages.failures import Malformed
+from emporium.contracts._messages.fault_requests import (
     MAX_DISK_DELAY_MS,
     ChangeFaults,
     DiskAndLinkFaults,

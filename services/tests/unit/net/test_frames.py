@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from emporium.contracts.catalog_requests import QueryItem
+from emporium.contracts._messages.catalog_requests import QueryItem
 from emporium.net import frames
 from emporium.net.frames import (
     FROM_ACCEPTOR,

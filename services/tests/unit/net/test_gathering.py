@@ -7,7 +7,7 @@ from typing import cast
 
 import pytest
 
-from emporium.contracts.catalog_requests import QueryItem
+from emporium.contracts._messages.catalog_requests import QueryItem
 from emporium.net import frames, gathering, streams
 from emporium.net.faults import FaultTable
 from emporium.net.frames import Ask, MessageAuthenticator

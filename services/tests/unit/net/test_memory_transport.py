@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.catalog_requests import ChangeItem, ItemChanged, QueryItem
+from emporium.contracts._messages.catalog_requests import ChangeItem, ItemChanged, QueryItem
 from emporium.leases.manager import LeaseManager
 from emporium.net.faults import FaultRule
 from emporium.net.frames import Peer

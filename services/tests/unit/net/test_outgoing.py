@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from emporium.contracts import failures
-from emporium.contracts.catalog_requests import ItemList, ItemView, QueryTopic
+from emporium.contracts._messages import failures
+from emporium.contracts._messages.catalog_requests import ItemList, ItemView, QueryTopic
 from emporium.net import frames, outgoing
 from emporium.net.frames import Answered, Ask
 from emporium.net.outgoing import SILENCE_MS, Outgoing

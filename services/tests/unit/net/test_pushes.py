@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 import pytest
 
-from emporium.contracts.catalog_requests import FollowLedger, LedgerPart, Sale
+from emporium.contracts._messages.catalog_requests import FollowLedger, LedgerPart, Sale
 from emporium.net.connection_manager import Addresses, ConnectionManager
 from emporium.net.faults import FaultTable
 from emporium.net.frames import Peer, Push

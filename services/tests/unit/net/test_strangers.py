@@ -13,7 +13,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from emporium.contracts.failures import Unavailable
+from emporium.contracts._messages.failures import Unavailable
 from emporium.net import frames, internal_server
 from emporium.net.faults import FaultTable
 from emporium.net.frames import FrameError, Peer

@@ -10,8 +10,8 @@ from dataclasses import replace
 import pytest
 from msgspec import structs
 
-from emporium.contracts.catalog_requests import QueryItem
-from emporium.contracts.failures import Unavailable
+from emporium.contracts._messages.catalog_requests import QueryItem
+from emporium.contracts._messages.failures import Unavailable
 from emporium.net import frames, streams
 from emporium.net.connection_manager import ConnectionManager
 from emporium.net.connector import probe

@@ -8,7 +8,7 @@ import threading
 import pytest
 from msgspec import structs
 
-from emporium.contracts import failures
+from emporium.contracts._messages import failures
 from emporium.node import driver as driver_module
 from emporium.node.driver import DriverSettings
 from emporium.node.replica import Waiter

@@ -7,7 +7,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from emporium.contracts._replica_gauges import (
+from emporium.contracts._messages.replica_gauges import (
     GAUGES_VERSION,
     ArchiveGauges,
     ReplicaCondition,

@@ -4,9 +4,9 @@ from pkgutil import resolve_name
 
 import pytest
 
-from emporium.contracts import shop_requests as shop
-from emporium.contracts._reports import ReadSales
-from emporium.contracts.order_requests import Purchase
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.order_requests import Purchase
+from emporium.contracts._messages.reports import ReadSales
 from emporium.ops import errors
 from tests.support.wired_shop import WiredShop, cart, edit
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from emporium.contracts import shop_requests as shop
-from emporium.contracts.catalog_requests import ItemFound, QueryItem
-from emporium.contracts.failures import Overloaded
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.catalog_requests import ItemFound, QueryItem
+from emporium.contracts._messages.failures import Overloaded
 from emporium.node import _shares
 from tests.support.wired_shop import WiredShop, cart
 

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from emporium.catalog.service import CatalogService
-from emporium.contracts.catalog_requests import AskDigest, QueryItem
-from emporium.contracts.failures import Overloaded
-from emporium.contracts.limits import LOCAL
-from emporium.contracts.order_requests import Purchase
+from emporium.contracts._messages.catalog_requests import AskDigest, QueryItem
+from emporium.contracts._messages.failures import Overloaded
+from emporium.contracts._messages.order_requests import Purchase
+from emporium.contracts._rules.limits import LOCAL
 from emporium.node import store_delay
 from emporium.node.node import Context
 from emporium.node.store_delay import DelayedService

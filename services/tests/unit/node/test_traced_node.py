@@ -11,10 +11,10 @@ from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 from opentelemetry.trace import StatusCode
 
-from emporium.contracts.carried_trace import CarriedTrace
-from emporium.contracts.catalog_requests import BUY, RequestTake, Take, TakeStock
-from emporium.contracts.failures import NotLeader, OutcomeUnknown, Unavailable
-from emporium.contracts.order_requests import Purchase, PurchaseRefused
+from emporium.contracts._messages.carried_trace import CarriedTrace
+from emporium.contracts._messages.catalog_requests import BUY, RequestTake, Take, TakeStock
+from emporium.contracts._messages.failures import NotLeader, OutcomeUnknown, Unavailable
+from emporium.contracts._messages.order_requests import Purchase, PurchaseRefused
 from emporium.node import traced_node
 from emporium.node.traced_node import TracedNode
 from emporium.ops.telemetry.tracing import Tracer

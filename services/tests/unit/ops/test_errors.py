@@ -6,7 +6,7 @@ import inspect
 
 import pytest
 
-from emporium.contracts import failures
+from emporium.contracts._messages import failures
 from emporium.ops import errors
 
 

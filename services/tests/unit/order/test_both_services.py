@@ -18,9 +18,9 @@ from msgspec.structs import replace
 
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.catalog_requests import LedgerPart
-from emporium.contracts.failures import OutcomeUnknown, Overloaded
-from emporium.contracts.order_requests import (
+from emporium.contracts._messages.catalog_requests import LedgerPart
+from emporium.contracts._messages.failures import OutcomeUnknown, Overloaded
+from emporium.contracts._messages.order_requests import (
     OrderRecorded,
     Purchase,
     PurchaseConflict,

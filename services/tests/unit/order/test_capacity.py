@@ -7,14 +7,14 @@ import pytest
 from msgspec.structs import replace
 
 from emporium.admin._recovery.catalog_catch_up import catalog_from_baseline, catch_up
-from emporium.contracts import _reports as reports
-from emporium.contracts import shop_requests as requests
-from emporium.contracts._extended import batch_of, editing, without_resets
-from emporium.contracts._used_items import uses_of
-from emporium.contracts.catalog_requests import ChangeItem
-from emporium.contracts.events import RELEASED, OrderChange
-from emporium.contracts.failures import Malformed
-from emporium.contracts.order_requests import Purchase
+from emporium.contracts._messages import reports
+from emporium.contracts._messages import shop_requests as requests
+from emporium.contracts._messages.catalog_requests import ChangeItem
+from emporium.contracts._messages.events import RELEASED, OrderChange
+from emporium.contracts._messages.failures import Malformed
+from emporium.contracts._messages.order_requests import Purchase
+from emporium.contracts._rules.extended import batch_of, editing, without_resets
+from emporium.contracts._rules.used_items import uses_of
 from tests.support.sampling import sampled
 from tests.support.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 from tests.unit.order.test_conference import HALL, change, create, replacing, restart

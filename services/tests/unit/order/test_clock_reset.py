@@ -5,14 +5,14 @@ import pytest
 from emporium.admin._inspect.order_history import OrderHistory
 from emporium.admin._recovery.catalog_catch_up import catalog_from_baseline, catch_up
 from emporium.catalog._items.restocker import RestockPlan
-from emporium.contracts import shop_requests as requests
-from emporium.contracts._clock import ResetClock, ShiftClock
-from emporium.contracts._extended import batch_of, editing, with_order_values
-from emporium.contracts._offers import ReadOffers
-from emporium.contracts._reports import ListOrdersAt, ReadSales
-from emporium.contracts.catalog_requests import ChangeItem, TakeFenced
-from emporium.contracts.events import OrderChange
-from emporium.contracts.order_requests import Purchase
+from emporium.contracts._messages import shop_requests as requests
+from emporium.contracts._messages.catalog_requests import ChangeItem, TakeFenced
+from emporium.contracts._messages.clock import ResetClock, ShiftClock
+from emporium.contracts._messages.events import OrderChange
+from emporium.contracts._messages.offers import ReadOffers
+from emporium.contracts._messages.order_requests import Purchase
+from emporium.contracts._messages.reports import ListOrdersAt, ReadSales
+from emporium.contracts._rules.extended import batch_of, editing, with_order_values
 from emporium.lab.checkers.shop import check
 from emporium.lab.checkers.shop_model import ShopModel
 from emporium.replication import wire

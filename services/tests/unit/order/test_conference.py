@@ -4,20 +4,20 @@ import pytest
 from msgspec.structs import replace
 
 from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.contracts import shop_limits
-from emporium.contracts import shop_requests as requests
-from emporium.contracts._extended import (
+from emporium.contracts._messages import shop_requests as requests
+from emporium.contracts._messages.cache_requests import item_key
+from emporium.contracts._messages.events import ItemState, OrderChange
+from emporium.contracts._messages.failures import Overloaded
+from emporium.contracts._messages.order_requests import Purchase, PurchaseConflict
+from emporium.contracts._rules import shop_limits
+from emporium.contracts._rules.extended import (
     batch_of,
     editing,
     order_values,
     with_item_values,
     with_order_values,
 )
-from emporium.contracts._used_items import used_lines
-from emporium.contracts.cache_requests import item_key
-from emporium.contracts.events import ItemState, OrderChange
-from emporium.contracts.failures import Overloaded
-from emporium.contracts.order_requests import Purchase, PurchaseConflict
+from emporium.contracts._rules.used_items import used_lines
 from emporium.ledger import event_feed
 from emporium.ledger.json_text import BadState
 from emporium.order.sequencer import SaleSequencer

@@ -4,10 +4,10 @@ from unittest import mock
 
 import pytest
 
-from emporium.contracts import shop_limits
-from emporium.contracts import shop_requests as shop
-from emporium.contracts.events import ItemState
-from emporium.contracts.failures import OutcomeUnknown, Overloaded
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.events import ItemState
+from emporium.contracts._messages.failures import OutcomeUnknown, Overloaded
+from emporium.contracts._rules import shop_limits
 from emporium.ledger import order_book, sales
 from emporium.order.submissions import MAX_LINES_IN_FLIGHT, RESUBMIT_MS
 from tests.support.sampling import sampled

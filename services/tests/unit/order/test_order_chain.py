@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     FindOutcome,
     FollowLedger,
     LedgerMismatch,
@@ -14,8 +14,8 @@ from emporium.contracts.catalog_requests import (
     TakeDecided,
     TakeStock,
 )
-from emporium.contracts.failures import OutcomeUnknown, Unavailable
-from emporium.contracts.order_requests import FindPurchase, OrderRecorded, RecordSales
+from emporium.contracts._messages.failures import OutcomeUnknown, Unavailable
+from emporium.contracts._messages.order_requests import FindPurchase, OrderRecorded, RecordSales
 from emporium.ledger.sales import next_chain
 from emporium.order.ledger_follower import MISMATCH_RETRY_MS, RETRY_MS
 from emporium.replication import wire

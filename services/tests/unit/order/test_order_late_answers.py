@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     FollowLedger,
     OrdersRegistered,
     RegisterOrders,
@@ -19,8 +19,8 @@ from emporium.contracts.catalog_requests import (
     TakeFenced,
     TakeStock,
 )
-from emporium.contracts.failures import NotLeader, OutcomeUnknown, Overloaded, Unavailable
-from emporium.contracts.order_requests import (
+from emporium.contracts._messages.failures import NotLeader, OutcomeUnknown, Overloaded, Unavailable
+from emporium.contracts._messages.order_requests import (
     AskOrderDigest,
     OrderRecorded,
     PurchaseConflict,

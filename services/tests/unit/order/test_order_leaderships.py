@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     FollowLedger,
     LedgerMismatch,
     LedgerPart,
@@ -15,18 +15,18 @@ from emporium.contracts.catalog_requests import (
     TakeFenced,
     TakeStock,
 )
-from emporium.contracts.failures import (
+from emporium.contracts._messages.failures import (
     NotLeader,
     OutcomeUnknown,
     Overloaded,
     Unavailable,
 )
-from emporium.contracts.limits import EPOCH, GROUP
-from emporium.contracts.order_requests import (
+from emporium.contracts._messages.order_requests import (
     OrderRecorded,
     Purchase,
     PurchaseRefused,
 )
+from emporium.contracts._rules.limits import EPOCH, GROUP
 from emporium.order.forwarding import BUFFER_LIMIT
 from emporium.replication.effects import NOT_LEADER
 from tests.support.catalog_data import START

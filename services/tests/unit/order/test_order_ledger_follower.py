@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     FollowLedger,
     LedgerMismatch,
     LedgerPart,
@@ -18,9 +18,9 @@ from emporium.contracts.catalog_requests import (
     Sale,
     TakeFenced,
 )
-from emporium.contracts.failures import NotLeader
-from emporium.contracts.limits import EPOCH, FOLLOWED_SALES, GROUP
-from emporium.contracts.order_requests import RecordSales
+from emporium.contracts._messages.failures import NotLeader
+from emporium.contracts._messages.order_requests import RecordSales
+from emporium.contracts._rules.limits import EPOCH, FOLLOWED_SALES, GROUP
 from emporium.node.pending_requests import PendingRequests
 from emporium.order.catalog_watch import CatalogWatch
 from emporium.order.ledger_follower import (

@@ -5,12 +5,11 @@ from msgspec.structs import replace
 
 from emporium.catalog._items.restocker import RestockPlan
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts import shop_limits
-from emporium.contracts import shop_requests as shop
-from emporium.contracts._ledger_rows import LedgerRows
-from emporium.contracts.catalog_requests import ChangeItem, TakeConflict, TakeDecided
-from emporium.contracts.events import EVENTS_LEVEL, ItemState
-from emporium.contracts.order_requests import (
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.catalog_requests import ChangeItem, TakeConflict, TakeDecided
+from emporium.contracts._messages.events import EVENTS_LEVEL, ItemState
+from emporium.contracts._messages.ledger_rows import LedgerRows
+from emporium.contracts._messages.order_requests import (
     FindPurchase,
     OrderMissing,
     OrdersSince,
@@ -18,7 +17,8 @@ from emporium.contracts.order_requests import (
     PurchaseConflict,
     ReadOrder,
 )
-from emporium.contracts.shop_requests import Rejection
+from emporium.contracts._messages.shop_requests import Rejection
+from emporium.contracts._rules import shop_limits
 from emporium.ledger.event_keys import of_customer
 from emporium.replication import wire
 from emporium.replication.effects import Persist

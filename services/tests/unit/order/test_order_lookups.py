@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     AskLedgerLength,
     FindOutcome,
     FollowLedger,
@@ -20,12 +20,12 @@ from emporium.contracts.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
-from emporium.contracts.failures import (
+from emporium.contracts._messages.failures import (
     Malformed,
     NotLeader,
     Unavailable,
 )
-from emporium.contracts.order_requests import (
+from emporium.contracts._messages.order_requests import (
     AskOrderDigest,
     FindPurchase,
     OrderDigest,

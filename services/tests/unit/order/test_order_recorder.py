@@ -6,9 +6,9 @@ from math import inf
 
 import pytest
 
-from emporium.contracts.catalog_requests import Sale
-from emporium.contracts.failures import Unavailable
-from emporium.contracts.order_requests import RecordSales
+from emporium.contracts._messages.catalog_requests import Sale
+from emporium.contracts._messages.failures import Unavailable
+from emporium.contracts._messages.order_requests import RecordSales
 from emporium.node.node import Context
 from emporium.node.pending_requests import PendingRequests
 from emporium.order.recorder import AGAIN_MS, BATCH_SALES, SaleRecorder

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from flask.testing import FlaskClient
 
-from emporium.contracts.failures import Overloaded
-from emporium.contracts.order_requests import AskOrderDigest, OrderDigest
+from emporium.contracts._messages.failures import Overloaded
+from emporium.contracts._messages.order_requests import AskOrderDigest, OrderDigest
 from emporium.editions import find_edition
 from emporium.http._web import web
 from emporium.node.app import ReplicaDependencies, create_app

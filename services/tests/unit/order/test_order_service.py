@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     SELL,
     FindOutcome,
     FollowLedger,
@@ -16,14 +16,14 @@ from emporium.contracts.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
-from emporium.contracts.failures import (
+from emporium.contracts._messages.failures import (
     Malformed,
     NotLeader,
     OutcomeUnknown,
     Overloaded,
     Unavailable,
 )
-from emporium.contracts.order_requests import (
+from emporium.contracts._messages.order_requests import (
     FindPurchase,
     OrderRecorded,
     PurchaseConflict,

@@ -9,9 +9,9 @@ from collections.abc import Callable
 import pytest
 from msgspec.structs import replace
 
-from emporium.contracts.catalog_requests import BUY, SELL, Sale, StockTaken
-from emporium.contracts.failures import Unavailable
-from emporium.contracts.order_requests import RecordSales, SalesRecorded
+from emporium.contracts._messages.catalog_requests import BUY, SELL, Sale, StockTaken
+from emporium.contracts._messages.failures import Unavailable
+from emporium.contracts._messages.order_requests import RecordSales, SalesRecorded
 from emporium.ledger.json_text import BadState
 from emporium.order.state_machine import OrderState
 from emporium.replication import wire

@@ -5,7 +5,7 @@ from itertools import count
 
 import pytest
 
-from emporium.contracts._level_preparation import COMPLETE, PrepareCount
+from emporium.contracts._messages.level_preparation import COMPLETE, PrepareCount
 from emporium.ledger import _live_orders
 from tests.support import wired_shop
 from tests.support.wired_shop import cancel, cart, confirm

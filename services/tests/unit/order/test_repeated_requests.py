@@ -3,10 +3,10 @@
 import pytest
 from msgspec.structs import replace
 
-from emporium.contracts._ledger_rows import LedgerRows
-from emporium.contracts.catalog_requests import TakeDecided
-from emporium.contracts.failures import OutcomeUnknown
-from emporium.contracts.order_requests import OrderMissing, Purchase
+from emporium.contracts._messages.catalog_requests import TakeDecided
+from emporium.contracts._messages.failures import OutcomeUnknown
+from emporium.contracts._messages.ledger_rows import LedgerRows
+from emporium.contracts._messages.order_requests import OrderMissing, Purchase
 from emporium.order.service import OrderService
 from emporium.order.state_machine import OrderState
 from emporium.order.submissions import RESUBMIT_MS

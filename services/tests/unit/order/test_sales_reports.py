@@ -5,11 +5,11 @@ from collections import Counter
 
 import pytest
 
-from emporium.contracts import _reports as reports
-from emporium.contracts._used_items import as_ordered
-from emporium.contracts.events import OrderChange
-from emporium.contracts.order_requests import OrderMissing, Purchase
-from emporium.contracts.shop_requests import ListOrders
+from emporium.contracts._messages import reports
+from emporium.contracts._messages.events import OrderChange
+from emporium.contracts._messages.order_requests import OrderMissing, Purchase
+from emporium.contracts._messages.shop_requests import ListOrders
+from emporium.contracts._rules.used_items import as_ordered
 from emporium.ledger import _sales_series, _sales_tally
 from emporium.ledger._sales_series import SalesSeries
 from emporium.replication import levels

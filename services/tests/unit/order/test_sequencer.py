@@ -8,7 +8,7 @@ import random
 import pytest
 from msgspec.structs import replace
 
-from emporium.contracts.catalog_requests import Sale
+from emporium.contracts._messages.catalog_requests import Sale
 from emporium.ledger.sales import row_of
 from emporium.order.sequencer import BUFFER_LIMIT, IN_FLIGHT_LIMIT, SaleSequencer
 from tests.support.catalog_data import sales_of

@@ -2,9 +2,9 @@
 
 import pytest
 
-from emporium.contracts._ledger_rows import ROWS_LEVEL, LedgerRows, RecordRows, RowTaken
-from emporium.contracts.catalog_requests import FindOutcome, StockTaken, TakeDecided
-from emporium.contracts.order_requests import Purchase
+from emporium.contracts._messages.catalog_requests import FindOutcome, StockTaken, TakeDecided
+from emporium.contracts._messages.ledger_rows import ROWS_LEVEL, LedgerRows, RecordRows, RowTaken
+from emporium.contracts._messages.order_requests import Purchase
 from emporium.ledger.sales import first_chain, row_for_new_group
 from emporium.order.state_machine import OrderState
 from emporium.replication import levels, wire

@@ -7,8 +7,8 @@ import pytest
 
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.contracts.catalog_requests import AskDigest
-from emporium.contracts.failures import LevelTooLow
+from emporium.contracts._messages.catalog_requests import AskDigest
+from emporium.contracts._messages.failures import LevelTooLow
 from emporium.editions import find_edition
 from emporium.leases.manager import LeaseManager
 from emporium.net.frames import Versions

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     OrdersRegistered,
     RegisterOrders,
     RequestTake,

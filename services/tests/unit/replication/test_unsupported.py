@@ -11,8 +11,8 @@ from msgspec.structs import replace
 from emporium.catalog._items.restocker import RestockPlan
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.catalog_requests import ChangeItem, RegisterOrders, RequestTake
-from emporium.contracts.order_requests import RecordSales
+from emporium.contracts._messages.catalog_requests import ChangeItem, RegisterOrders, RequestTake
+from emporium.contracts._messages.order_requests import RecordSales
 from emporium.ledger.sales import keys_of_rows, next_chain, row_of
 from emporium.order.sequencer import SaleSequencer
 from emporium.order.state_machine import OrderState

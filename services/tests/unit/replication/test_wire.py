@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from emporium.contracts import (
+from emporium.contracts._messages import (
     cache_requests,
     catalog_requests,
     events,
@@ -18,9 +18,9 @@ from emporium.contracts import (
     order_requests,
     shop_requests,
 )
-from emporium.contracts._attributes import ItemAttributes, OrderAttributes
-from emporium.contracts.catalog_requests import Change, ChangeItem, Sale, Take, TakeStock
-from emporium.contracts.order_requests import RecordSales
+from emporium.contracts._messages.catalog_requests import Change, ChangeItem, Sale, Take, TakeStock
+from emporium.contracts._messages.order_requests import RecordSales
+from emporium.contracts._rules.attributes import ItemAttributes, OrderAttributes
 from emporium.replication import messages
 from emporium.replication.log import chain_hash
 from emporium.replication.messages import Append, Entry, Envelope, Invalidate, Renew

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from emporium.contracts.catalog_requests import Sale
-from emporium.contracts.order_requests import RecordSales
+from emporium.contracts._messages.catalog_requests import Sale
+from emporium.contracts._messages.order_requests import RecordSales
 from emporium.ops.errors import JournalError
 from emporium.replication import wire
 from emporium.replication.effects import Persist

@@ -34,7 +34,7 @@ from emporium.cli._shared import audit
 from emporium.cli._shared.confirmation import require_yes
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, add_data, folder_of, store_in
-from emporium.contracts._price_decimals import decimals_in
+from emporium.contracts._rules.price_decimals import decimals_in
 from emporium.contracts.edition import Edition
 from emporium.contracts.roles import GROUPS
 from emporium.editions import EditionError, find_edition

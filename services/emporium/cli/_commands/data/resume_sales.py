@@ -12,7 +12,7 @@ from emporium.cli._shared.confirmation import require_yes
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands
 from emporium.client import responses
-from emporium.contracts._missing_orders import PROCEDURE, source_text
+from emporium.contracts._messages.missing_orders import PROCEDURE, source_text
 from emporium.local.errors import LocalError
 
 

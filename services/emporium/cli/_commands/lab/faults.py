@@ -10,7 +10,7 @@ from emporium.cli._selection.options import add_routes, is_remote
 from emporium.cli._selection.store_client import operator_of
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, add_json, chosen_names, folder_of
-from emporium.contracts.fault_requests import MAX_DISK_DELAY_MS
+from emporium.contracts._messages.fault_requests import MAX_DISK_DELAY_MS
 from emporium.local.errors import LocalError
 from emporium.local.launcher import Launcher
 from emporium.ops.config.arguments import whole_number

@@ -12,7 +12,7 @@ from emporium.cli._shared.amounts import decimals_of
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, add_json
 from emporium.client.catalog import Availability
-from emporium.contracts.prices import format_price
+from emporium.contracts._rules.prices import format_price
 
 
 def register(commands: Commands) -> None:

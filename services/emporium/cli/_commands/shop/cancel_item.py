@@ -22,8 +22,8 @@ from emporium.cli._shared.confirmation import require_yes
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, add_json
 from emporium.client.http_client import DEADLINE_S, Client, StoreError
-from emporium.contracts.events import CONFIRMED, HELD
-from emporium.contracts.prices import format_price
+from emporium.contracts._messages.events import CONFIRMED, HELD
+from emporium.contracts._rules.prices import format_price
 from emporium.local.errors import LocalError
 from emporium.ops.terminal import plural
 

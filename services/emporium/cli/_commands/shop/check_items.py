@@ -10,8 +10,8 @@ from emporium.cli._shared import shop_output
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.option_groups import ITEM_FILE
 from emporium.cli._shared.options import Commands
-from emporium.contracts._price_decimals import DEFAULT_DECIMALS, MAX_DECIMALS
-from emporium.contracts.catalog_requests import MOST_STOCK
+from emporium.contracts._messages.catalog_requests import MOST_STOCK
+from emporium.contracts._rules.price_decimals import DEFAULT_DECIMALS, MAX_DECIMALS
 from emporium.editions import DEFAULT
 from emporium.editions.files import FileError, items_as_lines
 from emporium.editions.item_files import reader

@@ -22,10 +22,10 @@ from emporium.cli._shared.options import Commands, add_json
 from emporium.cli._shared.shop_output import print_order
 from emporium.client.http_client import Line, Order, OrderOutcome, Refused, Unknown
 from emporium.client.responses import MALFORMED_STATUSES
-from emporium.contracts._attributes import LATER_CART_ATTRIBUTES
-from emporium.contracts.limits import ITEM_ID, LAST_NUMBER, QUANTITY_LIMIT
-from emporium.contracts.prices import format_price
-from emporium.contracts.shop_limits import MAX_HOLD_SECONDS
+from emporium.contracts._rules.attributes import LATER_CART_ATTRIBUTES
+from emporium.contracts._rules.limits import ITEM_ID, LAST_NUMBER, QUANTITY_LIMIT
+from emporium.contracts._rules.prices import format_price
+from emporium.contracts._rules.shop_limits import MAX_HOLD_SECONDS
 from emporium.local.errors import LocalError
 from emporium.ops.config.arguments import whole_number
 

@@ -16,8 +16,8 @@ from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands
 from emporium.cli._shared.shop_output import order_document
 from emporium.client.http_client import CursorInvalidError, Event, NoAnswerError
-from emporium.contracts._attributes import LATER_SHOWN_ITEM_ATTRIBUTES, ORDER_ATTRIBUTES
-from emporium.contracts.prices import format_price
+from emporium.contracts._rules.attributes import LATER_SHOWN_ITEM_ATTRIBUTES, ORDER_ATTRIBUTES
+from emporium.contracts._rules.prices import format_price
 from emporium.local.errors import LocalError
 
 MAX_LINES_SHOWN = 3

@@ -23,8 +23,8 @@ from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, add_json
 from emporium.cli._shared.returning_units import review
 from emporium.client.http_client import Client, RejectedError, StoreError
-from emporium.contracts._attributes import LATER_ITEM_ATTRIBUTES, OCCUPANCY_LEVEL
-from emporium.contracts.prices import format_price
+from emporium.contracts._rules.attributes import LATER_ITEM_ATTRIBUTES, OCCUPANCY_LEVEL
+from emporium.contracts._rules.prices import format_price
 from emporium.editions.item_files.drafts import ItemFile
 from emporium.local.errors import CommandLineError, LocalError
 

@@ -24,11 +24,11 @@ from emporium.cli._shared.attribute_options import add_options, values_of
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, add_json
 from emporium.client.http_client import Client
-from emporium.contracts._attributes import ITEM_ATTRIBUTES
-from emporium.contracts.catalog_requests import MOST_STOCK
-from emporium.contracts.limits import ITEM_ID, LAST_NUMBER
-from emporium.contracts.prices import format_price
-from emporium.contracts.shop_requests import ORDER_STATES
+from emporium.contracts._messages.catalog_requests import MOST_STOCK
+from emporium.contracts._messages.shop_requests import ORDER_STATES
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
+from emporium.contracts._rules.limits import ITEM_ID, LAST_NUMBER
+from emporium.contracts._rules.prices import format_price
 from emporium.editions.money import LARGEST_CENTS, text_as_cents
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.ops.config.arguments import whole_number

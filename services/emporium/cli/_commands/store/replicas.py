@@ -19,7 +19,7 @@ from emporium.cli._shared.options import (
     chosen_names,
     folder_of,
 )
-from emporium.contracts.text import in_a_line
+from emporium.contracts._rules.text import in_a_line
 from emporium.local import _https
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.launcher import GRACE_S, Launcher, last_lines

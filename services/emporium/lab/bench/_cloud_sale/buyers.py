@@ -12,7 +12,7 @@ from typing import Final
 
 import msgspec
 
-from emporium.contracts.events import CONFIRMED
+from emporium.contracts._messages.events import CONFIRMED
 from emporium.lab.bench._cloud_sale.workload import CLIENTS, HOLD_SECONDS, QUANTITY, TICKET
 from emporium.lab.workload import event_loop
 from emporium.lab.workload.connection import LoadConnection

@@ -13,8 +13,8 @@ from typing import Final
 from msgspec.structs import replace
 
 from emporium.catalog.state_machine import CatalogState, data_set
+from emporium.contracts._messages.shop_requests import CartLine, PlaceOrder
 from emporium.contracts.activity import InitialItem
-from emporium.contracts.shop_requests import CartLine, PlaceOrder
 from emporium.lab.bench._cloud_sale.buyers import random_key
 from emporium.lab.bench.sold_store import SHOWN, Progress, place_replicas
 from emporium.ledger.json_text import dump

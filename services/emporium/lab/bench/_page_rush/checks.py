@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from emporium.client.http_client import Order
-from emporium.contracts.events import CONFIRMED
+from emporium.contracts._messages.events import CONFIRMED
 from emporium.lab.bench._page_rush.visitors import Buyer
 
 Objects = Sequence[dict[str, Any]]

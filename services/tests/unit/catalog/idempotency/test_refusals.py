@@ -9,7 +9,7 @@ import pytest
 from emporium.catalog._idempotency import outcomes as outcomes_module
 from emporium.catalog._idempotency.pages import PAGE_RECORDS
 from emporium.catalog._idempotency.refusals import COST_BYTES, KEEP_MS, MOST_AGED, Refusals
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     REASONS,
     SELL,
     ItemChanged,
@@ -18,7 +18,7 @@ from emporium.contracts.catalog_requests import (
     TakeConflict,
     TakeRefused,
 )
-from emporium.contracts.failures import Overloaded
+from emporium.contracts._messages.failures import Overloaded
 from emporium.replication.wire import Unsupported
 from tests.support.catalog_data import START, change, open_catalog, take
 from tests.support.restarts import restarted

@@ -5,8 +5,8 @@ import pytest
 from emporium.catalog._idempotency import overflow
 from emporium.catalog._idempotency.refusals import COST_BYTES
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.failures import Overloaded
-from emporium.contracts.order_requests import FindPurchase, Purchase
+from emporium.contracts._messages.failures import Overloaded
+from emporium.contracts._messages.order_requests import FindPurchase, Purchase
 from tests.support.wired_shop import WiredShop, cart, edit, key
 
 KEPT = 3

@@ -10,7 +10,7 @@ import pytest
 from emporium.catalog._items.restocker import RestockPlan
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages.catalog_requests import (
     MOST_STOCK,
     AskDigest,
     ItemsRestocked,

@@ -7,8 +7,8 @@ import pytest
 
 from emporium.catalog._items import search
 from emporium.catalog._items.inventory import Inventory
-from emporium.contracts.events import ItemState
-from emporium.contracts.shop_requests import ItemEdit
+from emporium.contracts._messages.events import ItemState
+from emporium.contracts._messages.shop_requests import ItemEdit
 
 
 @pytest.fixture

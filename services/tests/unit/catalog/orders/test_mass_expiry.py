@@ -9,8 +9,8 @@ import pytest
 
 from emporium.admin._inspect.order_history import OrderHistory
 from emporium.admin._recovery.catalog_catch_up import catalog_from_baseline, catch_up
-from emporium.contracts.events import ItemState
-from emporium.contracts.shop_requests import CreateItems, ReadFeed
+from emporium.contracts._messages.events import ItemState
+from emporium.contracts._messages.shop_requests import CreateItems, ReadFeed
 from emporium.frontend.events import pages
 from emporium.ledger import order_book
 from emporium.ledger.sales import keys_of_rows

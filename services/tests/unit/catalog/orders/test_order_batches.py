@@ -12,10 +12,9 @@ from msgspec.structs import replace
 from emporium.catalog._orders.order_batcher import MAX_BATCH_LINES, OrderBatcher
 from emporium.catalog.service import OPEN_LIMIT, CatalogService
 from emporium.catalog.state_machine import CatalogState
-from emporium.contracts import shop_requests as shop
-from emporium.contracts._extended import batch_of, editing
-from emporium.contracts.cache_requests import LISTS, item_key, topic_key
-from emporium.contracts.catalog_requests import (
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._messages.cache_requests import LISTS, item_key, topic_key
+from emporium.contracts._messages.catalog_requests import (
     RequestTake,
     StockTaken,
     Take,
@@ -23,7 +22,8 @@ from emporium.contracts.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
-from emporium.contracts.failures import Malformed, NotLeader, OutcomeUnknown, Overloaded
+from emporium.contracts._messages.failures import Malformed, NotLeader, OutcomeUnknown, Overloaded
+from emporium.contracts._rules.extended import batch_of, editing
 from emporium.node.pending_requests import PendingRequests
 from emporium.replication import effects as fx
 from emporium.replication import levels, wire

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 
 from emporium.catalog.service import CatalogService
-from emporium.contracts.catalog_requests import RequestTake
+from emporium.contracts._messages.catalog_requests import RequestTake
 from tests.support.catalog_data import open_catalog, take_stock
 from tests.support.fake_context import Replica
 

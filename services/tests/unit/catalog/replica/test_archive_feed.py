@@ -9,8 +9,8 @@ from msgspec.structs import replace
 
 from emporium.admin._archive import source
 from emporium.catalog._replica.archive_feed import ArchiveFeed
-from emporium.contracts._archive import ReadRows
-from emporium.contracts.failures import NotLeader, Unavailable
+from emporium.contracts._messages.archive import ReadRows
+from emporium.contracts._messages.failures import NotLeader, Unavailable
 from emporium.replication import effects as fx
 from tests.support.archived_shop import STORE, Shop
 

@@ -7,9 +7,9 @@ import pytest
 
 from emporium.catalog.service import CatalogService
 from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.contracts._clock import CLOCK_LEVEL, ResetClock
-from emporium.contracts.catalog_requests import RegisterOrders
-from emporium.contracts.shop_requests import SubmitOrder
+from emporium.contracts._messages.catalog_requests import RegisterOrders
+from emporium.contracts._messages.clock import CLOCK_LEVEL, ResetClock
+from emporium.contracts._messages.shop_requests import SubmitOrder
 from emporium.leases.manager import LeaseManager
 from emporium.node.node import Node
 from emporium.replication import effects as fx

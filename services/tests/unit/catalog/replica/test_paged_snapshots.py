@@ -6,8 +6,8 @@ import json
 import pytest
 
 from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.contracts.events import ItemState
-from emporium.contracts.shop_requests import CreateItems, ItemCommand
+from emporium.contracts._messages.events import ItemState
+from emporium.contracts._messages.shop_requests import CreateItems, ItemCommand
 from emporium.leases.manager import LeaseManager
 from emporium.ledger import columns
 from emporium.replication import _snapshot_text, applier, wire

@@ -3,12 +3,12 @@
 import pytest
 
 from emporium.catalog._items.restocker import RestockPlan
-from emporium.contracts._clock import ResetClock
-from emporium.contracts._missing_orders import ORDERS_MISSING, ResumeSales
-from emporium.contracts.catalog_requests import BUY, RegisterOrders
-from emporium.contracts.failures import Unavailable
-from emporium.contracts.order_requests import Purchase
-from emporium.contracts.shop_requests import OrderResult
+from emporium.contracts._messages.catalog_requests import BUY, RegisterOrders
+from emporium.contracts._messages.clock import ResetClock
+from emporium.contracts._messages.failures import Unavailable
+from emporium.contracts._messages.missing_orders import ORDERS_MISSING, ResumeSales
+from emporium.contracts._messages.order_requests import Purchase
+from emporium.contracts._messages.shop_requests import OrderResult
 from emporium.replication._proofs import ABANDONED, RowProof
 from emporium.replication.effects import UNAVAILABLE
 from tests.support.wired_shop import WiredShop, cancel, cart, confirm, edit, key

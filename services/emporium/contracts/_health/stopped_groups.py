@@ -1,0 +1,26 @@
+"""What a frontend remembers of the log entries that have stopped a group."""
+
+from __future__ import annotations
+
+from emporium.contracts._health.store_health import HealthProblem
+from emporium.contracts._messages.bugs import EntryFailed
+from emporium.replication.messages import Heartbeat
+
+
+class StoppedGroups:
+    """Safe for several threads."""
+
+    def __init__(self) -> None:
+        self._problems: dict[str, HealthProblem] = {}
+
+    def observe(self, role: str, message: object) -> None:
+        """A report lasts until the group has a leader that has applied its log."""
+        if isinstance(message, EntryFailed):
+            text = f"the {role} group {message}"
+            self._problems[role] = HealthProblem("failed_entry", (role,), None, text)
+        elif isinstance(message, Heartbeat) and message.leading and message.caught_up:
+            self._problems.pop(role, None)
+
+    def problems(self) -> tuple[HealthProblem, ...]:
+        """One for each stopped group."""
+        return tuple(self._problems.copy().values())

@@ -1,0 +1,124 @@
+"""Queries that audit or export a replica's state, with bounded work per step."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any, Final
+
+from emporium.contracts._messages.catalog_requests import StateDigest
+from emporium.contracts._messages.events import OrderChange, Part
+from emporium.contracts._messages.order_requests import OrderDigest
+from emporium.replication.wire import Int64, Record
+
+MESSAGE_VERSION: Final = 5
+"""The first message version with these records. They can be used at any feature level."""
+MAX_PAGE_ITEMS: Final = 2_000
+MAX_SUMMARY_ROWS: Final = 64
+
+
+class AskSummary(Record, frozen=True):
+    """Any replica responds with a StateSummary. An order replica includes its totals at those of
+    the ledger `rows` that it has applied recently."""
+
+    rows: tuple[Int64, ...] = ()
+
+
+class TotalsAt(Part, frozen=True):
+    """The ledger's hash, and the digest of all per-item totals, after a ledger row."""
+
+    row: Int64
+    chain: str
+    digest: str
+
+
+class StateSummary(Record, frozen=True):
+    """`digests` pairs log indexes with state digests. Like `totals`, it ends with the current
+    state. Only the catalog sets its number of `items`."""
+
+    digests: tuple[tuple[Int64, str], ...]
+    totals: tuple[TotalsAt, ...]
+    items: Int64 = 0
+
+
+class AskItemCounts(Record, frozen=True):
+    """Read up to `limit` items after the item `after`. Responses: ItemCountsPage, Malformed."""
+
+    after: str
+    limit: Int64
+
+
+class ItemCounts(Part, frozen=True):
+    """The stock movements of an item."""
+
+    item: str
+    initial: Int64
+    restocked: Int64
+    bought: Int64
+    sold_back: Int64
+    stock: Int64
+    held: Int64
+
+
+class ItemCountsPage(Record, frozen=True):
+    """`next` is the `after` of the next page, or empty."""
+
+    items: tuple[ItemCounts, ...]
+    next: str
+
+
+# --- requests from the replica's own threads, which are never encoded ---
+
+
+@dataclass(frozen=True, slots=True)
+class CopyItems:
+    """Copy these attributes of all items. Response: ColumnCopy."""
+
+    names: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class ColumnCopy:
+    """An immutable copy of a table. Each page has comma-separated JSON values for each name."""
+
+    names: tuple[str, ...]
+    pages: tuple[tuple[str, ...], ...]
+
+    def decoded(self) -> Iterator[list[list[Any]]]:
+        """The columns of each page."""
+        for page in self.pages:
+            yield [json.loads(f"[{text.removeprefix(',')}]") for text in page]
+
+
+@dataclass(frozen=True, slots=True)
+class CopyDigest:
+    """Like AskDigest and AskOrderDigest, but the caller formats the items. Response: DigestCopy."""
+
+
+@dataclass(frozen=True, slots=True)
+class DigestCopy:
+    """A digest without items, the number of ledger rows, and the items with their ids first."""
+
+    digest: StateDigest | OrderDigest
+    rows: int
+    items: ColumnCopy
+
+
+@dataclass(frozen=True, slots=True)
+class ExportOrders:
+    """Read the changes of the orders above number `first`, after ledger row `row`. Row 0 starts
+    with the earliest of them. Response: OrderChanges."""
+
+    first: int
+    row: int
+
+
+@dataclass(frozen=True, slots=True)
+class OrderChanges:
+    """The changes up to ledger row `row`. `watermark` counts all orders."""
+
+    orders: tuple[OrderChange, ...]
+    row: int
+    more: bool
+    watermark: int

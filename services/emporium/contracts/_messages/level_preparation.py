@@ -1,0 +1,28 @@
+"""The records with which a catalog replica prepares for a feature level (PROTOCOL 6.11)."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from emporium.contracts._rules.attribute_kinds import EXTENDED_LEVEL
+from emporium.contracts._rules.attributes import CAPACITY_LEVEL, OCCUPANCY_LEVEL
+from emporium.replication.wire import Int64, Record
+
+COMPLETE: Final = 100  # percent
+
+
+class PrepareCount(Record, frozen=True):
+    """Asks any catalog replica to count a page of rows in advance. Response: `CountProgress`."""
+
+    min_version = 12
+
+
+class CountProgress(Record, frozen=True):
+    """The share of the ledger that is counted. It is COMPLETE only if no row remains."""
+
+    percent: Int64
+
+
+def counting_levels(former: int, level: int) -> list[int]:
+    """The levels of an upgrade that count the earlier orders. Levels without `uses` need none."""
+    return [n for n in (CAPACITY_LEVEL, OCCUPANCY_LEVEL) if EXTENDED_LEVEL <= former < n <= level]

@@ -1,0 +1,58 @@
+"""The records of a store that has stopped selling because orders are missing (PROTOCOL 1.18)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from emporium.contracts._messages.failures import Unavailable
+from emporium.contracts.roles import GROUPS
+from emporium.replication._proofs import PROOFS_VERSION, RowProof
+from emporium.replication.wire import Record
+
+ORDERS_MISSING: Final = Unavailable(
+    "the store accepts no writes, because committed orders or changes are missing"
+)
+"""The response to every write. It is no record of its own, so that earlier releases can read it.
+Other processes recognize it by its text, which must therefore never change."""
+ARCHIVE: Final = "archive"
+"""The source of a proof if no single history has all changes."""
+PROCEDURE: Final = "see docs/operating/missing-orders.md"
+
+
+class ResumeSales(Record, frozen=True):
+    """Asks the catalog's leader to sell without the missing rows. Answer: `AbandonedSources`."""
+
+    min_version = PROOFS_VERSION
+
+    dry_run: bool
+
+
+class AbandonedSources(Record, frozen=True):
+    """The replicas and archived histories that have the missing rows."""
+
+    sources: tuple[str, ...]
+
+
+def is_history(source: str) -> bool:
+    """Whether the source of a proof is a history in the archive."""
+    return bool(source) and not source.startswith(GROUPS)
+
+
+def best_source(proofs: Iterable[RowProof]) -> str:
+    """The source with the most rows, or an empty string. A replica wins a tie, because it also has
+    the keys of rejections."""
+    ranked = sorted(proofs, key=lambda each: (-each.row, is_history(each.source), each.source))
+    return ranked[0].source if ranked else ""
+
+
+def history_option(source: str) -> str:
+    """The option of `restore` for a source. Without it, `restore` lists conflicting histories."""
+    return "" if source == ARCHIVE else f" --history {source}"
+
+
+def source_text(source: str) -> str:
+    """The source of a proof, for a sentence."""
+    if source == ARCHIVE:
+        return "its archive"
+    return f"history {source} of the archive" if is_history(source) else source

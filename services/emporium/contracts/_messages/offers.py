@@ -1,0 +1,59 @@
+"""The read behind `/v1/availability`: items with the items that they use, as of one instant."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import ClassVar
+
+from emporium.contracts._messages.cache_requests import LeasedCopies, item_key
+from emporium.contracts._messages.catalog_requests import ItemDetails, ItemFound, ItemList
+from emporium.contracts._rules.extended import attributes_of
+from emporium.replication.wire import Int64, Record
+
+
+class ReadOffers(Record, frozen=True):
+    """The catalog's leader responds with Offers, and a cache with CacheHit or CacheMiss."""
+
+    min_level: ClassVar[int] = 6
+    items: tuple[str, ...]
+    forwarded: bool = False
+
+
+class Offers(ItemList, frozen=True):
+    """The requested and used items that exist. `stamp` is the cluster time, or 0 from a cache."""
+
+    traded: tuple[Int64, ...] = ()
+    stamp: Int64 = 0
+
+    def entries(self) -> Iterator[tuple[str, ItemFound]]:
+        """Offers are cached as single items, so that writes invalidate no further keys."""
+        for view, traded in zip(self.items, self.traded, strict=False):
+            yield item_key(view.item), ItemFound(view, traded)
+
+
+def offers_of(found: Sequence[ItemFound], stamp: int = 0) -> Offers:
+    """Combine items that are current at the same instant."""
+    index = max([each.view.commit_index for each in found], default=0)
+    views, traded = tuple([each.view for each in found]), tuple([each.traded for each in found])
+    return Offers("", views, index, "", traded, stamp)
+
+
+def read_together(
+    copies: LeasedCopies, read: Callable[[Callable[[str], object]], object]
+) -> object:
+    """Call `read` on the entries of one instant. Copies without `get_together` always miss."""
+    return copies.get_together(read) if hasattr(copies, "get_together") else None
+
+
+def cached_offers(query: ReadOffers, get: Callable[[str], object]) -> Offers | None:
+    """The response from cache entries, or None if any is missing or predates feature level 3."""
+    found: dict[str, ItemFound] = {}
+    names = list(query.items)
+    while names:
+        if (name := names.pop()) not in found:
+            entry = get(item_key(name))
+            if not isinstance(entry, ItemFound) or not isinstance(entry.view, ItemDetails):
+                return None
+            found[name] = entry
+            names += [used for used, _ in attributes_of(entry.view).uses]
+    return offers_of(list(found.values()))

@@ -1,0 +1,51 @@
+"""The linearizable query for orders by item, state and customer."""
+
+from __future__ import annotations
+
+from typing import ClassVar
+
+from emporium.contracts._messages.catalog_requests import AnyOrder, Order
+from emporium.contracts._messages.events import Part
+from emporium.replication.wire import Int64, Record
+
+
+class OrderFilter(Part, frozen=True):
+    """An empty field matches every order. An item that an order only uses does not match."""
+
+    customer: str = ""
+    items: tuple[str, ...] = ()
+    state: str = ""
+
+    def matches(self, order: Order) -> bool:
+        return (
+            self.customer in ("", order.customer)
+            and self.state in ("", order.state)
+            and (not self.items or any(line.item in self.items for line in order.lines))
+        )
+
+
+class SelectOrders(Record, frozen=True):
+    """Read up to `limit` orders beyond the order number `cursor`, or with 0 from the start of the
+    list. `position` and `chain` are as in ListOrdersAt. Responses: SelectedOrders,
+    CursorInvalid."""
+
+    min_level: ClassVar[int] = 7
+    wanted: OrderFilter
+    cursor: Int64
+    limit: Int64
+    position: Int64 = 0
+    chain: str = ""
+    newest_first: bool = False
+    forwarded: bool = False
+
+
+class SelectedOrders(Record, frozen=True):
+    """A page, which can be empty although a `cursor` other than 0 continues the list. `times` has
+    the cluster times at which each order was confirmed and cancelled."""
+
+    orders: tuple[AnyOrder, ...]
+    times: tuple[tuple[Int64 | None, Int64 | None], ...]
+    cursor: Int64
+    watermark: Int64
+    position: Int64
+    chain: str

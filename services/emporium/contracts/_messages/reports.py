@@ -1,0 +1,142 @@
+"""Linearizable queries for the staff's pages, from feature level 5 on."""
+
+from __future__ import annotations
+
+from typing import ClassVar, TypeAlias
+
+from emporium.contracts._messages.catalog_requests import ItemDetails, _ExtendedItemDetails
+from emporium.contracts._messages.events import OrderStatus, Part
+from emporium.contracts._messages.shop_requests import OrderList
+from emporium.replication.wire import Int64, Record
+
+
+class ReadSales(Record, frozen=True):
+    """Sum up the ledger. The series covers the `last_s` seconds before the wall clock time `now`,
+    or with 0 the whole sale. Response: SalesReport, with the sums of `items` and its `notable`."""
+
+    min_level: ClassVar[int] = 5
+    now: Int64
+    last_s: Int64
+    utc_offset_s: Int64
+    items: tuple[str, ...]
+    forwarded: bool = False
+
+
+class Series(Part, frozen=True):
+    """The change in units sold and in revenue during consecutive intervals of `step_s`."""
+
+    start_s: Int64
+    step_s: Int64
+    points: tuple[tuple[int, int], ...]
+
+
+class SalesReport(Record, frozen=True):
+    """The sums over the first `counted` of the ledger's `rows`. Revenue can exceed 64 bits.
+
+    `notable` names the best sellers and the next item to open. `items` has the units sold and the
+    revenue of each item. Those units include used ones, and always cover all rows."""
+
+    counted: Int64
+    rows: Int64
+    orders: dict[str, int]  # by state
+    units: int
+    revenue: int
+    series: Series
+    notable: tuple[str, ...]
+    items: dict[str, tuple[int, int]]
+
+
+class ReadHistory(Record, frozen=True):
+    """Responses: OrderHistory, OrderMissing."""
+
+    min_level: ClassVar[int] = 5
+    number: Int64
+    forwarded: bool = False
+
+
+class OrderHistory(Record, frozen=True):
+    """The states that an order has entered, each with its cluster time, oldest first."""
+
+    states: tuple[tuple[OrderStatus, Int64], ...]
+
+
+class ListNewest(Record, frozen=True):
+    """Read up to `limit` of a customer's orders below the number `before` (0: no bound). Response:
+    OrderList, but by descending number."""
+
+    min_level: ClassVar[int] = 5
+    customer: str
+    before: Int64
+    limit: Int64
+    forwarded: bool = False
+
+
+class ListOrdersAt(Record, frozen=True):
+    """Like ListOrders, as of the ledger row `position` with the hash `chain`, or with 0 of the
+    newest row. Responses: OrdersAt, CursorInvalid."""
+
+    min_level: ClassVar[int] = 6
+    after: Int64
+    limit: Int64
+    customer: str
+    position: Int64
+    chain: str
+    forwarded: bool = False
+
+
+class OrdersAt(OrderList, frozen=True):
+    """A page, and the position that it shows."""
+
+    position: Int64
+    chain: str
+
+
+Report: TypeAlias = ReadSales | ReadHistory | ListNewest | ListOrdersAt
+"""The queries to the order group."""
+
+
+class ReadFigures(Record, frozen=True):
+    """Ask the catalog for items and those that they use. Responses: FiguresReport, ItemMissing."""
+
+    min_level: ClassVar[int] = 6
+    items: tuple[str, ...]
+
+
+class ItemFigures(Part, frozen=True):
+    """An item, its confirmed units, and what its held and confirmed orders took of other items."""
+
+    view: ItemDetails | _ExtendedItemDetails
+    sold: Int64
+    taken: dict[str, int]
+    revision: str
+
+
+class FiguresReport(Record, frozen=True):
+    """Items at one instant."""
+
+    items: tuple[ItemFigures, ...]
+
+
+class ReadOccupancy(ReadFigures, frozen=True):
+    """Like ReadFigures. Responses: OccupancyReport, ItemMissing."""
+
+    min_level: ClassVar[int] = 7
+
+
+class OccupancyReport(FiguresReport, frozen=True):
+    """Adds the occupied units of each item, even if it has no capacity."""
+
+    occupied: dict[str, int]
+
+
+class FindCurrentSales(Record, frozen=True):
+    """Ask the catalog which items need the staff's attention now. Response: CurrentSales."""
+
+    min_level: ClassVar[int] = 7
+
+
+class CurrentSales(Record, frozen=True):
+    """Some items that lack seats, the newest of the `open_items`, and the next to open."""
+
+    items: tuple[str, ...]
+    open_items: Int64

@@ -1,0 +1,189 @@
+"""Reads and sets the optional attributes of item and order records by name.
+
+The records of feature level 3 have their own fields for the attributes of that level, and cannot
+gain others. Each therefore has an extended subclass that ends with the later attributes. It is used
+only where one of those is set, so every other record keeps its released encoding.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final, TypeVar, cast
+
+from msgspec import Struct
+from msgspec.structs import astuple, replace
+
+from emporium.contracts._messages import catalog_requests as catalog
+from emporium.contracts._messages import events
+from emporium.contracts._messages import shop_requests as shop
+from emporium.contracts._rules.attribute_kinds import EXTENDED_LEVEL, Attribute, Attributes
+from emporium.contracts._rules.attributes import (
+    ITEM_ATTRIBUTES,
+    LATER_ITEM_ATTRIBUTES,
+    NO_ITEM_ATTRIBUTES,
+    NO_ORDER_ATTRIBUTES,
+    ORDER_ATTRIBUTES,
+    SHOWN_ITEM_ATTRIBUTES,
+    ItemAttributes,
+    OrderAttributes,
+)
+from emporium.replication.wire import Int64, Record
+
+R = TypeVar("R", bound=Struct)
+Batch = TypeVar("Batch", events.ItemBatch, shop.CreateItems, shop.EditItems)
+
+# ruff: noqa: SLF001 - a record's class name is stored, so these keep their underscores
+_EXTENDED: Final[Mapping[type, type]] = {
+    events.ItemState: events._ExtendedItemState,
+    events.ItemBatch: events._ExtendedItemBatch,
+    events.OrderChange: events._ExtendedOrderChange,
+    catalog.ItemDetails: catalog._ExtendedItemDetails,
+    catalog.Order: catalog._ExtendedOrder,
+    shop.ItemEdit: shop._ExtendedItemEdit,
+    shop.CreateItems: shop._ExtendedCreateItems,
+    shop.EditItems: shop._ExtendedEditItems,
+    shop.PlaceOrder: shop._ExtendedPlaceOrder,
+    shop.SettleOrder: shop._ConditionalSettle,
+}
+_RELEASED: Final = {extended: released for released, extended in _EXTENDED.items()}
+_OWN_FIELDS: Final = frozenset(
+    each.name for each in (*ITEM_ATTRIBUTES, *ORDER_ATTRIBUTES) if each.level < EXTENDED_LEVEL
+)
+
+
+class LevelProbe(Record, frozen=True):
+    """Gets LevelTooLow from a replica below `level`, and Malformed from any other. Releases before
+    EXTENDED_LEVEL do not know this record, so it cannot probe for their levels."""
+
+    level: Int64
+
+    @property
+    def min_level(self) -> int:  # type: ignore[override]
+        """The level that is probed."""
+        return max(self.level, EXTENDED_LEVEL)
+
+
+def released_type(record: object) -> type:
+    """The record's class, or the class that it extends."""
+    return _RELEASED.get(type(record), type(record))
+
+
+def extension(record: object) -> Attributes | None:
+    """The attributes that a record ends with, if it is extended."""
+    return getattr(record, "attributes", None)
+
+
+def shown_attributes(record: Any) -> Attributes | None:
+    """`extension` with an item's `occupied`, which is derived so that orders need not write it."""
+    later = extension(record)
+    if type(later) is not ItemAttributes or later.capacity is None or record.stock is None:
+        return later
+    return replace(later, occupied=later.capacity - record.stock + later.uncounted_units)
+
+
+def extended(record: R, attributes: Attributes | None) -> R:
+    """The record with exactly these later attributes, in released form if none is set."""
+    if released := _RELEASED.get(type(record)):
+        record = released(*astuple(record)[:-1])
+    if attributes is None or attributes in (NO_ITEM_ATTRIBUTES, NO_ORDER_ATTRIBUTES):
+        return record
+    return cast("R", _EXTENDED[type(record)](*astuple(record), attributes))
+
+
+def item_values(item: object) -> dict[str, Any]:
+    """All attributes of an item in any form. Those that it lacks have their defaults."""
+    return _values(item, SHOWN_ITEM_ATTRIBUTES)
+
+
+def order_values(order: object) -> dict[str, Any]:
+    """Like `item_values`, for a cart, an order or a change of an order."""
+    return _values(order, ORDER_ATTRIBUTES)
+
+
+def attributes_of(item: object) -> ItemAttributes:
+    """The later attributes of an item or an edit."""
+    return getattr(item, "attributes", NO_ITEM_ATTRIBUTES)
+
+
+def later_of(order: object) -> OrderAttributes:
+    """The later attributes of a cart, an order or a change of an order."""
+    return getattr(order, "attributes", NO_ORDER_ATTRIBUTES)
+
+
+def with_later(order: R, **values: Any) -> R:
+    """An order or a change of an order, with these later attributes changed."""
+    return extended(order, replace(later_of(order), **values))
+
+
+def with_item_values(item: R, values: Mapping[str, Any]) -> R:
+    """An ItemState or ItemDetails with these attributes. Other later ones are reset."""
+    own, later = split({**values, "occupied": None}, ItemAttributes)
+    return extended(replace(item, **own), later)
+
+
+def with_order_values(cart: shop.PlaceOrder, values: Mapping[str, Any]) -> shop.PlaceOrder:
+    """A cart with these attributes."""
+    own, later = split(values, OrderAttributes)
+    return extended(replace(cart, **own), later)
+
+
+def split(values: Mapping[str, Any], kind: type[R]) -> tuple[dict[str, Any], R]:
+    """The values that have their own field in a released record, and the later attributes."""
+    own = {name: value for name, value in values.items() if name in _OWN_FIELDS}
+    return own, kind(**{name: value for name, value in values.items() if name not in own})
+
+
+def editing(edit: shop.ItemEdit, values: Mapping[str, Any]) -> shop.ItemEdit:
+    """An edit that also sets these attributes. `if_revision` is its condition instead."""
+    own, later = split(values, ItemAttributes)
+    edit, names = replace(edit, **own), tuple(sorted(values.keys() - {*own, "if_revision"}))
+    if not names and not later.if_revision:
+        return edit
+    return shop._ExtendedItemEdit(*astuple(edit), later, names)  # type: ignore[call-arg]
+
+
+def edited_values(edit: shop.ItemEdit) -> dict[str, Any]:
+    """The attributes that an edit sets."""
+    names = edit.names if isinstance(edit, shop._ExtendedItemEdit) else ()
+    own = {n: v for n, v in item_values(edit).items() if n in _OWN_FIELDS and v is not None}
+    return own | {name: getattr(attributes_of(edit), name) for name in names}
+
+
+def without_resets(request: shop.EditItems) -> shop.EditItems:
+    """The request for a store below its level, where that level's attributes have their defaults
+    already. Its level drops unless it sets one of them to another value."""
+    level, edits = request.min_level, []
+    resets = [(each.name, each.default) for each in LATER_ITEM_ATTRIBUTES if each.level == level]
+    for edit in request.items:
+        values = dict(each for each in edited_values(edit).items() if each not in resets)
+        released = shop.ItemEdit(*astuple(edit)[: len(shop.ItemEdit.__struct_fields__)])
+        edits.append(editing(released, values | {"if_revision": attributes_of(edit).if_revision}))
+    return batch_of(shop.EditItems(request.request_id, tuple(edits)))
+
+
+def in_use(items: Sequence[object]) -> list[Attribute]:
+    """The later attributes that any of the items sets. Files have no column for the others."""
+    extensions = list(filter(None, map(extension, items)))
+    return [
+        each
+        for each in LATER_ITEM_ATTRIBUTES
+        if any(getattr(values, each.name) != each.default for values in extensions)
+    ]
+
+
+def batch_of(batch: Batch) -> Batch:
+    """A batch in the form that can carry its items. Call this on every new batch."""
+    if type(batch) in _RELEASED or not any(map(extension, batch.items)):
+        return batch
+    items = (
+        each if extension(each) else _EXTENDED[type(each)](*astuple(each)) for each in batch.items
+    )
+    return cast("Batch", _EXTENDED[type(batch)](astuple(batch)[0], tuple(items)))
+
+
+def _values(record: object, attributes: tuple[Attribute, ...]) -> dict[str, Any]:
+    later = shown_attributes(record)
+    return {
+        each.name: getattr(record if each.name in _OWN_FIELDS else later, each.name, each.default)
+        for each in attributes
+    }

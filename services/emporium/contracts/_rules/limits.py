@@ -1,0 +1,92 @@
+"""The limits of ids, quantities and prices, and the checks of requests against them.
+
+The HTTP adapters check the same fields with texts of their own. The services and `apply` check them
+again, so that no internal caller can bring an invalid command into the log.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Protocol
+
+from emporium.contracts._messages.catalog_requests import SIDES, ChangeItem
+from emporium.contracts._messages.failures import Malformed
+from emporium.contracts._rules.text import ITEM_ID_PATTERN, RULE, is_text
+
+ITEM_ID = re.compile(ITEM_ID_PATTERN)  # what a store may name its items
+LONGEST_TOPIC, LONGEST_TITLE = 200, 500  # characters
+TEXT_LIMIT = 128  # characters of an item id or a request id
+QUANTITY_LIMIT = 1_000_000  # pieces in one purchase or restock
+PRICE_LIMIT = 100_000_000  # cents
+LAST_NUMBER = 9_007_199_254_740_991  # of an order; up to it, JSON readers keep numbers exact
+LEVELS = LINEARIZABLE, PRIMARY, LOCAL = "linearizable", "primary", "local"
+"""The read levels: as PROTOCOL 1.9 and 4.3 say, the leader's state, the state of any replica."""
+TAKE_LIFE_MS = 30_000  # a take's deadline lies at most so far ahead (PROTOCOL 3.3)
+MAX_STALL_MS = 10_000.0  # after a longer pause, a process discards its input (PROTOCOL 3.3)
+FOLLOWED_SALES = 512  # that the catalog sends to a replica which follows its ledger, unasked
+FOLLOWED_BYTES = 512 * 1024  # of their lines and items
+FOLLOWED_MS = 2_000.0  # for which it does so
+EPOCH, GROUP, DEADLINE = "epoch", "group", "deadline"  # why a take is fenced
+
+
+def text_problem(field: str, value: str) -> Malformed | None:
+    """What is wrong with an item id or request id; None: nothing."""
+    if not 0 < len(value) <= TEXT_LIMIT:
+        return Malformed(field, f"must have 1 to {TEXT_LIMIT} characters")
+    if value.isascii() and value.isprintable():
+        return None
+    if not is_text(value, TEXT_LIMIT):  # else it could break a line of the activity log
+        return Malformed(field, f"must be a string {RULE}")
+    return None
+
+
+def level_problem(level: str) -> Malformed | None:
+    """What is wrong with a read level; None: nothing."""
+    return None if level in LEVELS else Malformed("read", f"must be one of {', '.join(LEVELS)}")
+
+
+class PurchaseFields(Protocol):
+    """The fields that `TakeStock` and `Purchase` have in common."""
+
+    @property
+    def item(self) -> str:
+        """The item's id."""
+
+    @property
+    def quantity(self) -> int:
+        """Pieces."""
+
+    @property
+    def side(self) -> str:
+        """BUY or SELL."""
+
+    @property
+    def request_id(self) -> str:
+        """The client's idempotency key."""
+
+
+def purchase_problem(asked: PurchaseFields, sides: Sequence[str] = SIDES) -> Malformed | None:
+    """What is wrong with a purchase in a store with these `sides`; None: nothing."""
+    problem = text_problem("item", asked.item) or text_problem("request_id", asked.request_id)
+    if problem is not None:
+        return problem
+    if not 0 < asked.quantity <= QUANTITY_LIMIT:
+        return Malformed("quantity", f"must be from 1 to {QUANTITY_LIMIT}")
+    if asked.side not in sides:
+        return Malformed("side", f"must be {' or '.join(sides)} in this edition")
+    return None
+
+
+def change_problem(change: ChangeItem) -> Malformed | None:
+    """What is wrong with a change of an item; None: nothing."""
+    problem = text_problem("item", change.item) or text_problem("request_id", change.request_id)
+    if problem is not None:
+        return problem
+    if change.price is None and change.restock is None:
+        return Malformed("price", "price or restock is required")
+    if change.price is not None and not 0 <= change.price <= PRICE_LIMIT:
+        return Malformed("price", f"must be from 0 to {PRICE_LIMIT} cents")
+    if change.restock is not None and abs(change.restock) > QUANTITY_LIMIT:
+        return Malformed("restock", f"must be from -{QUANTITY_LIMIT} to {QUANTITY_LIMIT}")
+    return None

@@ -1,0 +1,53 @@
+"""Converts between plain purchases and the one-line orders that they are.
+
+The first releases had only `Purchase`, `TakeStock` and `Sale`. Those records remain the messages
+and log commands of a plain purchase, so that old and new processes can run side by side.
+"""
+
+from __future__ import annotations
+
+from msgspec.structs import astuple
+
+from emporium.contracts._messages.catalog_requests import Order, Sale, TakeRefused, TakeStock
+from emporium.contracts._messages.events import CONFIRMED, Line
+from emporium.contracts._messages.order_requests import Purchase, PurchaseRefused
+from emporium.contracts._messages.shop_requests import (
+    CartLine,
+    PlaceOrder,
+    Rejection,
+    _ExplainedPurchaseRefused,
+    _ExplainedRejection,
+    _ExplainedTakeRefused,
+)
+
+
+def as_cart(purchase: Purchase | TakeStock) -> PlaceOrder:
+    """The purchase as a cart. Its side is passed separately, because carts only buy."""
+    return PlaceOrder(purchase.request_id, (CartLine(purchase.item, purchase.quantity),))
+
+
+def as_refusal(rejection: Rejection | None) -> TakeRefused | None:
+    """A rejection as the response to TakeStock."""
+    if isinstance(rejection, _ExplainedRejection):
+        return _ExplainedTakeRefused(rejection.reason, rejection)
+    return None if rejection is None else TakeRefused(rejection.reason)
+
+
+def relayed(refusal: TakeRefused) -> PurchaseRefused:
+    """The response to TakeStock as the response to Purchase."""
+    if isinstance(refusal, _ExplainedTakeRefused):
+        return _ExplainedPurchaseRefused(refusal.reason, refusal.rejection)
+    return PurchaseRefused(refusal.reason)
+
+
+def as_order(sale: Sale) -> Order:
+    """A sale as a confirmed order. An order stays as it is."""
+    if isinstance(sale, Order):
+        return sale
+    lines = (Line(sale.item, sale.quantity, sale.price),)
+    return Order(*astuple(sale), lines, "", CONFIRMED, 0, False)  # type: ignore[call-arg]  # noqa: FBT003
+
+
+def is_cart(sale: Sale) -> bool:
+    """Whether a cart placed the order. Its key is then secret."""
+    return isinstance(sale, Order) and sale.cart

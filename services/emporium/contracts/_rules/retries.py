@@ -1,0 +1,22 @@
+"""The one response that does not account for the earlier attempts of its request.
+
+Other writes have an idempotency key, so every attempt gets the same outcome. A confirmation or
+cancellation has only the order's state (PROTOCOL 6.3).
+"""
+
+from __future__ import annotations
+
+from emporium.contracts._messages.events import CANCELLED, CONFIRMED, HELD
+from emporium.contracts._messages.shop_requests import OrderResult, SettleOrder, _ConditionalSettle
+
+
+def may_hide_success(request: object, response: object) -> bool:
+    """Whether `response` rejects a request of which an earlier attempt may have succeeded. That
+    attempt may have confirmed a hold that has been cancelled since, or may still cancel one
+    once it is confirmed."""
+    match request, response:
+        case _ConditionalSettle(if_state=required), OrderResult(order=order):
+            return (required, order.state) == (CONFIRMED, HELD)
+        case SettleOrder(state=wanted), OrderResult(order=order):
+            return (wanted, order.state) == (CONFIRMED, CANCELLED) and order.expires_at > 0
+    return False

@@ -1,0 +1,42 @@
+"""The warning that closing a used item, or giving it a sale window, does not stop its users."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping
+from typing import Final
+
+from emporium.contracts._rules.attributes import ItemAttributes
+
+WINDOW: Final = ("sale_starts_at", "sale_ends_at")
+RULES: Final = frozenset({"on_sale", "uses", *WINDOW})
+_MAX_NAMED: Final = 20
+_NEVER: Final = float("inf")
+
+
+def still_selling(
+    items: Mapping[str, ItemAttributes],
+    changed: Collection[str],
+    closed: Collection[str] = (),
+    now_ms: int = 0,
+) -> Iterator[tuple[list[str], str]]:
+    """Each warning, after the items that it is about. `items` is the state after a write, which
+    has `changed` the `RULES` of some items and `closed` some existing ones."""
+    users = defaultdict(list)
+    for name, item in items.items():
+        start, end = max(item.sale_starts_at, now_ms), item.sale_ends_at or _NEVER
+        for used, _ in item.uses if item.on_sale and start < end else ():
+            if used in items and (used in changed or name in changed):
+                opens, closes = items[used].sale_starts_at, items[used].sale_ends_at or _NEVER
+                if used in closed or start < opens or closes < end:
+                    users[used].append(name)
+    for used, names in users.items():
+        more = f" and {len(names) - _MAX_NAMED:,} more" if names[_MAX_NAMED:] else ""
+        rule, advice = f"the sale window of {used}", "give them the window too"
+        if used in closed:
+            rule, advice = f"closing {used}", "close them too"
+        text = (
+            f"{rule} stops only direct orders, so the items that use it still sell:"
+            f" {', '.join(names[:_MAX_NAMED])}{more}; to stop them, {advice}"
+        )
+        yield [used, *names], text

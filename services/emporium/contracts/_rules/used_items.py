@@ -1,0 +1,58 @@
+"""Separates what an order's event took for other items from what was ordered (PROTOCOL 6.8).
+
+An event has one line for each item whose stock it moves, so stock, totals and limits need not know
+about `uses`. The ordered items come first. Each entry of the attribute `used` has the position of
+an ordered line, the position of a line that it used, and the units.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from emporium.contracts._messages.events import Line, OrderChange, _ExtendedOrderChange
+from emporium.contracts._rules.extended import extended
+
+Use = tuple[str, str, int]
+"""An ordered item, an item that it uses, and the units for the whole line."""
+
+
+def positions(items: Sequence[str], uses: Sequence[Use]) -> tuple[tuple[int, int, int], ...]:
+    """The attribute `used` of an event whose lines have these items."""
+    at = {item: position for position, item in enumerate(items)}
+    return tuple([(at[user], at[item], units) for user, item, units in uses])
+
+
+def uses_of(change: OrderChange) -> list[Use]:
+    """The inverse of `positions`."""
+    used = change.attributes.used if type(change) is _ExtendedOrderChange else ()
+    return [(change.lines[user].item, change.lines[at].item, units) for user, at, units in used]
+
+
+def used_lines(change: OrderChange) -> list[Line]:
+    """A line without a price for each used item."""
+    used: dict[str, int] = {}
+    for _, item, units in uses_of(change):
+        used[item] = used.get(item, 0) + units
+    return [Line(item, units, 0) for item, units in used.items()]
+
+
+def ordered_lines(change: OrderChange) -> tuple[Line, ...]:
+    """The event's lines without the used units."""
+    if type(change) is not _ExtendedOrderChange:
+        return change.lines
+    lines: list[Line | None] = [*change.lines]
+    for _, at, units in change.attributes.used:
+        if line := lines[at]:
+            left = line.quantity - units
+            lines[at] = replace(line, quantity=left) if left else None
+    return tuple(filter(None, lines))
+
+
+def as_ordered(change: OrderChange) -> OrderChange:
+    """The event without the used units."""
+    if type(change) is not _ExtendedOrderChange or not change.attributes.used:
+        return change
+    lines = ordered_lines(change)
+    return extended(replace(change, lines=lines), replace(change.attributes, used=()))
