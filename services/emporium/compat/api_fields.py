@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from emporium.contracts._rules.limits import LINEARIZABLE
-from emporium.frontend.api import fields
+from emporium.frontend.api._bodies import fields
 
 
 def topic(value: object) -> str:

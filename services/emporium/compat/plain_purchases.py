@@ -6,7 +6,7 @@ from __future__ import annotations
 import io
 from typing import TYPE_CHECKING, Final
 
-from emporium.frontend.api.routes_orders import FIELDS, PLACED, ROUTE, id_of, place, purchase_of
+from emporium.frontend.api._routes.orders import FIELDS, PLACED, ROUTE, id_of, place, purchase_of
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.http._web import access, cross_site, documents, web
 from emporium.http._web.application import ReadyAnswer

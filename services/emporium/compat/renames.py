@@ -85,17 +85,17 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "Process": "contracts.edition:ConfiguredProcess",
         "items_as_data": "catalog.state_machine:data_set",
     },
-    "frontend.api.fields": {"SIDES": "contracts._messages.catalog_requests:SIDES"},
-    "frontend.api.response_cache": {
-        "HIT": "frontend.api.answer_headers:HIT",
+    "frontend.api._bodies.fields": {"SIDES": "contracts._messages.catalog_requests:SIDES"},
+    "frontend.api._routes.response_cache": {
+        "HIT": "frontend.api._bodies.response_headers:HIT",
         "Hits": "ResponseCache",
     },
-    "frontend.api.routes_answers": {
-        "MISS": "frontend.api.answer_headers:MISS",
-        "PASSED": "frontend.api.answer_headers:PASSED",
-        "NO_STORE": "frontend.api.answer_headers:NO_STORE",
+    "frontend.api._bodies.read_responses": {
+        "MISS": "frontend.api._bodies.response_headers:MISS",
+        "PASSED": "frontend.api._bodies.response_headers:PASSED",
+        "NO_STORE": "frontend.api._bodies.response_headers:NO_STORE",
     },
-    "frontend.api.routes_cluster": {"PERIOD_MS": "frontend.api.live:PERIOD_MS"},
+    "frontend.api._routes.cluster": {"PERIOD_MS": "frontend.api._routes.cluster_events:PERIOD_MS"},
     "frontend.routing.cluster_client": {"Board": "ClusterClient"},
     "frontend.routing.copies": {"Page": "CachedAnswer", "Found": "FoundCopy"},
     "frontend.routing.purchasing": {"Outcome": "PurchaseOutcome", "Writing": "Writer"},

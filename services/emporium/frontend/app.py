@@ -4,23 +4,23 @@ from __future__ import annotations
 
 from flask import Flask, Response, request
 
-from emporium.frontend.api import (
-    _availability,
-    _clock,
-    _item_export,
-    _order_reports,
-    _resume_sales,
-    _sales,
-    openapi,
-    routes_books,
-    routes_cluster,
-    routes_controls,
-    routes_events,
-    routes_items,
-    routes_orders,
-    routes_upgrade,
+from emporium.frontend.api._bodies.response_headers import NO_STORE
+from emporium.frontend.api._openapi import document as openapi
+from emporium.frontend.api._routes import (
+    availability,
+    clock,
+    cluster,
+    controls,
+    events,
+    item_export,
+    items,
+    ledger,
+    order_reports,
+    orders,
+    resume_sales,
+    sales,
+    upgrade,
 )
-from emporium.frontend.api.answer_headers import NO_STORE
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.ui import routes_page
 from emporium.http._web import documents, forwarded_prefix, web
@@ -33,17 +33,17 @@ def create_app(dependencies: FrontendDependencies) -> Flask:
     """Return the app over built dependencies."""
     known = dependencies.response_cache
     app = make_app(__name__, dependencies.limits, dependencies.metrics, known)
-    for part in (routes_items, routes_orders, routes_cluster, routes_controls, routes_books):
+    for part in (items, orders, cluster, controls, ledger):
         app.register_blueprint(part.blueprint(dependencies))
     for part in (
-        routes_events,
-        routes_upgrade,
-        _sales,
-        _item_export,
-        _order_reports,
-        _availability,
-        _clock,
-        _resume_sales,
+        events,
+        upgrade,
+        sales,
+        item_export,
+        order_reports,
+        availability,
+        clock,
+        resume_sales,
         routes_page,
     ):
         app.register_blueprint(part.blueprint(dependencies))

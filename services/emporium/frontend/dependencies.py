@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
 from emporium.contracts.edition import Edition
-from emporium.frontend.api.response_cache import ResponseCache
+from emporium.frontend.api._routes.response_cache import ResponseCache
 from emporium.frontend.events.feed import EventFeed
 from emporium.frontend.monitor.checks import Checks
 from emporium.frontend.monitor.controls import Controls

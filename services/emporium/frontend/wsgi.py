@@ -8,9 +8,9 @@ from dataclasses import asdict
 from flask import Flask
 
 from emporium.contracts.edition import Edition
-from emporium.frontend.api import cluster_document
-from emporium.frontend.api.live import Live
-from emporium.frontend.api.response_cache import ResponseCache
+from emporium.frontend.api._bodies import cluster_document
+from emporium.frontend.api._routes.cluster_events import Live
+from emporium.frontend.api._routes.response_cache import ResponseCache
 from emporium.frontend.app import create_app
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.events.feed import EventFeed

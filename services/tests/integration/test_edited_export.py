@@ -12,7 +12,7 @@ from emporium.admin._importing.item_export import exported_pages
 from emporium.cli.main import main
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.drafts import ReadOptions
-from emporium.frontend.api._item_export import PAGE_ITEMS
+from emporium.frontend.api._routes.item_export import PAGE_ITEMS
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher

@@ -11,7 +11,7 @@ import pytest
 import requests
 
 from emporium import Client
-from emporium.frontend.api.fields import MOST_ORDERS
+from emporium.frontend.api._bodies.fields import MOST_ORDERS
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.folder import StoreFolder
 from emporium_tools.releases import checkout

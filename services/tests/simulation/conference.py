@@ -16,7 +16,7 @@ from emporium.contracts._rules.extended import (
     with_item_values,
     with_later,
 )
-from emporium.frontend.api._availability import availability
+from emporium.frontend.api._routes.availability import availability
 from tests.simulation.clock import WALL_START_MS
 from tests.simulation.shoppers import ACTIONS, CUSTOMERS, PROBED_ITEM, Shopper
 

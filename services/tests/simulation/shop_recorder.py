@@ -20,7 +20,7 @@ from emporium.contracts._messages.events import (
 from emporium.contracts._messages.offers import Offers, ReadOffers
 from emporium.contracts._rules.extended import extended, extension, later_of
 from emporium.contracts._rules.used_items import as_ordered, used_lines
-from emporium.frontend.api._availability import availability
+from emporium.frontend.api._routes.availability import availability
 from emporium.lab.checkers.shop_history import (
     Call,
     Event,

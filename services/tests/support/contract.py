@@ -13,7 +13,7 @@ from werkzeug.exceptions import HTTPException
 from werkzeug.test import TestResponse
 
 from emporium.editions import find_edition
-from emporium.frontend.api import openapi
+from emporium.frontend.api._openapi import document as openapi
 
 Document = dict[str, Any]
 EVERYWHERE = {"Content-Type", "Content-Length", "Cache-Control", "Server-Timing", "Cache-Status"}

@@ -11,9 +11,9 @@ from flask.testing import FlaskClient
 
 from emporium.contracts.edition import COURSE
 from emporium.editions import find_edition
-from emporium.frontend.api import openapi
-from emporium.frontend.api.live import Live
-from emporium.frontend.api.response_cache import ResponseCache
+from emporium.frontend.api._openapi import document as openapi
+from emporium.frontend.api._routes.cluster_events import Live
+from emporium.frontend.api._routes.response_cache import ResponseCache
 from emporium.frontend.app import create_app
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.monitor.audit import Auditor

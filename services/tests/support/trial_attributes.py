@@ -15,7 +15,7 @@ from emporium.catalog.state_machine import CatalogState, data_set
 from emporium.contracts._rules.attributes import OrderAttributes
 from emporium.contracts._rules.extended import extended
 from emporium.editions.files import FileError, items_as_lines, parse_items
-from emporium.frontend.api.order_access import Viewer
+from emporium.frontend.api._routes.order_access import Viewer
 from emporium.http._web.access import Scope
 from emporium.local.folder import StoreFolder
 from emporium.replication import levels

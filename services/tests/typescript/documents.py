@@ -5,10 +5,10 @@ import sys
 from pathlib import Path
 
 from emporium.editions import OURS, find_edition
-from emporium.frontend.api import openapi
+from emporium.frontend.api._openapi import document
 
 directory, apis = Path(sys.argv[1]), {}
 for name in OURS:
-    (directory / f"{name}.json").write_text(json.dumps(openapi.document(find_edition(name))))
+    (directory / f"{name}.json").write_text(json.dumps(document.document(find_edition(name))))
     apis[name] = {"root": f"{name}.json", "x-openapi-ts": {"output": f"{name}.d.ts"}}
 (directory / "redocly.yaml").write_text(json.dumps({"apis": apis}))

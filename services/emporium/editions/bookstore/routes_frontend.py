@@ -13,9 +13,9 @@ from flask import Blueprint, Response
 from emporium.contracts._messages.catalog_requests import ItemFound, ItemList
 from emporium.contracts._messages.order_requests import OrderRecorded, PurchaseConflict
 from emporium.editions.bookstore import routes_common as common
-from emporium.frontend.api import fields
-from emporium.frontend.api.answer_headers import write_headers
-from emporium.frontend.api.routes_answers import read_answer
+from emporium.frontend.api._bodies import fields
+from emporium.frontend.api._bodies.read_responses import read_answer
+from emporium.frontend.api._bodies.response_headers import write_headers
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.http._web import documents, public_keys, web
 from emporium.http._web.web import KEY_HEADER

@@ -11,8 +11,8 @@ from emporium.contracts._rules.limits import LINEARIZABLE, TEXT_LIMIT
 from emporium.editions.market import routes_requests as requests
 from emporium.editions.market.dialects import ITEM, Dialect
 from emporium.editions.market.routes_requests import reply
-from emporium.frontend.api.answer_headers import write_headers
-from emporium.frontend.api.routes_answers import read_answer
+from emporium.frontend.api._bodies.read_responses import read_answer
+from emporium.frontend.api._bodies.response_headers import write_headers
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.http._web import documents, public_keys, request_ids, web
 from emporium.ops import errors

@@ -16,9 +16,9 @@ from emporium.contracts._messages.events import CHANGED, ItemState, OrderChange,
 from emporium.contracts._messages.shop_requests import FeedEntry, FeedPage
 from emporium.contracts._rules.attributes import LATER_ORDER_ATTRIBUTES, LATER_SHOWN_ITEM_ATTRIBUTES
 from emporium.contracts._rules.used_items import as_ordered, used_lines
-from emporium.frontend.api._attribute_fields import filled, with_fields
-from emporium.frontend.api.representations import expiry, timestamp, total_of
-from emporium.frontend.api.responses import Cents, OrderLine, Timestamp
+from emporium.frontend.api._bodies.attribute_fields import filled, with_fields
+from emporium.frontend.api._bodies.representations import expiry, timestamp, total_of
+from emporium.frontend.api._bodies.responses import Cents, OrderLine, Timestamp
 from emporium.frontend.events.cursors import Cursor
 
 TYPES: Final = (

@@ -30,7 +30,7 @@ from tests.support.fake_store import FakeStore
 from tests.support.fakes import FakeConnections, give_lease
 from tests.support.frontend import OPERATOR, TOKEN
 from tests.support.waiting import eventually
-from tests.unit.frontend.test_frontend_v1 import is_problem
+from tests.unit.frontend.api.test_frontend_v1 import is_problem
 
 SESSION = "1-0-1"
 BOOK = {"item_number": "1", "cost": "10", "stock": 3, "title": "A", "type": "t"}

@@ -17,7 +17,7 @@ from emporium.node.app import ReplicaDependencies, create_app
 from tests.support.fake_store import FakeStore
 from tests.support.fakes import FakeReplica
 from tests.support.frontend import OPERATOR, TOKEN
-from tests.unit.frontend.test_frontend_v1 import is_problem
+from tests.unit.frontend.api.test_frontend_v1 import is_problem
 
 
 def make(*, faults: bool = False) -> tuple[FlaskClient, FakeReplica, FakeStore]:

@@ -9,7 +9,7 @@ import pytest
 from emporium.contracts._messages.catalog_requests import QueryTopic
 from emporium.contracts._messages.failures import OutcomeUnknown
 from tests.support.frontend import Frontend, in_vain
-from tests.unit.frontend.test_frontend_v1 import is_problem
+from tests.unit.frontend.api.test_frontend_v1 import is_problem
 
 KEY = "k" * 16
 

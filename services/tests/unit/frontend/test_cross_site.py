@@ -13,7 +13,7 @@ from emporium.ops.config.settings import read
 from tests.support.frontend import OPERATOR, make_frontend
 from tests.unit.cache import test_cache_routes as test_cache
 from tests.unit.catalog import test_catalog_routes as test_catalog
-from tests.unit.frontend.test_frontend_v1 import is_problem
+from tests.unit.frontend.api.test_frontend_v1 import is_problem
 from tests.unit.order import test_order_routes as test_order
 
 SITE, ORIGIN, REFERER = "Sec-Fetch-Site", "Origin", "Referer"

@@ -25,7 +25,7 @@ from emporium.contracts._messages.failures import (
     Unavailable,
 )
 from emporium.contracts._messages.order_requests import Purchase
-from emporium.frontend.api.response_cache import REMEMBERED, ResponseCache
+from emporium.frontend.api._routes.response_cache import REMEMBERED, ResponseCache
 from emporium.frontend.routing.copies import CacheServer, OwnCopies
 from emporium.frontend.routing.reading import ReadResult
 from emporium.http._overload.request_queue import QueuedRequest, serving
@@ -36,7 +36,7 @@ from emporium.ops.clock import SYSTEM
 from emporium.replication.messages import Invalidate
 from tests.support.fakes import give_lease
 from tests.support.frontend import OPERATOR, PATIENT_MS, Frontend, in_vain, make_frontend
-from tests.unit.frontend.test_frontend_v1 import KEY, is_problem, order
+from tests.unit.frontend.api.test_frontend_v1 import KEY, is_problem, order
 
 BODY = {"item": "1", "quantity": 1}
 

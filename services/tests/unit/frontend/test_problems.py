@@ -18,7 +18,7 @@ from emporium.client.http_client import Client
 from emporium.contracts._health.kinds import SEVERITY
 from emporium.contracts._messages.archive import ROLLED_BACK
 from emporium.contracts._messages.bugs import EntryFailed
-from emporium.frontend.api import cluster_document
+from emporium.frontend.api._bodies import cluster_document
 from emporium.frontend.monitor.divergence import Divergence
 from emporium.frontend.routing.diagnosis import Problem
 from emporium.local.launcher import Launcher

@@ -16,7 +16,7 @@ from tests.support.fakes import FakePending
 from tests.support.loop_server import Server
 from tests.support.wired_frontend import CACHE_MODES, WiredFrontend
 from tests.support.wired_shop import cancel, cart
-from tests.unit.frontend.test_loop_routes import request
+from tests.unit.frontend.api.test_loop_routes import request
 
 LOOK = "/v1/availability?items=b"
 

@@ -17,7 +17,7 @@ from emporium.frontend.routing.cluster_client import ClusterClient
 from emporium.ops.clock import ManualClock
 from emporium.ops.errors import Abandoned
 from tests.support.frontend import Frontend
-from tests.unit.frontend.test_controls import post
+from tests.unit.frontend.api.test_controls import post
 
 
 def replicas_respond(shop: Frontend, response: FaultsInForce) -> list[tuple[str, object]]:

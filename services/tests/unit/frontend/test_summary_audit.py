@@ -119,7 +119,7 @@ def served(monkeypatch):
     store = Store()
     with Server(store.shop.client.application) as server:
         server.store, server.whole = store, store.audit("?limit=5").data
-        monkeypatch.setattr("emporium.frontend.api._audit_response.MAX_PAGE_ITEMS", 2)
+        monkeypatch.setattr("emporium.frontend.api._bodies.audit_response.MAX_PAGE_ITEMS", 2)
         yield server
 
 

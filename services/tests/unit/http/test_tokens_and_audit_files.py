@@ -10,7 +10,7 @@ import pytest
 
 from emporium.admin._token_stores import TokenFile
 from emporium.cli.main import main
-from emporium.frontend.api import fields
+from emporium.frontend.api._bodies import fields
 from emporium.http._web import audit_fields, shared_tokens
 from emporium.http._web.application import make_app
 from emporium.http._web.limits import Limits

@@ -6,7 +6,8 @@ import pytest
 from jsonschema import Draft202012Validator
 from msgspec import UNSET, Meta, Struct, UnsetType, defstruct
 
-from emporium.frontend.api import fields, json_schemas
+from emporium.frontend.api._bodies import fields
+from emporium.frontend.api._openapi import json_schemas
 from emporium.http._web.validation import convert
 from emporium.ops.errors import BadRequest
 

@@ -14,7 +14,7 @@ from emporium.replication import messages as m
 from tests.support.fake_store import FakeStore
 from tests.support.fakes import FakeReplica
 from tests.support.frontend import OPERATOR, TOKEN
-from tests.unit.frontend.test_frontend_v1 import is_problem
+from tests.unit.frontend.api.test_frontend_v1 import is_problem
 
 KEY = "k" * 16
 

@@ -1,0 +1,73 @@
+"""The response of `GET /v1/audit`, with one page of items in memory at a time."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import asdict, replace
+from typing import Final
+
+import msgspec
+from flask import Response
+
+from emporium.contracts._messages.audit_requests import MAX_PAGE_ITEMS
+from emporium.frontend.api._bodies import responses
+from emporium.frontend.api._bodies.response_headers import NO_STORE
+from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.monitor.audit import Audit
+from emporium.http._overload.one_at_a_time import OneAtATime
+from emporium.http._server.long_bodies import long_body
+from emporium.http._web import documents, web
+
+_START: Final = b'{"items":['
+
+
+class AuditResponses:
+    """The audits of one frontend."""
+
+    def __init__(self, dependencies: FrontendDependencies) -> None:
+        self._dependencies = dependencies
+        self._requests = OneAtATime(dependencies.limits.request_timeout_ms / 2)
+        # Separate, so that a queue of new requests cannot fail a response that has begun.
+        self._later_pages = OneAtATime(dependencies.limits.request_timeout_ms / 2)
+
+    def response(self, after: str, limit: int) -> Response:
+        """A `limit` of 0 means all items. Raises BadRequest, NotServing and Overloaded."""
+        auditor = self._dependencies.checks.auditor
+        with self._requests.turn(selling=self._dependencies.observer.meter.decided_at):
+            page_items = MAX_PAGE_ITEMS if auditor.uses_summaries else 0
+            items, audit = _split(auditor.audit(after, limit or page_items))
+        if limit or not audit.next:
+            return web.raw_answer(_START + items + _end(audit), 200, NO_STORE)
+        body = long_body(_START + items, self._rest(audit))
+        return Response(body, 200, NO_STORE, content_type=web.JSON)
+
+    def _rest(self, audit: Audit) -> Iterator[bytes]:
+        auditor = self._dependencies.checks.auditor
+        while audit.next:
+            with self._later_pages.turn(selling=self._dependencies.observer.meter.decided_at):
+                items, audit = _split(auditor.audit(audit.next, MAX_PAGE_ITEMS, continued=audit))
+            if items:
+                yield b"," + items
+        yield _end(audit)
+
+
+def _split(audit: Audit) -> tuple[bytes, Audit]:
+    """The items as comma-separated JSON, and the audit without them but with the same verdict."""
+    items = [
+        responses.AuditedItem(
+            *(i.item, i.first, i.restocked, i.bought, i.sold, i.stock, i.good, i.held),
+            *(() if i.capacity is None else (i.capacity, i.occupied)),
+        )
+        for i in audit.items
+    ]
+    agree = all(each.good for each in items) and audit.books_agree
+    return msgspec.json.encode(items)[1:-1], replace(audit, items=(), books_agree=agree)
+
+
+def _end(audit: Audit) -> bytes:
+    """The document after its last item."""
+    replicas = [responses.AuditedReplica(**asdict(each)) for each in audit.replicas]
+    document = responses.Audit(
+        [], replicas, audit.replicas_equal, audit.good, audit.item_count, audit.next or None
+    )
+    return documents.encode(document).removeprefix(_START)

@@ -1,0 +1,147 @@
+"""Parses the bodies of carts and item writes into requests. Every parser raises BadRequest."""
+
+from __future__ import annotations
+
+from typing import Any, Final, TypeVar
+
+from msgspec import UNSET, structs
+from werkzeug.exceptions import RequestEntityTooLarge
+
+from emporium.contracts._messages.catalog_requests import ChangeItem
+from emporium.contracts._messages.events import ItemState
+from emporium.contracts._messages.shop_requests import (
+    ANY_PRICE,
+    CartLine,
+    CreateItems,
+    EditItems,
+    ItemEdit,
+    PlaceOrder,
+)
+from emporium.contracts._rules import shop_limits
+from emporium.contracts._rules.attribute_kinds import InvalidValueError, json_values
+from emporium.contracts._rules.attributes import (
+    EDIT_ATTRIBUTES,
+    ITEM_ATTRIBUTES,
+    LATER_CART_ATTRIBUTES,
+)
+from emporium.contracts._rules.extended import (
+    batch_of,
+    editing,
+    with_item_values,
+    with_order_values,
+)
+from emporium.contracts._rules.supply_rules import NOT_WITH_CAPACITY, supply_problems
+from emporium.frontend.api._bodies import fields
+from emporium.http._server import batch_bodies
+from emporium.http._web import validation, web
+from emporium.http._web.current import current_request
+from emporium.http._web.nulls import without_nulls
+from emporium.ops import errors
+
+Document = dict[str, Any]
+R = TypeVar("R", PlaceOrder, CreateItems, EditItems)
+_LATER_FIELDS: Final = tuple(each.name for each in LATER_CART_ATTRIBUTES)
+CART_FIELDS: Final = ("lines", "customer", "hold_seconds", *_LATER_FIELDS)
+"""Any of these makes an order a cart."""
+
+
+def batch_document(limits: web.Limits, batch: str, *known: str) -> Document:
+    """The request's JSON body without nulls, since the present fields decide its form. It may
+    exceed the usual size limit if it has the field `batch`. Also raises the errors for 413 and
+    415."""
+    http_request = current_request()
+    limit = http_request.max_content_length = batch_bodies.limit(limits.max_body_bytes)
+    if (http_request.content_length or 0) > limit and web.has_type(web.JSON):
+        raise RequestEntityTooLarge(f"the body exceeds {limit} bytes")
+    content = web.body(web.JSON)
+    if len(content) > limits.max_body_bytes and f'"{batch}"'.encode() not in content:
+        raise RequestEntityTooLarge(f"the body exceeds {limits.max_body_bytes} bytes")
+    return without_nulls(web.json_fields(content, *known))
+
+
+def cart(key: str, document: Document) -> PlaceOrder:
+    """A `Cart` or `SingleItemCart`."""
+    body: fields.Cart | fields.SingleItemCart
+    if "lines" in document or "item" not in document:
+        body = validation.convert(document, fields.Cart)
+        lines = tuple(
+            CartLine(line.item, line.quantity, ANY_PRICE if line.price is UNSET else line.price)
+            for line in body.lines
+        )
+    else:
+        body = validation.convert(document, fields.SingleItemCart)
+        lines = (CartLine(body.item, body.quantity),)
+    request = PlaceOrder(key, lines, body.customer or "", body.hold_seconds or 0)
+    if not document.keys().isdisjoint(_LATER_FIELDS):
+        request = with_order_values(request, json_values(body, LATER_CART_ATTRIBUTES))
+    return _within_limits(request)
+
+
+def new_items(key: str, document: Document) -> CreateItems:
+    """A `NewItem` or `NewItems`."""
+    if is_batch := "items" in document:
+        items = validation.convert(document, fields.NewItems).items
+    else:
+        items = [validation.convert(document, fields.NewItem)]
+    states = (_state(each, f"items[{at}]." if is_batch else "") for at, each in enumerate(items))
+    return _within_limits(batch_of(CreateItems(key, tuple(states))))
+
+
+def _state(new: fields.NewItem, prefix: str) -> ItemState:
+    values = _item_values(new, prefix)
+    if (new.stock is UNSET) == (values["capacity"] is None):
+        rule = "or capacity is required" if new.stock is UNSET else NOT_WITH_CAPACITY
+        raise errors.BadRequest(f"{prefix}stock", f"{prefix}stock {rule}")
+    stock = values["capacity"] if new.stock is UNSET else new.stock
+    state = ItemState(new.item, new.title or new.item, new.topic, new.price, stock)
+    return with_item_values(state, values)
+
+
+def item_change(key: str, item: str, change: fields.ItemChange) -> ChangeItem | EditItems:
+    """A change to one item. Price and restock alone work at every feature level."""
+    edit = _edit(item, change, "")
+    fields.ITEM.parse(item)
+    if edit == ItemEdit(item, price=edit.price, restock=edit.restock):
+        return ChangeItem(item, edit.price, edit.restock, key)
+    return batch_of(EditItems(key, (edit,)))
+
+
+def item_changes(key: str, document: Document) -> EditItems:
+    """An `ItemChanges`."""
+    changes = validation.convert(document, fields.ItemChanges).items
+    edits = tuple(_edit(each.item, each, f"items[{at}].") for at, each in enumerate(changes))
+    return _within_limits(batch_of(EditItems(key, edits)))
+
+
+def _edit(item: str, change: fields.ItemChange, prefix: str) -> ItemEdit:
+    attributes = _item_values(change, prefix)
+    values: Document = {
+        name: value
+        for name, value in structs.asdict(change).items()
+        if value is not UNSET and name != "item" and name not in attributes
+    }
+    if not values and attributes.keys() <= {"if_revision"}:
+        names = ", ".join(
+            n for n in validation.field_names(fields.ItemChange) if n != "if_revision"
+        )
+        raise errors.BadRequest(f"{prefix}price", f"at least one of {names} is required")
+    edit = editing(ItemEdit(item, **values), attributes)
+    for name, rule in supply_problems(edit):
+        raise errors.BadRequest(prefix + name, f"{prefix}{name} {rule}")
+    return edit
+
+
+def _item_values(body: object, prefix: str) -> Document:
+    try:
+        is_edit = isinstance(body, fields.ItemChange)
+        return json_values(body, EDIT_ATTRIBUTES if is_edit else ITEM_ATTRIBUTES)
+    except InvalidValueError as error:
+        name, rule = error.args
+        raise errors.BadRequest(prefix + name, f"{prefix}{name} {rule}") from None
+
+
+def _within_limits(request: R) -> R:
+    """Check the rules that span several lines or items."""
+    if problem := shop_limits.problem(request):
+        raise errors.BadRequest(problem.field, f"{problem.field} {problem.reason}")
+    return request

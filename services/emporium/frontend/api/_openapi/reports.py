@@ -1,0 +1,84 @@
+"""The reports in the OpenAPI document: availability, sales, the CSV export and order histories."""
+
+from __future__ import annotations
+
+from emporium.frontend.api._bodies import responses
+from emporium.frontend.api._openapi import json_schemas
+from emporium.frontend.api._openapi.blocks import (
+    READER,
+    Document,
+    answers,
+    body,
+    declared,
+    operation,
+    with_headers,
+)
+from emporium.frontend.api._routes import availability as _availability
+from emporium.frontend.api._routes import item_export, order_reports
+from emporium.frontend.api._routes import sales as _sales
+from emporium.frontend.api._routes.order_reports import OrderHistory
+
+
+def paths() -> Document:
+    """The operations."""
+    availability = operation(
+        "showAvailability",
+        "Get how many units can be bought now",
+        answers({200: body("The availability", "AvailabilityList")}, 404, 409),
+        parameters=[declared(_availability.ITEMS) | {"required": True}],
+        description="This says nothing about an idempotency key. Always send a retry to"
+        " `POST /v1/orders`, because the first attempt may have taken the last unit.",
+    )
+    sales = operation(
+        "showSales",
+        "Get revenue, sales over time and sales by item (read token)",
+        answers({200: body("The sales", "Sales")}, 401, 404, 409),
+        parameters=[declared(each) for each in _sales.PARAMETERS],
+        security=READER,
+    )
+    rows = {
+        "description": f"A row for each order line: {', '.join(order_reports.COLUMNS)}",
+        "content": {"text/csv": {"schema": {"type": "string"}}},
+    }
+    export = operation(
+        "exportOrders",
+        "List orders as CSV (read token)",
+        answers({200: rows | with_headers("Link")}, 401, 409, 410),
+        *("After", "Customer", "OrderedItem", "State"),
+        description="Only the first page has a header row. Follow `Link` and join the pages.",
+        security=READER,
+    )
+    export["parameters"].append(declared(order_reports.AT))
+    history = operation(
+        "showOrderHistory",
+        "Get the times at which an order changed its state (read token)",
+        answers({200: body("The history", "OrderHistory")}, 401, 404, 409),
+        "Number",
+        security=READER,
+    )
+    items = operation(
+        "exportItems",
+        "List items as CSV for editing (read token)",
+        answers({200: body("A page of the file", "ItemExportPage")}, 401, 409),
+        "AfterItem",
+        description="Join the `csv` of all pages. `emporium import` applies only edited cells.",
+        security=READER,
+    )
+    return {
+        item_export.ROUTE: {"get": items},
+        _availability.ROUTE: {"get": availability},
+        "/v1/sales": {"get": sales},
+        order_reports.CSV_ROUTE: {"get": export},
+        "/v1/orders/{number}/history": {"get": history},
+    }
+
+
+def schemas() -> Document:
+    """Their response bodies."""
+    return json_schemas.components(
+        item_export.ItemExportPage,
+        _sales.Sales,
+        responses.Item,
+        OrderHistory,
+        _availability.AvailabilityList,
+    )

@@ -1,0 +1,68 @@
+"""`/v1/cluster`: the cluster view, as a document and as a stream of events (`live.py`), and
+its history. `/v1/access` names the caller's token."""
+
+from __future__ import annotations
+
+from flask import Blueprint, Response
+
+from emporium.frontend.api._bodies import cluster_document
+from emporium.frontend.api._bodies.response_headers import NO_STORE
+from emporium.frontend.api._bodies.responses import Access
+from emporium.frontend.dependencies import FrontendDependencies
+from emporium.http._web import audit, web
+from emporium.http._web.access import caller, caller_token
+from emporium.http._web.current import header
+from emporium.http._web.loop_routes import async_route
+from emporium.http._web.replies import Reply
+from emporium.ops.deprecated_names import cluster_with_aliases
+
+RETRY_MS = 1_000
+NEWEST_EVENT = 2**53
+STREAM_HEADERS = {
+    "Content-Type": "text/event-stream",
+    **NO_STORE,
+    "X-Accel-Buffering": "no",  # nginx would hold events back
+}
+
+
+def blueprint(dependencies: FrontendDependencies) -> Blueprint:
+    """The routes."""
+    routes = Blueprint("cluster", __name__)
+
+    @routes.get("/v1/cluster")
+    def show() -> Response:
+        web.parameters()
+        document = cluster_with_aliases(cluster_document.cluster(dependencies))
+        return web.answer(document, 200, NO_STORE)
+
+    @routes.get("/v1/cluster/history")
+    def show_history() -> Response:
+        web.parameters()
+        return web.answer(cluster_document.history(dependencies), 200, NO_STORE)
+
+    @routes.get("/v1/access")
+    def show_access() -> Response:
+        web.parameters()
+        token, name = caller_token(dependencies.limits), caller(dependencies.limits).name
+        audit.denied()
+        return web.answer(Access(token or None, name or None), 200, NO_STORE)
+
+    @routes.get("/v1/cluster/events")
+    @async_route
+    async def watch() -> Reply:
+        web.refuse_head()  # without a body there is no stream to follow
+        web.parameters()
+        viewer = dependencies.feed.enter(_last_event())
+        limits = dependencies.limits
+        if limits.private and (named := limits.named) and (digest := caller(limits).digest):
+            viewer.is_revoked = lambda: digest not in named.holders
+        first = f"retry: {RETRY_MS}\n\n".encode() + viewer.new_events()
+        return Reply(200, list(STREAM_HEADERS.items()), first, viewer)
+
+    return routes
+
+
+def _last_event() -> int | None:
+    """The number of the viewer's last change; None: it has none."""
+    text = header("Last-Event-ID")
+    return web.whole_number("Last-Event-ID", text, 0, NEWEST_EVENT) if text else None

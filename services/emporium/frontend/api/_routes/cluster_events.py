@@ -1,0 +1,78 @@
+"""The cluster's events, which are made once for all viewers (`http/_web/feeds.py`).
+
+There are five kinds of server-sent events: `cluster` has the whole document, after every change and
+each second, which also shows that the stream works; `change` has one change and its number as id,
+so that a viewer that returns with `Last-Event-ID` misses none; `second` has the sales of a second,
+and `gap` a time in which nobody could buy; `step` is one of a scenario that is played.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from emporium.contracts._messages.frontend_reports import HistoryChange
+from emporium.frontend.api._bodies import cluster_document
+from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.monitor.observer import REPORT_MS, News
+from emporium.http._web import documents
+from emporium.ops.deprecated_names import CHANGES, cluster_with_aliases
+from emporium.ops.ticker import Ticker
+
+PERIOD_MS: Final = 1_000.0
+
+
+class Live:
+    """Publishes the events of a frontend, from one thread."""
+
+    def __init__(self, dependencies: FrontendDependencies) -> None:
+        self._parts = dependencies
+        self.cluster, self.feed = dependencies.cluster, dependencies.feed
+        self._clock = dependencies.clock
+        self._published_at = -PERIOD_MS
+        self._stopped, self._seen = False, 0
+        self.ticker = Ticker("live", self._tick, dependencies.clock)
+
+    def gather(self) -> None:
+        """Publish what is new, and the present view when it is due."""
+        seen = self.cluster.last_change
+        news = self._parts.observer.tick()
+        now, stopped = self._clock.now_ms(), self._parts.observer.stopped_since() is not None
+        due = now - self._published_at > PERIOD_MS + REPORT_MS
+        changed = stopped != self._stopped or seen != self._seen
+        if due or changed or any((news.changes, news.gaps, news.steps, news.seconds)):
+            self._published_at, self._stopped, self._seen = now, stopped, seen
+            self.feed.publish_lazily(self._facts(news), self._state)
+
+    def _state(self) -> bytes:
+        return _event("cluster", cluster_with_aliases(cluster_document.cluster(self._parts)))
+
+    def _facts(self, news: News) -> list[tuple[int, bytes]]:
+        """The events with the number of the last change before each."""
+        last = self._parts.observer.history.last_number
+        return [
+            *((each.number, _change_events(each)) for each in news.changes),
+            *((last, _event("step", each)) for each in news.steps),
+            *((last, _event("gap", cluster_document.gap(each))) for each in news.gaps),
+            *((last, _event("second", cluster_document.second(each))) for each in news.seconds),
+        ]
+
+    def _tick(self) -> float:
+        self.gather()
+        self.cluster.wait_for_change(self._seen, REPORT_MS)
+        return 0.0
+
+
+def _change_events(change: HistoryChange) -> bytes:
+    """Encode a change, followed by a copy if it has a deprecated name.
+
+    The copy has the same number and no event ID, so it does not affect resumption."""
+    document = cluster_document.change(change)
+    events = _event("change", document, change.number)
+    if alias := CHANGES.get(change.what):
+        events += _event("change", {**document, "what": alias, "deprecated": True})
+    return events
+
+
+def _event(name: str, data: dict[str, object], number: int = 0) -> bytes:
+    head = f"id: {number}\n" if number else ""
+    return f"{head}event: {name}\ndata: ".encode() + documents.encode(data) + b"\n"

@@ -1,0 +1,77 @@
+"""`/v1/events`: the feed of changes to orders and items."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Annotated, Final
+
+from flask import Blueprint
+from msgspec import Meta
+
+from emporium.frontend.api._bodies.response_headers import NO_STORE
+from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.events import cursors
+from emporium.frontend.events.feed import EventFeed
+from emporium.frontend.events.source import FeedSource
+from emporium.http._web import access, audit, web
+from emporium.http._web.loop_routes import async_route
+from emporium.http._web.replies import Reply, encoded_reply
+from emporium.http._web.validation import Parameter, string
+from emporium.ops import errors
+
+MAX_WAIT_S: Final = 60
+_MAX_SILENCE_S: Final = 30
+"""A longer `wait` is shortened. Proxies give up after 60 s of silence, and nginx then stops sending
+any request to the frontend. The rest of that time is for the read that may follow the wait."""
+_NUMBER: Final = re.compile(r"[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?")
+
+AFTER: Final = Parameter[str](
+    "after",
+    "query",
+    Annotated[str, string(cursors.PATTERN, "must be the `next` value of an earlier response")],
+    "The `next` value of the previous response; the start of the feed by default",
+)
+WAIT: Final = Parameter[float](
+    "wait",
+    "query",
+    Annotated[float, Meta(ge=0, le=MAX_WAIT_S)],
+    f"Seconds to wait if there is no event yet; a poll ends after {_MAX_SILENCE_S} at the latest",
+    0,
+)
+
+
+def blueprint(dependencies: FrontendDependencies) -> Blueprint:
+    """The route."""
+    routes = Blueprint("events", __name__)
+    feed = dependencies.events or _feed_without_polls(dependencies)
+
+    @routes.get("/v1/events")
+    @async_route
+    async def read_events() -> Reply:
+        limits = dependencies.limits
+        with access.required_throughout(limits, access.READ):
+            cursor, wait_ms = parse_query(web.parameters(AFTER.name, WAIT.name))
+            page = await feed.respond(cursor, wait_ms)
+        if records := page.count(b'"customer":"'):  # encoded once for all polls
+            audit.export(
+                limits, routine=records if cursor.position else None, after=cursor.position
+            )
+        return encoded_reply(page, NO_STORE)
+
+    return routes
+
+
+def parse_query(query: Mapping[str, str]) -> tuple[cursors.Cursor, float]:
+    """The cursor, and the time to wait in ms. Raises BadRequest."""
+    cursor = cursors.Cursor.parse(AFTER.read(query))
+    wait = query.get(WAIT.name, "0")
+    if not _NUMBER.fullmatch(wait) or float(wait) > MAX_WAIT_S:
+        raise errors.BadRequest(WAIT.name, f"wait must be from 0 to {MAX_WAIT_S} seconds")
+    return cursor, min(float(wait), _MAX_SILENCE_S) * 1000
+
+
+def _feed_without_polls(dependencies: FrontendDependencies) -> EventFeed:
+    """For an app that was built without a feed, and so has no watcher thread."""
+    timeout_ms = dependencies.limits.request_timeout_ms
+    return EventFeed(FeedSource(dependencies.cluster, timeout_ms, timeout_ms), 0, 0)

@@ -1,0 +1,60 @@
+"""`/v1/item-export`: the editable export, page by page.
+
+Class names and docstrings are published in the OpenAPI document.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from flask import Blueprint
+from msgspec import Struct
+
+from emporium.contracts._messages.catalog_requests import ItemList
+from emporium.contracts._messages.reports import FiguresReport, ReadFigures
+from emporium.frontend.api._bodies import fields
+from emporium.frontend.api._bodies.response_headers import NO_STORE
+from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.routing.permits import single_permit
+from emporium.frontend.routing.reading import LEADER_FIRST
+from emporium.http._web import access, web
+from emporium.http._web.loop_routes import async_route
+from emporium.http._web.replies import Reply, json_reply
+from emporium.ledger._item_export import page_text
+from emporium.ops import errors
+
+ROUTE: Final = "/v1/item-export"
+PAGE_ITEMS: Final = 100
+"""Orders wait while the catalog reads a page, together with the items that it uses."""
+
+
+class ItemExportPage(Struct):
+    """`csv` is a part of the file, with `count` items. Pass `next` as `after` until it is null."""
+
+    csv: str
+    count: int
+    next: str | None
+
+
+def blueprint(dependencies: FrontendDependencies) -> Blueprint:
+    """The route."""
+    routes = Blueprint("item_export", __name__)
+    reader = dependencies.reader
+
+    @routes.get(ROUTE)
+    @async_route
+    async def export_items() -> Reply:
+        access.require(dependencies.limits, access.READ)
+        after = fields.AFTER_ITEM.read(web.parameters("after"))
+        async with single_permit(reader.list_gate):
+            listed = (await reader.topic_async("", after=after, limit=PAGE_ITEMS)).answer
+            if listed is None or not isinstance(listed.value, ItemList):
+                raise errors.NotServing("the catalog returned no result")
+            names = tuple(view.item for view in listed.value.items)
+            found = await reader.ask_async("catalog", ReadFigures(names), LEADER_FIRST)
+            if not isinstance(found, FiguresReport):
+                raise errors.NotServing("the catalog returned no result")
+        text = page_text(found.items[: len(names)], dependencies.price_decimals, header=not after)
+        return json_reply(ItemExportPage(text, len(names), listed.next or None), 200, NO_STORE)
+
+    return routes

@@ -1,0 +1,178 @@
+"""`/v1/items`: reads of items, and changes with the manage or operator token."""
+
+from __future__ import annotations
+
+from flask import Blueprint, Response, request
+from msgspec import to_builtins
+
+from emporium.contracts._messages.catalog_requests import (
+    MOST_STOCK,
+    STOCK_LIMIT,
+    ChangeItem,
+    ItemChanged,
+    ItemFound,
+    ItemList,
+    ItemMissing,
+    ItemView,
+    TakeConflict,
+    TakeRefused,
+)
+from emporium.contracts._messages.shop_requests import (
+    CreateItems,
+    EditItems,
+    ItemsWritten,
+    Rejection,
+    SearchItems,
+)
+from emporium.contracts._rules.extended import without_resets
+from emporium.frontend.api._bodies import fields, rejections, responses, write_requests
+from emporium.frontend.api._bodies.read_responses import read_reply
+from emporium.frontend.api._bodies.representations import item_of
+from emporium.frontend.api._bodies.response_headers import write_headers
+from emporium.frontend.dependencies import FrontendDependencies
+from emporium.http._web import audit, documents, logged_keys, validation, web
+from emporium.http._web.access import require_manager
+from emporium.http._web.loop_routes import async_route
+from emporium.http._web.replies import Reply
+from emporium.http._web.web import KEY_HEADER
+from emporium.ops import errors
+from emporium.ops.random_ids import new_request_id
+
+FORM = "v1"
+
+
+def shown(view: ItemView) -> dict[str, object]:
+    """An item as `/v1` shows it, the price in cents."""
+    document: dict[str, object] = to_builtins(item_of(view))
+    return document
+
+
+def encoded(value: ItemFound | ItemList) -> bytes:
+    """The JSON of an answer as `/v1` shows it."""
+    if isinstance(value, ItemFound):
+        return documents.encode(shown(value.view))
+    items = [item_of(view) for view in value.items]
+    page = responses.ItemList(items, value.topic or None, value.commit_index, value.next or None)
+    return documents.encode(page)
+
+
+def blueprint(dependencies: FrontendDependencies) -> Blueprint:
+    """The routes."""
+    routes = Blueprint("items", __name__)
+    clock, limits = dependencies.clock, dependencies.limits
+
+    @routes.get("/v1/items")
+    @async_route
+    async def list_items() -> Reply:
+        started = clock.now_ms()
+        query = web.parameters("topic", "read", "after", "limit", "q")
+        topic, level = fields.TOPIC.read(query), fields.READ.read(query)
+        after, limit = fields.AFTER_ITEM.read(query), fields.ITEM_LIMIT.read(query)
+        if text := fields.SEARCH.read(query).strip():
+            read = await dependencies.reader.search(SearchItems(text, topic, level, after, limit))
+        else:
+            read = await dependencies.reader.topic_async(topic, level, after=after, limit=limit)
+        again = {name: value for name, value in query.items() if name != "after"}
+        return read_reply(dependencies, read, encoded, FORM, started, again)
+
+    @routes.get("/v1/items/<item>")
+    @async_route
+    async def get_item(item: str) -> Reply:
+        started = clock.now_ms()
+        level = fields.READ.read(web.parameters("read"))
+        wanted = fields.ITEM.parse(item)
+        read = await dependencies.reader.item_async(wanted, level)
+        if read.answer is None:
+            raise errors.NotFound(f"there is no item {wanted}")
+        return read_reply(dependencies, read, encoded, FORM, started)
+
+    @routes.post("/v1/items")
+    def create_items() -> Response:
+        started, key = clock.now_ms(), _authorized_key(limits)
+        known = (*validation.field_names(fields.NewItem), "items")
+        document = write_requests.batch_document(limits, "items", *known)
+        creation = write_requests.new_items(key, document)
+        items, repeated, headers = _write(
+            dependencies, creation, started, is_batch="items" in document
+        )
+        status = 200 if repeated else 201
+        if "items" in document:
+            return web.answer(responses.WrittenItems(items), status, headers)
+        return web.answer(items[0], status, headers | {"Location": f"/v1/items/{items[0].item}"})
+
+    @routes.patch("/v1/items")
+    def change_items() -> Response:
+        started, key = clock.now_ms(), _authorized_key(limits)
+        document = write_requests.batch_document(limits, "items", "items")
+        changes = write_requests.item_changes(key, document)
+        items, _, headers = _write(dependencies, changes, started, is_batch=True)
+        return web.answer(responses.WrittenItems(items), 200, headers)
+
+    @routes.patch("/v1/items/<item>")
+    def change_item(item: str) -> Response:
+        started, key = clock.now_ms(), _authorized_key(limits)
+        change = write_requests.item_change(key, item, validation.body(fields.ItemChange))
+        items, _, headers = _write(dependencies, change, started)
+        return web.answer(items[0], 200, headers)
+
+    return routes
+
+
+def _authorized_key(limits: web.Limits) -> str:
+    """The idempotency key of an item write. Raises Unauthorized, BadRequest."""
+    require_manager(limits)
+    logged_keys.mark_public(request.environ, limits)
+    web.parameters()
+    key = request.headers.get(KEY_HEADER)
+    return new_request_id() if key is None else fields.KEY.parse(key)
+
+
+def _write(
+    dependencies: FrontendDependencies,
+    write: ChangeItem | CreateItems | EditItems,
+    started: float,
+    *,
+    is_batch: bool = False,
+) -> tuple[list[responses.Item], bool, dict[str, str]]:
+    """The written items, whether this was a retry, and the response headers."""
+    key = write.request_id
+    try:
+        outcome, timings = dependencies.writer.submit("catalog", write, key, in_turn=False)
+    except errors.FeatureNotEnabled:
+        if (
+            isinstance(write, EditItems)
+            and (lower := without_resets(write)).min_level < write.min_level
+        ):
+            return _write(dependencies, lower, started, is_batch=is_batch)
+        raise
+    headers = write_headers(timings, dependencies.clock.now_ms() - started) | {KEY_HEADER: key}
+    if isinstance(write, ChangeItem):
+        return [item_of(_changed(outcome, write))], False, headers
+    match outcome:
+        case ItemsWritten(items=items, repeated=repeated):
+            audit.note("unchanged" if repeated else "ok")
+            return [item_of(item) for item in items], repeated, headers
+        case Rejection():
+            prefix = f"items[{outcome.line}]." if is_batch else ""
+            raise rejections.error_of(outcome, key, [each.item for each in write.items], prefix)
+        case TakeConflict():
+            raise errors.Conflict().settling(key)
+        case _:
+            raise errors.OutcomeUnknown(key)
+
+
+def _changed(answer: object, change: ChangeItem) -> ItemView:
+    key = change.request_id
+    match answer:
+        case ItemChanged(view=view):
+            return view
+        case ItemMissing():
+            raise errors.NotFound(f"there is no item {change.item}").settling(key)
+        case TakeRefused(reason=reason) if reason == STOCK_LIMIT:
+            raise errors.OutOfStock(f"stock cannot exceed {MOST_STOCK}").settling(key)
+        case TakeRefused():
+            raise errors.OutOfStock("stock or capacity cannot go below zero").settling(key)
+        case TakeConflict():
+            raise errors.Conflict().settling(key)
+        case _:
+            raise errors.OutcomeUnknown(key)

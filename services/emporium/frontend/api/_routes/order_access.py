@@ -1,0 +1,55 @@
+"""Decides who sees an order's key and attributes, and who may confirm or cancel it."""
+
+from __future__ import annotations
+
+import hmac
+from dataclasses import dataclass
+
+from emporium.contracts._messages.catalog_requests import Sale
+from emporium.contracts._rules.attributes import ORDER_ATTRIBUTES
+from emporium.contracts._rules.plain_purchases import is_cart
+from emporium.frontend.api._bodies import responses
+from emporium.frontend.api._bodies.representations import order_of
+from emporium.http._web import access
+from emporium.http._web.limits import Limits
+
+
+@dataclass(frozen=True, slots=True)
+class Viewer:
+    """A caller, with its token's scope and the idempotency keys that it presented."""
+
+    scope: access.Scope
+    keys: tuple[str, ...]
+    all_keys_secret: bool
+
+    @classmethod
+    def of(cls, limits: Limits, authorization: str | None, *keys: str) -> Viewer:
+        """The caller with this `Authorization` header. Empty keys are ignored."""
+        scope = access.scope_of(limits, authorization)
+        return cls(scope, tuple(filter(None, keys)), limits.keys_private)
+
+    @classmethod
+    def current(cls, limits: Limits, *keys: str) -> Viewer:
+        """Like `of`, for the current request."""
+        return cls(access.caller_scope(limits), tuple(filter(None, keys)), limits.keys_private)
+
+    def owns(self, sale: Sale) -> bool:
+        """Whether the caller presented the order's key, and could not have read it elsewhere."""
+        own = sale.request_id.encode()
+        return self._key_is_secret(sale) and any(
+            hmac.compare_digest(key.encode(), own) for key in self.keys
+        )
+
+    def view(self, sale: Sale) -> responses.Order:
+        """The order without the fields that this caller must not see."""
+        order = order_of(sale)
+        if not self.owns(sale):
+            if self.scope < access.SELL and self._key_is_secret(sale):
+                order.request_id = ""
+            if self.scope < access.READ:
+                for each in ORDER_ATTRIBUTES:
+                    setattr(order, each.name, each.in_response(each.default))
+        return order
+
+    def _key_is_secret(self, sale: Sale) -> bool:
+        return self.all_keys_secret or is_cart(sale)

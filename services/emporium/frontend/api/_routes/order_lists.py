@@ -1,0 +1,103 @@
+"""The filters and pages of `/v1/orders`, `/v1/ledger` and `/v1/orders.csv`.
+
+From feature level 7 on, the order leader applies a filter. Below it, and for a local read, the
+frontend applies it to one unfiltered page.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Final, NamedTuple, TypeVar
+
+from emporium.contracts._messages.catalog_requests import Order, Sale
+from emporium.contracts._messages.events import OrderStatus
+from emporium.contracts._messages.order_selection import OrderFilter, SelectedOrders, SelectOrders
+from emporium.contracts._messages.reports import ListOrdersAt, OrdersAt
+from emporium.contracts._messages.shop_requests import CursorInvalid
+from emporium.contracts._rules.limits import LINEARIZABLE, LOCAL
+from emporium.contracts._rules.plain_purchases import as_order
+from emporium.frontend.api._bodies import fields
+from emporium.frontend.api._routes.sales import ItemIds
+from emporium.frontend.events.cursors import Cursor, CursorGone
+from emporium.frontend.routing import feature_level
+from emporium.frontend.routing.order_reader import OrderReader, Page
+from emporium.frontend.routing.reading import LEADER_FIRST
+from emporium.http._web.validation import Parameter
+from emporium.ops import errors
+
+ITEM: Final = Parameter[str](
+    "item", "query", ItemIds, "Return orders with a line of any of these comma-separated items"
+)
+STATE: Final = Parameter[str]("state", "query", OrderStatus, "Return orders in this state")
+FILTERS: Final = (fields.CUSTOMER.name, ITEM.name, STATE.name)
+
+_Response = TypeVar("_Response")
+
+
+class Listed(NamedTuple):
+    """A page. `at` and `times` are empty below the levels of ListOrdersAt and SelectOrders."""
+
+    orders: Sequence[Sale]
+    next: int | None
+    watermark: int = 0
+    at: str = ""
+    times: Sequence[tuple[int | None, int | None]] = ()
+
+
+class OrderLister:
+    """Reads the orders that a request's `FILTERS` select. Use it like `OrderReader`."""
+
+    def __init__(self, orders: OrderReader, query: Mapping[str, str]) -> None:
+        """Raises BadRequest."""
+        items = tuple(filter(None, ITEM.read(query).split(",")))
+        self._wanted = OrderFilter(fields.CUSTOMER.read(query), items, STATE.read(query))
+        self._orders, self._scans = orders, bool(items or self._wanted.state)
+
+    async def oldest(self, after: int, limit: int, level: str) -> Listed:
+        """A page by ascending number."""
+        if self._scans and level != LOCAL and self._has(SelectOrders):
+            return await self._select(SelectOrders(self._wanted, after, limit))
+        return self._filtered(await self._orders.page(after, limit, level, self._wanted.customer))
+
+    async def newest(self, before: int, limit: int) -> Listed:
+        """A page by descending number."""
+        if self._scans and self._has(SelectOrders):
+            return await self._select(SelectOrders(self._wanted, before, limit, newest_first=True))
+        found, rest = await self._orders.newest(before, limit, self._wanted.customer)
+        return Listed(self._matching(found), rest)
+
+    async def as_of(self, at: Cursor, after: int, limit: int) -> Listed:
+        """Like `oldest`, at a position of the ledger. Raises CursorGone."""
+        if self._has(SelectOrders):
+            return await self._select(SelectOrders(self._wanted, after, limit, *at))
+        if not (at.position or self._has(ListOrdersAt)):
+            return await self.oldest(after, limit, LINEARIZABLE)
+        page = await self._ask(ListOrdersAt(after, limit, self._wanted.customer, *at), OrdersAt)
+        return self._filtered(page, str(Cursor(page.position, page.chain)))
+
+    def _has(self, query: type[SelectOrders | ListOrdersAt]) -> bool:
+        return feature_level.known_enabled(self._orders.cluster, query.min_level)
+
+    async def _select(self, query: SelectOrders) -> Listed:
+        page = await self._ask(query, SelectedOrders)
+        at = str(Cursor(page.position, page.chain))
+        return Listed(page.orders, page.cursor or None, page.watermark, at, page.times)
+
+    async def _ask(self, query: SelectOrders | ListOrdersAt, kind: type[_Response]) -> _Response:
+        found = await self._orders.reader.ask_async("order", query, LEADER_FIRST)
+        if isinstance(found, CursorInvalid):
+            raise CursorGone(Cursor(query.position, query.chain), "start the download again")
+        if not isinstance(found, kind):
+            raise errors.NotServing("unexpected response from the order replica")
+        return found
+
+    def _filtered(self, page: Page | OrdersAt, at: str = "") -> Listed:
+        rest = page.orders[-1].number if page.more else None
+        return Listed(self._matching(page.orders), rest, page.watermark, at)
+
+    def _matching(self, sales: Sequence[Sale]) -> Sequence[Sale]:
+        if not self._scans:
+            return sales
+        if self._wanted.state and not all(isinstance(each, Order) for each in sales):
+            raise errors.NotServing("the states of the orders are unavailable")
+        return [each for each in sales if self._wanted.matches(as_order(each))]

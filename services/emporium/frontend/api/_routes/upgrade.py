@@ -1,0 +1,42 @@
+"""`/v1/cluster/upgrade` and `/v1/cluster/finalize`: read and raise the feature level."""
+
+from __future__ import annotations
+
+from http import HTTPStatus
+
+from flask import Blueprint, Response
+
+from emporium.contracts._messages.missing_orders import ORDERS_MISSING
+from emporium.frontend.api._bodies.response_headers import NO_STORE
+from emporium.frontend.api._bodies.responses import UpgradeStatus
+from emporium.frontend.dependencies import FrontendDependencies
+from emporium.http._web import web
+from emporium.ops.errors import UpgradeBlocked
+from emporium.replication import levels
+
+
+def blueprint(dependencies: FrontendDependencies) -> Blueprint:
+    """The routes."""
+    routes = Blueprint("upgrade", __name__)
+    upgrade = dependencies.upgrade
+
+    @routes.before_request
+    def check_request() -> None:
+        web.require_operator(dependencies.limits)
+        web.parameters()
+
+    @routes.get("/v1/cluster/upgrade")
+    def show_upgrade() -> Response:
+        found = upgrade.blockers()
+        status = UpgradeStatus(upgrade.level(), levels.NEWEST, found.outdated, found.unreachable)
+        return web.answer(status, HTTPStatus.OK, NO_STORE)
+
+    @routes.post("/v1/cluster/finalize")
+    def finalize_upgrade() -> Response:
+        web.no_body()
+        if dependencies.faults.lacks_orders() and upgrade.level() != levels.NEWEST:
+            raise UpgradeBlocked(ORDERS_MISSING.reason)  # a new level can add ledger rows
+        upgrade.finalize()
+        return show_upgrade()
+
+    return routes

@@ -1,0 +1,1 @@
+"""Tests of the `/v1` routes and their OpenAPI document."""
