@@ -1,6 +1,7 @@
 """The life cycle of every order, as `apply` decides it (PROTOCOL 6.2 and 6.3).
 
-Each transition of `contracts/_rules/transitions.py` is one ledger record. Stamps here are cluster time.
+Each transition of `contracts/_rules/transitions.py` is one ledger record. Stamps here are cluster
+time.
 """
 
 from __future__ import annotations
