@@ -1,1 +1,1 @@
-"""`emporium check-lab`: checks a store in any language through the course routes alone."""
+"""`emporium check-lab`: tests a student's store, in any language, through its HTTP API."""

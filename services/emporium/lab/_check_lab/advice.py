@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 
 
 class Advice(NamedTuple):
-    """A cause, and a heading in the manual."""
+    """The usual cause of a violation, and a link to the section of the manual that explains it."""
 
     cause: str
     lesson: str
@@ -89,7 +89,8 @@ ADVICE: Final = {
         " longer, raise failover_seconds and recovery_seconds.",
         f"{_LESSON}5-failover",
     ),
-    # After a fault, its kind says more about the cause than the symptom does.
+    # In a check that injects faults, the kind of fault says more about the cause than the violated
+    # rule does.
     "crash": _REPLICATION,
     "replicas": _REPLICATION,
     "recovery": Advice(
@@ -112,7 +113,7 @@ ADVICE: Final = {
         f"{_LESSON}beyond-the-lab",
     ),
 }
-"""By rule, or by the name of a check with faults."""
+"""Keyed by the name of the violated rule, or of a check that injects faults."""
 
 
 def advice_for(check: str, rule: str) -> Advice:

@@ -1,4 +1,4 @@
-"""The checks without faults. Each returns what it verified, or raises a `Problem`."""
+"""The checks that inject no faults. Each returns a summary, or raises a `Problem`."""
 
 from __future__ import annotations
 
@@ -21,7 +21,8 @@ READING_S: Final = 2
 def api(shopper: Shopper) -> str:
     """Impossible requests are rejected, and an order can be read back."""
     lab, client = shopper.lab, shopper.client
-    shopper.verify_orders()  # first, because a lab without this route owes no error on it
+    # This comes first, because a store without the order route need not reject unknown orders.
+    shopper.verify_orders()
     unknown = shopper.unknown_item()
     probes = {
         "a lookup of an unknown item": client.lookup(unknown),
@@ -88,7 +89,8 @@ def cache(shopper: Shopper) -> str:
 
 
 def _buy_among_readers(shopper: Shopper, item: Item) -> bool:
-    """The first purchase makes the readers miss the cache, and the second races their fills."""
+    """Buy twice during concurrent lookups, and return whether the stock could be verified. The
+    first purchase makes the readers miss the cache, and the second races with their cache fills."""
     lookups: list[Call] = []
     alone = next(each for each in shopper.client.calls if each.ok and each.quantity)
     reading_s = min(READING_S + 2 * alone.seconds, shopper.lab.timeout_seconds / 2)
@@ -143,7 +145,7 @@ def restock(shopper: Shopper) -> str:
 
 
 def _sell_out(shopper: Shopper, item: Item) -> Call | None:
-    """A lookup that shows no stock, or None if a restock came first."""
+    """Buy all units. Returns a lookup that shows no stock, or None if a restock came first."""
     account = shopper.accounts[item]
     shopper.verify_stock(item)
     for _ in rounds(account.start + 1, SELL_OUT_S):

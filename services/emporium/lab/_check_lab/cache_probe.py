@@ -22,15 +22,16 @@ from emporium.lab.checkers.history import now_ns
 ATTEMPTS: Final = 6
 """A lease can lapse on a busy machine, so a few misses prove nothing."""
 PROOFS: Final = 3
-"""The rounds that must show an invalidation, because a delayed request can imitate one."""
+"""The number of rounds that must show an invalidation. One is not enough, because a delayed request
+can look like an invalidation."""
 MARGIN_S: Final = 0.05
 
 
 def _without_catalog(
     shopper: Shopper, processes: Processes, request: Callable[[], Call], similar: Call
 ) -> tuple[Call, bool]:
-    """A request, and whether it ended while the catalog was paused. It gets much more time
-    than a similar request needed."""
+    """Send a request while the catalog is paused. Returns the call, and whether it completed during
+    the pause. The pause may last much longer than the `similar` request took."""
     calls, done = list[Call](), threading.Event()
 
     def send() -> None:
@@ -51,7 +52,8 @@ def _without_catalog(
 def _repeat(
     shopper: Shopper, processes: Processes, lookup: Call, age_s: float = 0
 ) -> tuple[Call, bool]:
-    """The same lookup, this long after its response, and whether the cache answered it."""
+    """Repeat `lookup`, `age_s` seconds after its response, with the catalog paused. Returns the new
+    call, and whether the cache served it."""
     time.sleep(max(0, age_s - (now_ns() - lookup.received) / 1e9))
     request = partial(shopper.client.lookup, lookup.item)
     call, ended = _without_catalog(shopper, processes, request, lookup)
@@ -59,10 +61,10 @@ def _repeat(
 
 
 def hits(shopper: Shopper, processes: Processes) -> str:
-    """A repeated lookup needs no catalog."""
+    """Check that a repeated lookup succeeds while the catalog is paused."""
     item = shopper.pick(2)
     for attempt in range(1, ATTEMPTS + 1):
-        time.sleep(attempt / 2)  # for a late invalidation, and for a new lease
+        time.sleep(attempt / 2)  # allow time for a late invalidation and a new lease
         *_, first = (shopper.lookup(item) for _ in range(LOOKUPS))
         second, hit = _repeat(shopper, processes, first)
         if hit:
@@ -70,8 +72,9 @@ def hits(shopper: Shopper, processes: Processes) -> str:
     else:
         message = f"In {ATTEMPTS} attempts, no repeated lookup was answered without the catalog."
         raise Failure("no_cache", message, first, second)
-    # A request that needs the catalog must wait. A purchase comes second, because a frontend
-    # with a short timeout might repeat it, or give up on its replicas.
+    # As a control, a request that needs the catalog must block during the pause. An uncached lookup
+    # is tried before a purchase, because a frontend with a short timeout might retry the purchase,
+    # or give up on its replicas.
     client = shopper.client
     uncached = partial(client.lookup, shopper.unknown_item(1))
     if _without_catalog(shopper, processes, uncached, client.calls[0])[1]:
@@ -93,9 +96,10 @@ def invalidation(shopper: Shopper, processes: Processes) -> str:
     proofs = expiries = 0
     evidence: list[list[Call]] = []
     while proofs < PROOFS and expiries < ATTEMPTS:
-        time.sleep(expiries / 2)  # for a new lease
+        time.sleep(expiries / 2)  # allow time for a new lease
         item = shopper.pick_trusted(3)
-        shopper.lookup(item)  # without an entry, a late invalidation could not be awaited
+        # Cache the item, so that the next step can wait for a late invalidation.
+        shopper.lookup(item)
         *_, old = _replace_entry(shopper, item)
         purchase, *stale, new = _replace_entry(shopper, item)
         age_s = (new.sent - old.received) / 1e9
@@ -107,8 +111,8 @@ def invalidation(shopper: Shopper, processes: Processes) -> str:
     if proofs == PROOFS:
         return f"{PROOFS} cache entries removed by purchases, and kept without them"
     if len(evidence) >= PROOFS and proofs <= 1:
-        # An invalidation that is as late as the expiry would remove an entry from after the
-        # purchase, before its time.
+        # Rule out an invalidation that merely arrives as late as the expiry. It would remove an
+        # entry that was cached after the purchase, before that entry expires.
         lifetime_s = max(last.sent - fill.received for fill, _, last, *_ in evidence) / 1e9
         for _ in range(ATTEMPTS):
             time.sleep(2 * lifetime_s)
@@ -120,7 +124,8 @@ def invalidation(shopper: Shopper, processes: Processes) -> str:
 
 
 def _replace_entry(shopper: Shopper, item: Item) -> list[Call]:
-    """A purchase, the stale lookups after it, and the lookup that fills the cache again."""
+    """Buy one unit. Returns the purchase, the stale lookups after it, and the lookup that fills the
+    cache again."""
     account = shopper.accounts[item]
     calls = [*shopper.buy(1, item), shopper.lookup(item)]
     while not account.explains(calls[-1]) and account.explains(

@@ -1,4 +1,4 @@
-"""Sends the three course requests, and records them."""
+"""Sends and records the three requests of the course API: item lookup, trade and order lookup."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from emporium.lab._check_lab.transport import Reply, Transport
 from emporium.lab.checkers.history import OK, now_ns
 
 MAX_SHOWN: Final = 240
-"""The characters of a response that are kept for the report."""
+"""The maximum number of characters of a response that are kept for the report."""
 Item = str | int
 
 
@@ -49,7 +49,7 @@ class Call:
 
 
 class CourseClient:
-    """Never retries. Threads may share it."""
+    """A client that records every call and never retries. Thread-safe."""
 
     def __init__(self, lab: Lab) -> None:
         self.calls: list[Call] = []

@@ -18,29 +18,31 @@ from emporium.ops.terminal import plural
 
 BUYERS: Final = 4
 STREAK: Final = 6
-"""Consecutive purchases after a fault, if the stock allows: a frontend may choose at random."""
+"""The number of consecutive purchases that must succeed after a fault, if the stock allows. Several
+are needed because a frontend may choose a replica at random."""
 _DIVERGED: Final = "The replicas diverged. Fix Recovery first."
 
 
 class FaultChecks:
-    """Each check returns what it verified, or raises a `Problem`. Except in `restart` and
-    `replicas`, at most one process is down at a time."""
+    """Each check returns a summary of what it verified, or raises a `Problem`. Except in `restart`
+    and `replicas`, at most one process is down at a time."""
 
     def __init__(
         self, shopper: Shopper, processes: Processes, progress: Callable[[str], None]
     ) -> None:
-        self.revised: dict[str, Problem] = {}  # what a check has found out about other checks
+        # Problems that one check found but that belong to another, by that check's name.
+        self.revised: dict[str, Problem] = {}
         self._shopper, self._processes, self._progress = shopper, processes, progress
         self._lab = shopper.lab
         self._replicas = [name for group in self._lab.groups() for name in group]
         self._outages: list[range] = []  # the times at which a restarted replica was down
-        self._fresh: list[Call] = []  # bought just before the latest fault
+        self._fresh: list[Call] = []  # orders placed just before the latest fault
         self._kills = 0
         self._stock_at_risk = False
 
     def crash(self) -> str:
         """Kill each replica in turn. From the second kill on, a restarted replica may take over,
-        and its faults are the subject of the Recovery check."""
+        and its failures are attributed to the Recovery check."""
         doubt = self._buy_concurrently() if self._lab.api.numbered else None
         for group in self._lab.groups():
             for name in group:
@@ -56,7 +58,8 @@ class FaultChecks:
                     if first_kill or not self._is_due_to_restart(failure):
                         raise
                     self.revised["recovery"] = failure
-                    if failure.rule in ("wrong_stock", "oversold"):  # may be replication too
+                    # Replication could also be the cause.
+                    if failure.rule in ("wrong_stock", "oversold"):
                         raise NotChecked(_DIVERGED) from None
                     self._shopper.forget_orders()
                     self._finish_turn(name)
@@ -67,7 +70,8 @@ class FaultChecks:
         return f"{len(self._replicas)} replicas killed in turn"
 
     def _buy_concurrently(self) -> Inconclusive | None:
-        """Let updates reach the followers out of order. Returns a reason to doubt a pass."""
+        """Place concurrent orders, so that updates may reach the followers out of order. Returns
+        the reason why a pass would be inconclusive, if any."""
         shopper = self._shopper
         self._wait_for_recovery()
         try:
@@ -80,7 +84,7 @@ class FaultChecks:
             doubt = Inconclusive(
                 f"Concurrent orders fail without faults: {failure}", *failure.calls
             )
-        shopper.accept_stock(*shopper.accounts)  # lost updates are the subject of Race
+        shopper.accept_stock(*shopper.accounts)  # the Race check reports lost updates
         return doubt
 
     def _require_order_lookup(self) -> None:
@@ -95,7 +99,8 @@ class FaultChecks:
         return not any(first.sent < each.at < second.received for each in self._processes.events)
 
     def _is_due_to_restart(self, failure: Failure) -> bool:
-        """A bad restart loses the oldest order or those of an outage, but keeps new orders. Bad
+        """Whether a failure was caused by recovery rather than by replication. Faulty recovery
+        loses the oldest order or the orders placed during an outage, but keeps new orders. Faulty
         replication loses new orders, or leaves gaps elsewhere."""
         if self.involves_no_fault(failure):
             return False
@@ -185,14 +190,15 @@ class FaultChecks:
         return f"{plural(len(names), 'process', 'processes')} killed together"
 
     def replicas(self) -> str:
-        """The last replica gives no wrong answer, and without it nothing can be bought."""
+        """Kill the replicas of one role. The last survivor must return no wrong data, and no
+        purchase may succeed once all are dead."""
         shopper, (*others, last) = self._shopper, self._lab.groups()[0]
         self._prepare()
         item = shopper.pick(3)
         for name in others:
             self._inject(self._processes.kill, name)
-        if self._lab.lab != "replication":  # which asks for no failover
-            if not self._sells(item):  # a refused read could then look like a lost order
+        if self._lab.lab != "replication":  # the replication lab does not require failover
+            if not self._sells(item):  # a rejected read could then look like a lost order
                 shopper.notes.append(f"{last} did not serve alone, so its data was not examined.")
                 return f"no purchase after {plural(len(others), 'replica')} had been killed"
             try:

@@ -45,13 +45,13 @@ def reserved(output: Path) -> Iterator[None]:
 
 
 class Gradebook:
-    """Its files are complete after each run, so the command may end at any time. Methods raise
-    OSError."""
+    """Writes the summary files. They are complete after each run, so the command may be interrupted
+    at any time. Methods raise OSError."""
 
     def __init__(self, names: Sequence[str], repeat: int, output: Path, rules: str) -> None:
         self._repeat, self._output = repeat, output
         self._facts = report.origin() | {"rules": report.one_line(rules), "repeat": repeat}
-        self._to_read: list[str] = []  # what the reports of all runs have in common
+        self._to_read: list[str] = []  # requirements that every run left for a source review
         self._rows: list[dict[str, Any]] = [
             {"submission": report.one_line(name), "verdict": NOT_CHECKED, "runs": []}
             | {"reason": "It has not run.", "report": "", "ignored": [], "checks": {}}
@@ -65,7 +65,8 @@ class Gradebook:
         runs, name = row["runs"], re.sub(r"\W+", "-", row["submission"])[-50:].strip("-")
         directory = f"{index + 1:03}-{name or 'lab'}/run-{len(runs) + 1}"
         report.write(plain, self._output / directory)
-        for check in plain["checks"] if plain["settings"] else ():  # unknown for an invalid file
+        # An invalid lab file has no settings, so its checks are unknown.
+        for check in plain["checks"] if plain["settings"] else ():
             row["checks"].setdefault(check["name"], dict.fromkeys(_VERDICTS, 0))[
                 check["verdict"]
             ] += 1

@@ -49,7 +49,7 @@ _DESIGNS: Final[dict[str, dict[str, Any]]] = {
     },
     "004": {"body": "form"},
 }
-"""Where the original programs of a course design expect other requests."""
+"""Overrides of `STANDARD` for course designs whose original programs expect other requests."""
 LABS: Final = ("microservices", "replication", "fault-tolerance")
 
 
@@ -101,7 +101,7 @@ class ProcessSpec(Struct, frozen=True):
 
 
 class Lab(Struct, frozen=True):
-    """The whole file."""
+    """The settings of a lab.toml file."""
 
     edition: str
     url: str
@@ -128,7 +128,7 @@ class Lab(Struct, frozen=True):
         return any(each.name == name and each.role != "order" for each in self.process)
 
     def names(self, role: str) -> list[str]:
-        """The processes of a role, with the labs' leader, the highest ID, first."""
+        """The process names of a role, starting with the highest ID, which leads in the labs."""
         return sorted((each.name for each in self.process if each.role == role), key=_numbers)[::-1]
 
     def runs_within(self, directory: Path) -> bool:
@@ -159,14 +159,14 @@ def read(path: Path) -> Lab:
 
 def locate(submission: str) -> Path:
     """The lab file for a path, which may be its directory."""
-    with suppress(OSError):  # reading will report it
+    with suppress(OSError):  # `read` reports the error later
         if Path(submission).is_dir():
             return Path(submission, "lab.toml")
     return Path(submission)
 
 
 def read_table(path: Path) -> dict[str, Any]:
-    """A TOML file. Raises FileError."""
+    """Parse a TOML file. Raises FileError."""
     text, _ = read_text(path)
     with blaming(path):
         return tomllib.loads(text)
@@ -174,7 +174,7 @@ def read_table(path: Path) -> dict[str, Any]:
 
 @contextmanager
 def blaming(path: Path) -> Iterator[None]:
-    """Raise a FileError for an invalid value."""
+    """Convert a parsing or validation error into a FileError that names `path`."""
     try:
         yield
     except (ValueError, RecursionError, msgspec.ValidationError) as error:
@@ -182,7 +182,7 @@ def blaming(path: Path) -> Iterator[None]:
 
 
 def parse(table: dict[str, Any], path: Path) -> Lab:
-    """Validate the content of a file, inside `blaming`."""
+    """Validate the content of a lab file. Call this inside `blaming`, which converts its errors."""
     _known_keys(table, Lab, "at the top")
     _known_keys(table.get("api"), Api, "below [api]")
     for each in table["process"] if isinstance(table.get("process"), list) else ():
@@ -200,7 +200,7 @@ def parse(table: dict[str, Any], path: Path) -> Lab:
 
 
 def one_of(what: str, value: object, *allowed: str) -> None:
-    """Raise ValueError for any other value."""
+    """Raise ValueError unless `value` is in `allowed`. `what` names the setting."""
     if value not in allowed:
         raise ValueError(f"{what} is {value!r}; allowed: {', '.join(allowed)}")
 
@@ -230,7 +230,7 @@ def _validate(lab: Lab, directory: Path) -> None:
         one_of(f"the role of {each.name}", each.role, *ROLES)
         if not lab.setup and not (directory / each.cwd).is_dir():
             raise ValueError(f"the cwd of {each.name} is not a directory: {directory / each.cwd}")
-    # Otherwise the requests could go to another store than the faults, which would always pass.
+    # Otherwise requests could go to one store and faults to another, so every check would pass.
     frontends = [(each.host or host, each.port) for each in lab.process if each.role == "frontend"]
     if lab.process and (host, port) not in frontends:
         raise ValueError(f'url has port {port} of {host}, but no process with role "frontend" does')

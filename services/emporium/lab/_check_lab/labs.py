@@ -1,4 +1,4 @@
-"""What each lab asks for: the checks that apply, and what only the source shows."""
+"""The requirements of each lab: which checks apply, and which need a review of the source."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def checks_of(lab: Lab | None, selected: Collection[str]) -> list[str]:
     wanted = set(selected or _usual(lab))
     if "all" in wanted:
         wanted |= {*_usual(lab), *KILLS, *OPTIONAL}
-    if wanted & KILLS:  # they share their kills
+    if wanted & KILLS:  # Recovery builds on the kills of Crash
         wanted |= KILLS
     if "invalidation" in wanted:
         wanted.add("hits")
@@ -53,7 +53,7 @@ def checks_of(lab: Lab | None, selected: Collection[str]) -> list[str]:
 
 
 def inapplicable(check: str, lab: Lab) -> str:
-    """Why the file does not allow a check, if so."""
+    """The reason why a check cannot run with this lab file, or an empty string."""
     if check in _BASIC:
         return ""
     if check == "restock":

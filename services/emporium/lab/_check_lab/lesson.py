@@ -9,7 +9,7 @@ from emporium.lab.report.document import Block, DataTable, Paragraph, Preformatt
 
 
 def section(link: str) -> Section | None:
-    """The part that an `Advice.lesson` names, unless the package lacks it."""
+    """The lesson section that an `Advice.lesson` links to, or None if it is not in the package."""
     page, _, anchor = link.partition("#")
     path = Path(__file__).parent / Path(page).name  # in a checkout, a symbolic link to the manual
     for part in path.read_text("utf-8").split("\n## ") if path.is_file() else ():

@@ -1,4 +1,4 @@
-"""The ways in which a check ends without passing."""
+"""The exceptions that end a check without a pass."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ class Failure(Problem):
 
 
 def unusable(call: Call) -> NotChecked:
-    """Name the settings that could make a request work."""
+    """Build the NotChecked for a failed call. It names the settings that could fix the request."""
     request = _REQUEST_SETTINGS[call.kind]
     if call.meaning.outcome == UNCLEAR:
         message = (

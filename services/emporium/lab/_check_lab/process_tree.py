@@ -1,4 +1,4 @@
-"""A shell command and all processes that it starts."""
+"""Runs a shell command, and tracks and signals all processes that it starts."""
 
 from __future__ import annotations
 
@@ -19,17 +19,19 @@ from emporium.local import processes
 
 MAX_OUTPUT: Final = 128 * 1024
 MARKER: Final = "CHECK_LAB_PROCESS"
-"""An inherited variable, which identifies a daemon that has left its parent and its group."""
+"""An inherited environment variable. It identifies a daemon that has detached from its parent and
+its process group."""
 _WATCHDOG: Final = """read line; kill -s KILL -- "-$1"
 kill -s KILL $(grep -ls "$2" /proc/[0-9]*/environ | cut -d/ -f3)"""
 
 
 class ProcessTree:
-    """Runs until `kill`. Its output is appended to a buffer, of which the end is kept."""
+    """A shell command and its descendants, which run until `kill`. Their output is appended to a
+    buffer that keeps the last `MAX_OUTPUT` bytes."""
 
     def __init__(self, command: str, cwd: Path, env: Mapping[str, str], output: bytearray) -> None:
         """Raises OSError."""
-        self._known: set[psutil.Process] = set()  # from the latest search
+        self._known: set[psutil.Process] = set()  # the latest result of `members`
         self._marker = uuid.uuid4().hex
         # The shell is reaped only in `kill`, so no other process can get its group's ID.
         self._shell = subprocess.Popen(
@@ -42,7 +44,8 @@ class ProcessTree:
             start_new_session=True,
         )
         self._key = processes.key_of(self._shell.pid)
-        self._watchdog = subprocess.Popen(  # in case a grader's time limit kills us
+        # Kills the tree if this process dies, for example at a grader's time limit.
+        self._watchdog = subprocess.Popen(
             ["/bin/sh", "-c", _WATCHDOG, "watchdog", str(self._shell.pid), self._marker],
             stdin=subprocess.PIPE,
             stdout=subprocess.DEVNULL,
@@ -63,14 +66,15 @@ class ProcessTree:
         return processes.runs(self._key)
 
     def alive(self) -> bool:
-        """Whether any process lives. The search is needed only after the command has ended."""
+        """Whether any process is running. The slow scan is needed only after the shell exits."""
         return self.shell_runs() or bool(self.members())
 
     def members(self) -> set[psutil.Process]:
-        """The living processes."""
+        """Scan the process table for the running processes of this tree."""
         group, found = processes.group_members(self._key), set[psutil.Process]()
         for each in psutil.process_iter():
-            if each in found:  # with its descendants; each search for them reads every process
+            # Skip known descendants, because each `children` call scans every process.
+            if each in found:
                 continue
             with suppress(psutil.Error, OSError):
                 if each.pid in group or each.environ().get(MARKER) == self._marker:
@@ -100,7 +104,8 @@ class ProcessTree:
         return bool(members)
 
     def pause(self) -> None:
-        """Stop the group and the known processes. A search would outlast a short cache lease."""
+        """Suspend the process group and the known members. Scanning for new members would take
+        longer than a short cache lease."""
         with suppress(OSError):
             os.killpg(self._key.pid, signal.SIGSTOP)
         deadline = time.monotonic() + 1

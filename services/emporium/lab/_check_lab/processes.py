@@ -56,8 +56,8 @@ def _is_lingering(host: str, port: int) -> bool:
 
 
 class Processes:
-    """Methods raise NotChecked if a process does not run as the file says, and Failure if it did
-    so until it was killed."""
+    """The processes of a student's store. Methods raise NotChecked if a process does not run as the
+    lab file describes, and Failure if it exits after it was killed and restarted."""
 
     def __init__(self, lab: Lab, directory: Path, progress: Callable[[str], None]) -> None:
         self.events: list[Event] = []

@@ -1,4 +1,4 @@
-"""Concurrent purchases: many that succeed, and races for the last units."""
+"""The Race check: bursts of concurrent purchases, and races for an item's last units."""
 
 from __future__ import annotations
 
@@ -26,17 +26,18 @@ from emporium.ops.terminal import plural
 Trade = tuple[Item, int, str]
 BUYERS: Final = 8
 MIN_ORDERS: Final = 100
-"""Concurrent orders for a pass. They miss a race that hits 3% of orders in one run of 20."""
+"""The number of concurrent orders that a pass requires. A race that affects 3% of orders is then
+missed in one run of 20."""
 MAX_ORDERS: Final = 240
 CROWD_S: Final = 20
-"""A slow store gets no more than `MIN_ORDERS` after this time."""
+"""After this time, concurrent ordering stops as soon as `MIN_ORDERS` have been placed."""
 LAST_UNITS: Final = 31
 _FAILED: Final = "Some concurrent purchases failed"
 
 
 def crowd(shopper: Shopper, contested: Item | None = None) -> Iterator[list[Call]]:
     """Spend the spare stock on rounds of concurrent orders, except for the last units of
-    `contested`. Stocks are sold back in every second round."""
+    `contested`. If the store allows selling, the units are sold back in every second round."""
     deadline, sells = time.monotonic() + CROWD_S, "{type}" in shopper.lab.api.placeholders
     sales, failed = list[Trade](), 0
     while len(shopper.concurrent) < MAX_ORDERS and failed <= 2 * BUYERS:
@@ -63,7 +64,8 @@ def crowd(shopper: Shopper, contested: Item | None = None) -> Iterator[list[Call
 
 
 def too_few_orders(shopper: Shopper) -> Inconclusive | None:
-    """The problem, if a race for order numbers or between updates could have stayed hidden."""
+    """Return Inconclusive if too few concurrent orders were placed to reveal a race for order
+    numbers or between updates."""
     # Without order numbers, the races for the last units provoke every fault that can be seen.
     needed = MIN_ORDERS if shopper.lab.api.numbered else 2
     if len(shopper.concurrent) >= needed:
@@ -80,7 +82,8 @@ def too_few_orders(shopper: Shopper) -> Inconclusive | None:
 
 
 def _varied_purchases(shopper: Shopper, left: dict[Item, int]) -> list[Trade]:
-    """They differ so that swapped orders show, but share items so that lost updates show too."""
+    """Choose one round of purchases. They differ in order to reveal swapped orders, but share items
+    in order to reveal lost updates."""
     items, trades = sorted(left, key=lambda item: left[item])[-3:], list[Trade]()
     for _ in range(BUYERS):
         quantity = min(shopper.chance.choice((1, 1, 2)), shopper.lab.api.largest_order)
@@ -144,14 +147,16 @@ def _verify(shopper: Shopper, item: Item, rejected: Sequence[Call] = ()) -> bool
 
 
 def _race_for_last_units(shopper: Shopper, item: Item) -> int:
-    """The number of races. Where everyone orders more than half of the stock, only one may win.
-    That gives 31 units five races before a restock can interfere."""
+    """Let buyers race for an item's last units, and return the number of races. If each buyer
+    orders more than half of the stock, only one may win. So 31 units allow five races before a
+    restock can interfere."""
     account, contested = shopper.accounts[item], 0
     initial = account.start
     failed: list[Call] = []
     for number in rounds(initial, SELL_OUT_S):
         stock = account.start - shopper.spare
-        # With no stock for a crowd, only single units let buyers compete for order numbers.
+        # If `crowd` had too little stock, start with orders of one unit, so that several buyers
+        # succeed and compete for order numbers.
         single = number <= 1 and len(shopper.concurrent) < 2 * BUYERS
         quantity = 1 if single else min(account.start // 2 + 1, shopper.lab.api.largest_order)
         winners = stock // quantity
@@ -178,8 +183,11 @@ def _race_for_last_units(shopper: Shopper, item: Item) -> int:
 
 
 def _restocks_otherwise(shopper: Shopper, item: Item) -> bool:
-    """A restock looks like overselling if other buyers take the new units. So ask for too much
-    and then sell out alone. True if the stock rises against the file's rule."""
+    """Whether the store restocks differently from what the lab file says.
+
+    A restock looks like overselling if other buyers take the new units. To tell them apart, a
+    single client orders more than the stock, then buys up the item and watches for a rise.
+    """
     lab, before = shopper.lab, shopper.lookup(item)
     for number in rounds(1000 * shopper.restocks, 20):
         if (stock := before.meaning.quantity) < 0:

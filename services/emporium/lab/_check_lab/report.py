@@ -1,4 +1,4 @@
-"""The content of the reports. The page, the terminal text and JUnit XML are built from the JSON."""
+"""Builds the report of a run as JSON, and renders it as HTML, terminal text and JUnit XML."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ _LEGEND: Final = (
 
 
 def _printable(text: str) -> str:
-    """Without colors and control characters, which a terminal would obey and XML forbids."""
+    """Remove colors and escape control characters, which terminals interpret and XML forbids."""
     plain = re.sub(r"\x1b\[[0-9;]*m|\r(?=\n)", "", text)
     return "".join(c if c.isprintable() or c in "\n\t" else one_line(c) for c in plain)
 
@@ -54,7 +54,7 @@ def one_line(name: object) -> str:
 
 
 def worst(verdicts: Sequence[str]) -> str:
-    """The verdict of the whole."""
+    """The overall verdict: failed outranks not checked, which outranks passed."""
     return next(each for each in (FAILED, NOT_CHECKED, PASSED) if each in verdicts)
 
 
@@ -215,7 +215,7 @@ def ignored_line(report: Plain) -> Paragraph:
 
 
 def summary(report: Plain) -> list[Block]:
-    """The table of checks, the limits of those that passed, and the verdict."""
+    """The table of checks, their notes, and the overall verdict."""
     checks, rows = report["checks"], list[list[str | Span]]()
     for each in checks:
         end = r"(?<=\.) |\n" if each["verdict"] == NOT_CHECKED else r"(Its output ends.*)?\n"

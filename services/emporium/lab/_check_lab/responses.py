@@ -1,4 +1,4 @@
-"""Finds the meaning of a response, in any of the formats that students use."""
+"""Interprets a store's response, in any of the formats that students use."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN
 ORDER: Final = "order"
 """The kind of request that looks up an order."""
 ERROR: Final = "error"
-"""The outcome of an error object with code 500. Some stores reject that way and others fail that
-way, so it is a valid rejection, but a purchase may have taken effect."""
+"""The outcome of an error object with code 500. Some stores use it for rejections and others for
+failures. It therefore counts as a valid rejection, but the purchase may have taken effect."""
 UNCLEAR: Final = "unclear"
 """The outcome of a response that was not understood."""
 
@@ -43,11 +43,11 @@ class Meaning:
     """An outcome, and what a successful response contains."""
 
     outcome: str
-    number: str = ""  # of a purchase; empty if the store has no order numbers
+    number: str = ""  # a purchase's order number; empty if the store has none
     quantity: int = 0  # the stock of an item, or the units of an order
-    names: tuple[str, ...] = ()  # in an order, of which one is its item; lowercase
-    numbers: tuple[int, ...] = ()  # in an order, of which one is its own
-    side: str = ""  # of an order, if it says so
+    names: tuple[str, ...] = ()  # candidates for an order's item name, in lowercase
+    numbers: tuple[int, ...] = ()  # candidates for an order's number
+    side: str = ""  # BUY or SELL, if the order states it
 
 
 def _key(name: str) -> str:

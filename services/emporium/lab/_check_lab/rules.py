@@ -1,4 +1,7 @@
-"""A grader's rules. A student's file then says only how to start the store and talk to it."""
+"""Applies a grader's rules file to the lab files of students.
+
+A student's file then determines only how to start the store and how to send requests to it.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,8 @@ from emporium.lab._check_lab.transport import address_of
 
 _STARTUP: Final = ("url", "setup", "process")
 _FROM_STUDENT: Final = (*_STARTUP, "items", "api")
-"""Any other setting is the grader's, including those that are added later."""
+"""The settings taken from the student's file. All others, including any that a later release adds,
+come from the grader."""
 
 
 class _Counts(msgspec.Struct):
@@ -24,7 +28,7 @@ class _Counts(msgspec.Struct):
 
 
 class Rules:
-    """The constructor and `apply` raise FileError."""
+    """A parsed rules file. The constructor and `apply` raise FileError."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -46,8 +50,8 @@ class Rules:
         self._counts |= replicas
 
     def apply(self, path: Path) -> tuple[Lab, list[str], list[str]]:
-        """The settings for a student's file, the names of those that it set in vain, and its
-        departures from the handout that only a person can judge."""
+        """Merge a student's file with the rules. Returns the resulting settings, the names of the
+        student's ignored settings, and the departures from the handout that a person must judge."""
         table = lab_file.read_table(path)
         with lab_file.blaming(path):
             if not isinstance(api := table.pop("api", {}), dict):
@@ -70,7 +74,7 @@ class Rules:
         return lab, ignored, [each for each in unusual if each not in ignored]
 
     def _is_format(self, key: str, value: object) -> bool:
-        """Whether a setting of `[api]` describes the store, and excuses nothing."""
+        """Whether an `[api]` setting only describes the store's format, and weakens no check."""
         return {
             "max_quantity": False,
             "order": value != "",
@@ -99,5 +103,5 @@ class Rules:
 
 
 def _differing(table: dict[str, Any], settings: msgspec.Struct) -> list[str]:
-    plain = msgspec.json.decode(msgspec.json.encode(settings))  # with lists for tuples
+    plain = msgspec.json.decode(msgspec.json.encode(settings))  # converts tuples to lists
     return [key for key, value in table.items() if value != plain.get(key)]

@@ -47,7 +47,7 @@ def title(check: str) -> str:
 
 @dataclass(slots=True)
 class Result:
-    """The outcome of a check is what it verified, or a problem."""
+    """The result of one check. `outcome` is a summary if it passed, and otherwise the problem."""
 
     outcome: str | Problem
     seconds: float = 0.0
@@ -170,7 +170,7 @@ class Run:
         return Result(outcome, (now_ns() - began) / 1e9, notes, began=began)
 
     def _assign_blame(self, name: str, faults: FaultChecks) -> None:
-        """Give each violation to the check that it concerns, with its advice."""
+        """Attribute each violation to the check that it concerns, and attach its advice."""
         result = self.results[name]
         found = result.outcome
         if name == "crash" and isinstance(found, Failure) and found.rule == "failed_restart":

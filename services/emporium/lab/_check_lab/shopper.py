@@ -1,4 +1,4 @@
-"""Buys from the store, and compares what it says later with what it acknowledged."""
+"""Buys from the store, and verifies later responses against the acknowledged purchases."""
 
 from __future__ import annotations
 
@@ -26,7 +26,8 @@ LOOKUPS: Final = 3
 UNITS_PER_ROUND: Final = 25
 """The units that a whole run needs at scale 1."""
 RESERVE: Final = 40
-"""The units that concurrent purchases leave for the kills of one replicated role."""
+"""The units that concurrent purchases leave in stock for the fault checks of one replicated
+role."""
 SELL_OUT_S: Final = 90
 RESTOCKED: Final = (
     "The stock of {} rose by itself, so it could not always be compared with the purchases."
@@ -35,7 +36,7 @@ RESTOCKED: Final = (
 
 
 class _Unserved(Exception):
-    """A request that should succeed did not. The arguments are calls, with that request last."""
+    """A request failed unexpectedly. The arguments are the relevant calls, the failed call last."""
 
 
 def _served(*calls: Call) -> Call:
@@ -84,7 +85,7 @@ class Shopper:
         self.chance = random.Random(seed)
         self.accounts: dict[Item, StockAccount] = {}
         self.orders: dict[str, Call] = {}  # acknowledged purchases, by number
-        self.concurrent: list[Call] = []  # those that were placed together with others
+        self.concurrent: list[Call] = []  # purchases that succeeded concurrently with others
         self.reserve = RESERVE  # the units that the checks with faults need
         self.notes: list[str] = []  # for the result of the current check
         self.faulty = False  # whether a fault has been injected
@@ -111,7 +112,8 @@ class Shopper:
         return [item for item, account in self.accounts.items() if account.trusted]
 
     def pick(self, units: int = 1) -> Item:
-        """A random item with that many units, if possible a trusted item with more."""
+        """A random item with at least `units` for sale. Prefers trusted items, and then items that
+        would not sell out."""
         deadline = time.monotonic() + self.lab.restock_seconds * self.restocks
         while True:
             left = {item: each.lowest - self.spare - units for item, each in self.accounts.items()}
@@ -147,7 +149,7 @@ class Shopper:
                 self.accounts[item].restart_from(self.lookup(item))
 
     def forget_orders(self) -> None:
-        """After a violation, so that later checks are not blamed for the same orders."""
+        """Forget all orders after a violation, so that they do not fail later checks too."""
         self.orders.clear()
         self.concurrent.clear()
 
@@ -162,8 +164,9 @@ class Shopper:
         return call
 
     def buy(self, count: int = 1, item: Item | None = None) -> list[Call]:
-        """Make consecutive successful purchases. A failed purchase keeps its unknown outcome, and
-        the next is a new purchase. Without an item, they vary so that mixed-up orders show."""
+        """Make `count` consecutive successful purchases. A failed purchase is not retried: its
+        outcome stays unknown, and a new purchase follows. Without `item`, items and quantities vary
+        in order to reveal mixed-up orders."""
 
         def purchase() -> Call:
             stocked = item is not None and self.accounts[item].lowest > self.spare
@@ -189,7 +192,8 @@ class Shopper:
         return self._insist(read)
 
     def verify_orders(self, purchases: Sequence[Call] | None = None) -> None:
-        """Read back these orders, or all."""
+        """Read back the orders of `purchases` (default: all), and compare them with the
+        requests."""
 
         def read_all() -> None:
             for placed in list(self.orders.values()) if purchases is None else purchases:
@@ -236,7 +240,7 @@ class Shopper:
             pause_s *= 2
 
     def note_failed(self, call: Call, what: str) -> None:
-        """Report failed requests that are no violation, with one example."""
+        """Add a note, with one example, about failed requests that do not count as a violation."""
         if not any(each.startswith(what) for each in self.notes):
             response = f"{call.reply.status or ''} {call.reply.text[:80]}".strip()
             self.notes.append(f"{what}, such as {call.request} → {response}")
@@ -304,7 +308,8 @@ class Shopper:
         account.trusted = False
         failure = account.failure(call, rule)
         if self.restocks and call.meaning.quantity > max(account.lowest, 0):
-            # A periodic restock can look like a lost update, so make room and wait for another.
+            # A periodic restock can look like a lost update. Buy one unit, and wait to see whether
+            # the stock rises again.
             self.trade(call.item, 1)
             time.sleep(self.lab.stale_seconds)
             before = [self.lookup(call.item).meaning.quantity for _ in range(LOOKUPS)]

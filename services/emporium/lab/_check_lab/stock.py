@@ -28,7 +28,8 @@ class StockAccount:
     baseline: Call
     restock: AutomaticRestock
     trades: list[Call] = field(default_factory=list)
-    unresolved: list[Call] = field(default_factory=list)  # older, with unknown outcomes
+    # Trades before the baseline whose outcome is unknown.
+    unresolved: list[Call] = field(default_factory=list)
     trusted: bool = True  # false after a failure, so that one bug fails one check
 
     @property
@@ -43,11 +44,12 @@ class StockAccount:
 
     @property
     def highest(self) -> int:
-        """Only a restock can take the stock above this."""
+        """The highest stock that is possible without a restock."""
         return self.start + sum(max(each.change, 0) for each in self.trades + self.unresolved)
 
     def restart_from(self, lookup: Call) -> None:
-        """Take a new baseline. An error for more units than are left was a rejection."""
+        """Make `lookup` the new baseline. Failed trades become `unresolved`, except that an ERROR
+        for more units than remain counts as a rejection."""
         self.unresolved += [
             each
             for each in self.trades
@@ -57,8 +59,8 @@ class StockAccount:
         self.baseline, self.trades = lookup, []
 
     def explains(self, seen: Call | None = None, stale_s: float = 0) -> bool:
-        """Whether the purchases are possible, together with a rejection or with a lookup that may
-        be `stale_s` old. Raises NotChecked."""
+        """Whether the trades are linearizable together with `seen`, which is a rejection or a
+        lookup that may be `stale_s` seconds stale. Raises NotChecked."""
         history = [
             Operation("", RESTOCK, "", t.sent, t.received if t.ok else None, OK, quantity=t.change)
             for t in self.unresolved + self.trades
@@ -74,7 +76,8 @@ class StockAccount:
         return not found
 
     def failure(self, lookup: Call, stale_rule: str) -> Failure:
-        """Why a lookup has no explanation. An earlier stock is reported under `stale_rule`."""
+        """Build the Failure for a lookup that the trades cannot explain. A stock that was correct
+        earlier is reported under `stale_rule`."""
         done = [each for each in self.trades if each.ok and each.sent < lookup.received]
         change = sum(each.change for each in done)
         message = f"The stock of {lookup.item} was {self.start}"

@@ -1,4 +1,4 @@
-"""Runs one submission, so that it can neither delay nor affect a later run."""
+"""Runs one submission. A time limit and a copy of its directory protect later runs from it."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class Submission:
     output: Path
     rules: Rules | None = None
     interrupted: bool = False
-    exhausted: bool = False  # it hangs or has never started, so repeating it would waste time
+    exhausted: bool = False  # the store hung or never started, so further runs would waste time
     _ignored: Sequence[str] = ()
     _unusual: Sequence[str] = ()
     _first_stock: dict[Item, int] = field(default_factory=dict)
@@ -55,7 +55,8 @@ class Submission:
         return report.to_plain(run)
 
     def check_copy(self, seed: int) -> report.Plain:
-        """The report of a run that starts with the submitted data."""
+        """Run in a temporary copy of the directory, so that each run starts with the submitted
+        data. Returns the report."""
         run = self._run_copy(seed)
         output = run.processes.output.values() if run.processes else ()
         if not (run.started or run.interrupted or run.late) and any(map(PORT_TAKEN.search, output)):
@@ -75,7 +76,8 @@ class Submission:
         return plain
 
     def _run_copy(self, seed: int) -> Run:
-        def read(path: Path) -> lab_file.Lab:  # as part of the run, which reports its errors
+        # Called inside the run, so that errors appear in its report.
+        def read(path: Path) -> lab_file.Lab:
             if self.rules:
                 lab, self._ignored, self._unusual = self.rules.apply(path)
             else:
@@ -97,7 +99,9 @@ class Submission:
         self.exhausted |= run.late
 
     def _excuse_inherited_data(self, run: Run) -> None:
-        """A copy does not reset data that is kept elsewhere, which the kills may have damaged."""
+        """Turn failures into "not checked" if the initial stock differs from the first run's.
+        Copying the directory does not reset data stored elsewhere, which kills may have
+        corrupted."""
         lookups = [each for each in reversed(run.calls) if each.kind == READ and each.ok]
         stock = {each.item: each.meaning.quantity for each in lookups}
         first = self._first_stock = stock | self._first_stock
@@ -142,8 +146,8 @@ def _time_limit(seconds: int | None) -> Iterator[set[int]]:
 
 @contextmanager
 def _scratch_directory() -> Iterator[Path]:
-    """At the end, kill the daemons in it: those that clear their environment, as nginx does,
-    escape their `ProcessTree`."""
+    """Yield a temporary directory, and afterwards kill the daemons that run in it. A daemon that
+    clears its environment, as nginx does, escapes its `ProcessTree`."""
     with tempfile.TemporaryDirectory(prefix="check-lab-", ignore_cleanup_errors=True) as name:
         yield (scratch := Path(name).resolve())
         for each in psutil.process_iter():

@@ -1,4 +1,4 @@
-"""HTTP for servers that may be handwritten or broken.
+"""An HTTP client for servers that may be handwritten or broken.
 
 The usual clients limit each read instead of the whole response, and some retry. They also send
 headers and body separately, which breaks a server that reads each request with one `recv`.
@@ -25,7 +25,7 @@ class Reply(NamedTuple):
 
     status: int
     text: str
-    gave_up: bool = False  # at a limit of ours, so the store may not be at fault
+    gave_up: bool = False  # this client hit its time or size limit, so the store may be correct
 
 
 def address_of(url: str) -> tuple[str, int]:
