@@ -1,4 +1,4 @@
-"""Order writes as operations of a history, and the number of orders of each kind in it."""
+"""Converts order requests into history operations, and counts a history's orders by kind."""
 
 from __future__ import annotations
 
@@ -35,9 +35,9 @@ Outcome = Order | Recorded | Refused | Unknown
 def operation(
     process: str, kind: str, request: Mapping[str, Any], invoked: int, outcome: Outcome
 ) -> Operation:
-    """A write that has just returned. `request` has the arguments of `Client.buy` or
-    `Client.place_order`, and the order's `number` for a confirmation or cancellation. As in an
-    order, several lines have no `item`, unless a rejection names it."""
+    """Build the operation for a write that has just returned. `request` has the arguments of
+    `Client.buy` or `Client.place_order`, and the order's `number` for a confirmation or
+    cancellation. With several lines, `item` is empty unless a rejection names an item."""
     lines = lines_of(request)
     item = lines[0][0] if len(lines) == 1 else ""
     if isinstance(outcome, Order | Recorded):

@@ -6,10 +6,10 @@ from emporium.client.orders import Order
 
 
 def terms(order: object) -> tuple[object, ...]:
-    """What never changes in an order. Any other outcome stands for itself."""
+    """The immutable fields of an order. Any other object is compared as it is."""
     return (order, order.customer, order.lines) if isinstance(order, Order) else (order,)
 
 
 def in_full(order: object) -> tuple[object, ...]:
-    """The terms and the state."""
+    """The immutable fields of an order, and its state."""
     return (*terms(order), order.state) if isinstance(order, Order) else (order,)

@@ -1,4 +1,4 @@
-"""Gives the shop checker what HTTP clients saw of a real store: their history, and the feed."""
+"""Runs the shop checker on a real store, using its event feed and its HTTP clients' history."""
 
 from __future__ import annotations
 
@@ -40,7 +40,8 @@ class ShopFeed:
         self._model = ShopModel()
         self._pending: list[Event] = []  # read, but not yet in the model
         self._cursor = ""
-        self._used: dict[int, tuple[Line, ...]] = {}  # by order, if it used any item
+        # The used items (PROTOCOL 6.8) of each order that has any, by order number.
+        self._used: dict[int, tuple[Line, ...]] = {}
         self._start = 0  # the number of pending events before the current run
 
     def begin(self, client: Client) -> None:
@@ -130,8 +131,11 @@ class ShopFeed:
 
 
 def plain_part(history: Sequence[Operation], shared_items: Collection[str]) -> list[Operation]:
-    """What the checker of stock counters can judge, even without a feed: each item's operations up
-    to the last moment without an open request before its first cart or cancellation."""
+    """The part of a history that `linearizability.check` can verify, even without a feed.
+
+    Each item's operations are cut off before its first cart or cancellation, at the last moment
+    when none of its requests was in flight. `shared_items` are left out.
+    """
     end = dict.fromkeys(shared_items, -math.inf)
     for each in history:
         if "lines" in each.request or each.kind == CANCEL:
@@ -149,15 +153,16 @@ def _items(operation: Operation) -> Iterator[str]:
 
 
 def _legacy(events: Sequence[Event]) -> int:
-    """The number of events that describe an upgraded store before feature level 3. Its first events
-    have the time of the last earlier write, and those of a new store have no time."""
+    """The number of initial events that describe a store's past before its upgrade to feature level
+    3. They have the timestamp of the last write before the upgrade, whereas the first events of a
+    new store have no timestamp."""
     upgraded = events[0].at if events else 0
     old = takewhile(lambda each: each.at <= upgraded and not each.previous, events)
     return sum(1 for _ in old) if upgraded else 0
 
 
 def _call(operation: Operation, final: Mapping[int, SeenOrder]) -> Call | None:
-    """None if the operation tells nothing about the shop."""
+    """Convert an operation for the shop checker. None if it reveals nothing about the state."""
     fields, key = operation.request, operation.request_id
     request: QueryItem | requests.SettleOrder | requests.PlaceOrder | Purchase
     response: Page | SeenOrder | requests.Rejection | None
@@ -195,7 +200,8 @@ def _placed(operation: Operation) -> SeenOrder | requests.Rejection | None:
 
 
 def _settled(operation: Operation, final: SeenOrder | None) -> SeenOrder | Page | None:
-    """A rejection shows only the order's state, so the `final` order supplies the rest."""
+    """Convert the response to a confirmation or cancellation. A rejection shows only the order's
+    state, so the `final` order supplies the other fields."""
     if operation.outcome == UNKNOWN:
         return None
     if operation.outcome == OK:
@@ -211,7 +217,7 @@ def _event(event: feed.Event) -> Event:
 
 
 def _order(fields: Fields) -> SeenOrder:
-    """From an `Order` or a `Recorded`."""
+    """Convert the fields of an `Order` or a `Recorded`."""
     return SeenOrder(
         fields["number"],
         "" if fields["state"] == "unknown" else fields["state"],
@@ -232,7 +238,7 @@ def _lines(fields: Fields) -> tuple[requests.CartLine, ...]:
 
 
 def _item(fields: Fields) -> ItemState:
-    """From a `ReadItem`, in which None stands for an attribute's default."""
+    """Convert the fields of a `ReadItem`, in which None means an attribute's default."""
     names = ItemState.__struct_fields__
     item = ItemState(**{name: fields[name] for name in names if fields.get(name) is not None})
     given = [each for each in SHOWN_ITEM_ATTRIBUTES if fields.get(each.name) is not None]

@@ -1,8 +1,7 @@
-"""Checks of conservation: pure functions over digests, orders and a history.
+"""Checks that no purchase was lost, duplicated or oversold, and that the replicas agree.
 
-Each returns a `Finding`. Together they show that no purchase was lost, doubled or oversold (the
-README's promises 1, 3, 4 and 6). Their data is collected at rest: the load has stopped, and the
-replicas are equal.
+Each check is a pure function of replica digests, orders and a history, and returns a `Finding`. The
+data must be collected after the load has stopped and the replicas have converged.
 """
 
 from __future__ import annotations
@@ -17,7 +16,7 @@ from emporium.contracts._messages.events import RELEASED
 from emporium.lab.checkers.history import REFUSED, Operation
 
 SHOWN = 5
-"""Failures that a finding lists."""
+"""The maximum number of failures that a finding lists."""
 
 
 def _finding(name: str, wrong: Sequence[str], passed: str) -> Finding:
@@ -40,14 +39,14 @@ def numbers_without_gap(orders: Iterable[Order], length: int) -> Finding:
 
 
 def one_order_per_request(orders: Iterable[Order]) -> Finding:
-    """No request id has two orders, so no client paid twice."""
+    """No idempotency key has two orders, so no client paid twice."""
     counts = Counter(order.request_id for order in orders)
     wrong = [f"request {name} has {count} orders" for name, count in counts.items() if count > 1]
     return _finding("no duplicate order", wrong, f"{len(counts)} idempotency keys")
 
 
 def acknowledged_are_there(orders: Iterable[Order], history: Iterable[Operation]) -> Finding:
-    """Every acknowledged purchase is an order with the same fields; no refused one is an order."""
+    """Every acknowledged purchase has a matching order, and no rejected purchase has an order."""
     by_request = {order.request_id: order for order in orders}
     wrong, count = [], 0
     for operation in history:
@@ -161,8 +160,8 @@ def nothing_oversold(
 
 
 def replicas_equal(digests: Iterable[Digest]) -> Finding:
-    """Within a group applied index, digest and ledger are equal; both groups have the same
-    ledger."""
+    """The replicas of a group have the same applied index, digest and ledger, and both groups have
+    the same ledger."""
     replicas = list(digests)
     wrong = []
     for role in sorted({digest.role for digest in replicas}):
@@ -173,7 +172,7 @@ def replicas_equal(digests: Iterable[Digest]) -> Finding:
                 ours, theirs = getattr(first, field), getattr(other, field)
                 if ours != theirs:
                     wrong.append(f"{field}: {first.name} {ours}, {other.name} {theirs}")
-    # The chain starts with the first sale. Only the row count shows a missing cancellation.
+    # The hash chain starts with the first sale. Only the row count shows a missing cancellation.
     ledgers = {
         (each.length, each.rows or each.length, each.chain if each.length else "")
         for each in replicas

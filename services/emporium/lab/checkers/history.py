@@ -1,9 +1,9 @@
-"""The history of all clients: one record per operation, with the times of its call and its answer.
+"""Records the history of all clients: each operation with its invocation and response times.
 
-Times are nanoseconds of one process's monotonic clock, so a history comes from one process with
-many threads. A purchase with all its retries under one request id is one operation: called when the
-first try left, answered when a definite answer came. The history of a scenario is a file of JSON
-lines beside its report.
+Times are nanoseconds on one process's monotonic clock, so all clients of a history must be threads
+of that process. A purchase and its retries under one idempotency key are one operation, which lasts
+from the first attempt until a definite response. A scenario's history is saved as JSON lines next
+to its report.
 """
 
 from __future__ import annotations
@@ -32,13 +32,13 @@ def now_ns() -> int:
 @dataclass(frozen=True, slots=True)
 class Operation:
     """One operation. A read has `stock` when it is OK. A buy or sell that is OK has `number`, or 0
-    where the answer has none (the bookstore's `/buy`)."""
+    if the response has no order number (the bookstore's `/buy`)."""
 
     process: str
     kind: str
     item: str
     invoked: int
-    returned: int | None  # None: no answer came
+    returned: int | None  # None if no response arrived
     outcome: str
     request_id: str = ""
     quantity: int = 1
@@ -47,13 +47,13 @@ class Operation:
     commit_index: int = -1
     cached: bool = False
     repeated: bool = False
-    reason: str = ""  # of a refusal or an unknown outcome
+    reason: str = ""  # why the request was rejected, or why its outcome is unknown
     # For the shop checker: the arguments of a write, and the fields of the client's result.
     request: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
     response: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
 
     def __post_init__(self) -> None:
-        """Refuse impossible records with ValueError."""
+        """Raise ValueError for an invalid record."""
         if self.kind not in KINDS or self.outcome not in OUTCOMES:
             raise ValueError(f"invalid operation kind or outcome: {self.kind} {self.outcome}")
         if self.returned is not None and self.returned < self.invoked:
@@ -61,7 +61,7 @@ class Operation:
 
     @property
     def acknowledged(self) -> bool:
-        """Whether the client has the answer that its purchase happened."""
+        """Whether this is a purchase that the store acknowledged."""
         return self.kind in (BUY, SELL) and self.outcome == OK
 
 
@@ -69,7 +69,6 @@ class Recorder:
     """Collects a history; all threads may record into it."""
 
     def __init__(self) -> None:
-        """Start an empty history."""
         self._lock = threading.Lock()
         self._operations: list[Operation] = []
 
@@ -79,18 +78,18 @@ class Recorder:
             self._operations.append(operation)
 
     def operations(self) -> list[Operation]:
-        """All operations so far, by the time of their call."""
+        """All operations so far, sorted by invocation time."""
         with self._lock:
             copy = list(self._operations)
         return sorted(copy, key=lambda operation: operation.invoked)
 
     def __len__(self) -> int:
-        """The number of operations."""
         with self._lock:
             return len(self._operations)
 
 
-_KEYS = {"request": "_request", "response": "_response"}  # of these fields in a file
+# JSON keys that differ from the field names.
+_KEYS = {"request": "_request", "response": "_response"}
 _FIELDS = {key: name for name, key in _KEYS.items()}
 
 

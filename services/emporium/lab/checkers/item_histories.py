@@ -1,8 +1,8 @@
-"""The operations of a history by item, with the outcome of every purchase: what the checker of
-linearizability searches.
+"""Splits a history by item and resolves unknown outcomes, for the linearizability checker.
 
-A purchase without an answer is resolved by its request id in the final order list. What contradicts
-that list, or another answer under the same request id, is a `Violation` without any search.
+A purchase without a response is looked up by its idempotency key in the final order list. A
+response that contradicts that list, or another response for the same key, is reported as a
+`Violation` without any search.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from emporium.client.orders import BUY, READ, RESTOCK, SELL, Order
 from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation
 
 NEVER = 1 << 62
-"""A time after every time of a history."""
+"""A timestamp later than any in a history."""
 SHOWN_LINES = 40
 
 
@@ -27,10 +27,10 @@ class Violation:
     item: str
     reason: str
     part: tuple[Operation, ...] = ()
-    stock: int = 0  # before `part`
+    stock: int = 0  # the stock before `part`, which is the failing part of the history
 
     def __str__(self) -> str:
-        """The reason and the shortest bad part, one operation per line, times in ms."""
+        """The reason and the failing operations, one per line, with times in ms."""
         lines = [f"item {self.item}: {self.reason}"]
         if self.part:
             start = min(operation.invoked for operation in self.part)
@@ -42,7 +42,7 @@ class Violation:
 
 
 def describe(operation: Operation, start: int) -> str:
-    """One operation as one line."""
+    """Format an operation as one line, with times in ms since `start`."""
     called = (operation.invoked - start) / 1e6
     answered = "     never"
     if operation.returned is not None and operation.returned < NEVER:
@@ -58,24 +58,24 @@ def describe(operation: Operation, start: int) -> str:
 
 @dataclass(slots=True)
 class ItemHistory:
-    """The operations of one item, in the form of the search."""
+    """The operations on one item, grouped for the linearizability search."""
 
     item: str
     stock: int
-    writes: list[Operation] = field(default_factory=list)  # by number, each with a number
+    writes: list[Operation] = field(default_factory=list)  # sales, sorted by order number
     restocks: list[Operation] = field(default_factory=list)
-    observations: list[Operation] = field(default_factory=list)  # reads and refusals
+    observations: list[Operation] = field(default_factory=list)  # reads and rejections
     automatic: AutomaticRestock | None = None  # may restock the item at any time
 
 
 def delta(operation: Operation) -> int:
-    """The pieces that a sale adds to the stock."""
+    """The change in stock that a sale causes: negative for BUY, positive for SELL."""
     return -operation.quantity if operation.kind == BUY else operation.quantity
 
 
 def _merge(tries: Sequence[Operation]) -> Operation:
-    """Several operations under one request id are one: called with the first, answered with the
-    first success or, when it was refused, with the first refusal."""
+    """Merge the attempts with one idempotency key into a single operation. It lasts from the first
+    invocation until the first success or, without a success, the first rejection."""
     best = [t for t in tries if t.outcome == OK] or [t for t in tries if t.outcome == REFUSED]
     answers = [t.returned for t in best if t.returned is not None]
     model = best[0] if best else tries[0]
@@ -98,7 +98,7 @@ def _contradiction(tries: Sequence[Operation]) -> str:
 
 
 class HistorySorter:
-    """Sorts a history by item and resolves purchases by the order list."""
+    """Groups a history by item, and resolves the outcomes of purchases from the order list."""
 
     def __init__(
         self,

@@ -2,23 +2,23 @@
 
 Linearizability is local (Herlihy and Wing 1990, theorem 1), so every item is checked alone. The
 object is (stock, newest number): a sale needs a number above the newest and, when it is a buy,
-enough stock; a refusal needs too little stock; a read returns the stock; a restock adds. A purchase
-without an answer is resolved by its request id in the final order list first, so that every
-remaining outcome is known.
+enough stock; a rejection needs too little stock; a read returns the stock; a restock adds. A
+purchase without a response is resolved by its idempotency key in the final order list first, so
+that every remaining outcome is known.
 
 **Theory of operation.** The order numbers give the order of all sales. So a search state consists
-of the number of sales that have happened, the restocks that have, and the open reads and refusals
-that haven't taken effect yet. Reads change nothing and take effect whenever the state fits. Events
-are processed in the order of time, and a search state moves only when an answer requires it
-(just-in-time linearization, Lowe 2017). Without restocks the smallest move dominates every other,
-so there is one search state, and the check is linear in the history. Restocks have no place in the
-order of sales and are searched for. An automatic restock is in no history: it is a move that is
-possible at any time at which its rule applies. A budget bounds the cost; an exceeded budget is a
-failure.
+of the number of sales that have happened, the restocks that have happened, and the open reads and
+rejections that haven't taken effect yet. Reads change nothing and take effect whenever the state
+fits. Events are processed in the order of time, and a search state moves only when a response
+requires it (just-in-time linearization, Lowe 2017). Without restocks the smallest move dominates
+every other, so there is one search state, and the check is linear in the history. Restocks have no
+place in the order of sales and are searched for. An automatic restock is not recorded in the
+history: it is a move that is possible at any time at which the stock is below its threshold. A
+budget bounds the cost; an exceeded budget is a failure.
 
-A failure is a `Violation` with the shortest bad part that is soundly cut out: sales become part of
-the initial stock only when every remaining operation was called after their answers, and reads
-(which only constrain) are left out as long as the rest stays bad.
+A failure is a `Violation` with a minimized counterexample. The minimization is sound: sales become
+part of the initial stock only when every remaining operation was called after their responses, and
+reads (which only constrain) are left out as long as the rest still fails.
 """
 
 from __future__ import annotations
@@ -34,7 +34,8 @@ from emporium.lab.checkers.history import REFUSED, Operation
 from emporium.lab.checkers.item_histories import NEVER, HistorySorter, ItemHistory, Violation, delta
 
 DEFAULT_BUDGET = 5_000_000
-"""Steps of the search for one item; a history without restocks takes about ten per operation."""
+"""The maximum number of search steps per item. A history without restocks takes about ten per
+operation."""
 SHRINK_TRIES = 200
 
 
@@ -43,8 +44,8 @@ SHRINK_TRIES = 200
 
 @dataclass(frozen=True, slots=True)
 class _SearchState:
-    """The number of sales done, the restocks done (as bits), the observations that are still open,
-    and the pieces of automatic restocks."""
+    """The number of linearized sales, the linearized restocks (a bit mask), the reads and
+    rejections that are not yet linearized, and the units added by automatic restocks."""
 
     sales: int
     restocks: int
@@ -57,7 +58,7 @@ class _BudgetError(Exception):
 
 
 class _Search:
-    """Processes the events of one item. `run` returns the operation that fits nowhere, or None."""
+    """The search for one item. `run` returns an operation that cannot be linearized, or None."""
 
     def __init__(self, item: ItemHistory, budget: int) -> None:
         self._writes, self._restocks, self._observations = (
@@ -88,7 +89,8 @@ class _Search:
         return self._rest()
 
     def _rest(self) -> Operation | None:
-        """A sale without an answer has still happened: it must fit after all other events."""
+        """Linearize the remaining sales, which took effect although they got no response. Returns
+        the last sale if that is impossible."""
         if not self._writes:
             return None
         last = len(self._writes) - 1
@@ -108,7 +110,7 @@ class _Search:
                 events.append((operation.invoked, 0, kind, index))
                 if operation.returned is not None:
                     events.append((operation.returned, 1, kind, index))
-        events.sort()  # calls before answers of the same time: they are concurrent
+        events.sort()  # at equal times, calls sort before responses, so they count as concurrent
         return events
 
     def _operation(self, kind: str, index: int) -> Operation:
@@ -155,8 +157,8 @@ class _Search:
         return index not in state.open
 
     def _until_done(self, start: _SearchState, kind: str, index: int) -> set[_SearchState]:
-        """Every search state in which the operation is done, reached by as few moves as its path
-        allows."""
+        """The states reachable from `start` in which the operation has taken effect. Each path
+        stops at its first such state."""
         found: set[_SearchState] = set()
         seen = {start}
         stack = [start]
@@ -205,7 +207,8 @@ def _key(state: _SearchState) -> tuple[int, int, int]:
 
 
 def _minimal(states: set[_SearchState]) -> set[_SearchState]:
-    """Of the search states with the same stock, those with a minimal set of open observations."""
+    """Drop dominated states. Among states with the same sales and restocks, keep only the states
+    whose set of open observations is minimal."""
     if len(states) == 1:
         return states
     by_key: dict[tuple[int, int, int], list[_SearchState]] = {}
@@ -220,11 +223,11 @@ def _first_bad(item: ItemHistory, budget: int) -> Operation | None:
     return _Search(item, budget).run()
 
 
-# --- the shortest bad part ---
+# --- minimizing a counterexample ---
 
 
 def _upto(item: ItemHistory, bad: Operation) -> ItemHistory:
-    """The item without operations that were called after the bad operation's answer."""
+    """The item's history without the operations that were invoked after `bad` returned."""
     end = NEVER if bad.returned is None else bad.returned
     return ItemHistory(
         item.item,
@@ -241,8 +244,8 @@ def _observation(bad: Operation) -> list[Operation]:
 
 
 def _ends(writes: Sequence[Operation]) -> list[int]:
-    """The latest time at which each sale has happened: with its own answer, or with that of a later
-    sale."""
+    """The time by which each sale must have taken effect: the earliest response to it or to any
+    later sale."""
     ends, end = [], NEVER
     for write in reversed(writes):
         end = min(end, NEVER if write.returned is None else write.returned)
@@ -264,7 +267,7 @@ def _folded(item: ItemHistory, count: int) -> ItemHistory:
 
 
 def _shrink(item: ItemHistory, bad: Operation, budget: int) -> ItemHistory:
-    """A smaller history of the item that is bad for the same reason."""
+    """A smaller history of the item that fails for the same reason."""
 
     def is_bad(candidate: ItemHistory) -> bool:
         try:
@@ -309,7 +312,7 @@ def _explain(bad: Operation, item: ItemHistory) -> str:
 
 
 def _age(bad: Operation, item: ItemHistory) -> str:
-    """Which sale ended the stock that a read returned, and how long before the read."""
+    """For a stale read, describe which sale changed the stock, and how long before the read."""
     stock, age = item.stock, ""
     for write in item.writes:
         if stock == bad.stock and write.returned is not None and write.returned < bad.invoked:
@@ -329,8 +332,8 @@ def check(
     """All violations, at most one per item from the search; an empty list means linearizable.
 
     `initial` is the stock of each item before the history, `orders` the final order list of the
-    sales during it. `budget` bounds the search steps of each item. `restock` is the rule of the
-    store's automatic restock.
+    sales during it. `budget` bounds the search steps of each item. `restock` describes the store's
+    automatic restock.
     """
     sorter = HistorySorter(initial, orders, restock)
     sorter.sort(history)

@@ -71,11 +71,11 @@ def check(
 ) -> Finding:
     """Check `calls` against the whole feed, read after the last call.
 
-    `model` has other than the default settings, or has already replayed the beginning of the feed.
-    The first `start` events precede every call. With `complete_after`, the history has every write
-    after that many events, and the events have their keys. Then each of those events must come from
-    a call, an expiry or the automatic `restock`, unless `foreign` says that another client may have
-    caused the event at that position.
+    Pass a `model` that needs non-default settings, or that has already replayed the beginning of
+    the feed. The first `start` events precede every call. With `complete_after`, the history has
+    every write after that many events, and the events have their keys. Then each of those events
+    must come from a call, an expiry or the automatic `restock`, unless `foreign` says that another
+    client may have caused the event at that position.
     """
     model = model or ShopModel()
     for position, event in enumerate(events, len(model.events) + 1):
@@ -98,7 +98,7 @@ def check(
 
 
 class _History:
-    """The calls in relation to the feed. Its public methods yield the problems that they find."""
+    """Matches calls with feed events. Its public methods yield the problems that they find."""
 
     def __init__(self, model: ShopModel) -> None:
         self._model = model
@@ -108,7 +108,8 @@ class _History:
         self._requested: dict[int, int] = {}  # by position: when its request first began
         self._inside_batch: set[int] = set()  # positions that no client may see
         self._observations: list[Call] = []
-        self._fits: dict[object, dict[int, bool]] = defaultdict(dict)  # for equal responses
+        # Caches `fits` by request and response, and then by position.
+        self._fits: dict[object, dict[int, bool]] = defaultdict(dict)
         for position, event in enumerate(model.events, 1):
             if isinstance(order := event.subject, SeenOrder):
                 if order.replaced_by:
@@ -164,7 +165,7 @@ class _History:
                 yield f"event {position}: no request could have caused it: {event}"
 
     def linearize(self, start: int) -> Iterator[str]:
-        """Give every response a position."""
+        """Find a feed position at which each response is correct, respecting real-time order."""
         positions = range(1, len(self._model.events) + 1)
         earliest = list(accumulate((self._requested.get(at, -math.inf) for at in positions), max))
         pending: list[tuple[int, int]] = []  # return time and position
@@ -180,7 +181,7 @@ class _History:
                 heapq.heappush(pending, (call.returned, position))
 
     def _only_counts(self, position: int) -> bool:
-        """Whether the event changes only what the store counts and deducts for earlier orders."""
+        """Whether the event changes only an item's accounting of earlier sales (PROTOCOL 6.11)."""
         item = self._model.events[position - 1].subject
         if not isinstance(item, ItemState):
             return False

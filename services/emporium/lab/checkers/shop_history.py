@@ -1,4 +1,4 @@
-"""What the clients of a shop observed: requests with their responses and times, and feed events.
+"""The input records of the shop checker: timed requests with their responses, and feed events.
 
 Requests are the records of `contracts`. Responses hold only what the HTTP API shows.
 """

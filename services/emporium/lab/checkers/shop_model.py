@@ -5,7 +5,7 @@ n is the state after n events.
 
 For an item with a capacity, the model counts the occupied units itself:
 
-    occupied = its own held and confirmed units + those of its users, under their current `uses`
+    occupied = its own held and confirmed units + those of the items that use it, by current `uses`
     stock    = max(0, capacity - occupied)
 
 The feed may disagree only inside a command, until the item events that end the command.
@@ -48,7 +48,8 @@ from emporium.contracts._rules.shop_limits import MAX_ITEMS, MAX_OPEN_HOLDS, MAX
 from emporium.lab.checkers.shop_history import Event, KeyedWrite, SeenOrder
 
 _TRANSITIONS = {(HELD, CONFIRMED), (HELD, CANCELLED), (HELD, EXPIRED), (CONFIRMED, CANCELLED)}
-_Uses = dict[str, tuple[tuple[str, int], ...]]  # by ordered item: what each of its units takes
+# For each ordered item: its used items, and the units taken of each per ordered unit.
+_Uses = dict[str, tuple[tuple[str, int], ...]]
 _Key = TypeVar("_Key")
 _Value = TypeVar("_Value")
 
@@ -82,7 +83,7 @@ class _Versions(Generic[_Key, _Value]):
             yield value
 
     def keep_newest(self) -> None:
-        """Make the newest values those of position 0."""
+        """Discard old versions, and move the newest value of each key to position 0."""
         for versions in self._versions.values():
             versions[:] = [(0, versions[-1][1])]
 
@@ -120,13 +121,14 @@ def _later(item: ItemState | None) -> ItemAttributes:
 
 
 def canonical(item: ItemState) -> ItemState:
-    """In a batch, an item without later attributes may have the class of those that have some."""
+    """Normalize an item's record class for comparison. In a batch, an item without `ItemAttributes`
+    may have the extended class because other items need it."""
     return extended(item, _later(item))
 
 
 def undeducted(item: ItemState) -> ItemState:
-    """The item without what the store has counted and deducted for earlier orders (6.11). With a
-    capacity, that includes the whole stock."""
+    """The item without the counts and deductions for earlier sales (PROTOCOL 6.11). If the item has
+    a capacity, its stock is reset to that capacity."""
     later = _later(item)
     plain = structs.replace(
         later, uncounted_units=0, deducted_units=0, balances=(), forgotten_balance=0
@@ -147,22 +149,24 @@ def _taken(order: SeenOrder) -> Counter[str]:
 
 
 def _keeps(old: SeenOrder | None, item: str, quantity: int) -> bool:
-    """Whether a replacement of `old` has no more units of the item."""
+    """Whether a replacement orders at most as many units of the item as `old` did."""
     return old is not None and quantity <= quantities(old.lines)[item]
 
 
 def awaited_successor(event: object) -> int:
-    """The order whose event must come next, or 0."""
+    """The number of the order that replaces this event's order, or 0. Its event must come next."""
     return getattr(getattr(event, "subject", None), "replaced_by", 0)
 
 
 class ShopModel:
     """All states of one shop. The first `legacy` events describe the time before feature level 3,
-    when price changes and restocks had no events, so their prices and stock are not checked.
-    With `level_5`, a late payment may also keep its former `uses`, as it does at that level."""
+    when price changes and restocks had no events, so their prices and stock are not checked. With
+    `level_5`, the replacement of an expired hold may also keep the hold's `uses`, as it does at
+    feature level 5."""
 
     untimed = 0
-    """A clock reset may follow any of so many first events, because the feed does not show it."""
+    """The number of initial events whose timestamps are not relied on. A clock reset may have
+    followed any of them, and the feed does not show resets."""
 
     def __init__(
         self, *, legacy: int = 0, max_holds: int = MAX_OPEN_HOLDS, level_5: bool = True
@@ -176,8 +180,9 @@ class ShopModel:
         self._numbers: defaultdict[str, list[int]] = defaultdict(list)  # by customer
         self._occupied: _Versions[str, int] = _Versions()
         self._ordered: Counter[str] = Counter()  # the held and confirmed units, without used units
-        self.miscounted: dict[int, dict[str, str]] = {}  # by position and item: the disagreement
-        self._holds = [0]  # by position
+        # Disagreements between the feed and the model's occupied units, by position and item.
+        self.miscounted: dict[int, dict[str, str]] = {}
+        self._holds = [0]  # the number of open holds at each position
         self._max_holds = max_holds
 
     def apply(self, event: Event) -> None:
@@ -230,8 +235,8 @@ class ShopModel:
     def rejections_between(
         self, request: KeyedWrite, position: int, times: tuple[float, float], placed: int = 0
     ) -> Iterator[Rejection]:
-        """`times` are the earliest and the latest cluster time of the decision. `placed` is the
-        number of the resulting order, if there is one."""
+        """The justified rejections at `position`. `times` are the earliest and the latest cluster
+        time of the decision. `placed` is the number of the resulting order, if there is one."""
         if isinstance(request, shop.CreateItems):
             return self._creation_rejections(request, position)
         if isinstance(request, shop.EditItems):
@@ -247,7 +252,8 @@ class ShopModel:
         )
 
     def decided_at(self, before: int) -> int:
-        """The position that decided the event after `before`. A replacement can have two events."""
+        """The position at which the event after `before` was decided. For the second event of a
+        replacement, that is the position before the first."""
         return before - bool(before and awaited_successor(self.events[before - 1]))
 
     def _seats(self, lines: tuple[CartLine, ...], position: int) -> Counter[str]:
@@ -317,7 +323,8 @@ class ShopModel:
     def _possible_uses(
         self, cart: shop.PlaceOrder, position: int, times: tuple[float, float]
     ) -> list[_Uses]:
-        """A hold that has run out has no `uses` to keep."""
+        """The `uses` that may apply to a cart. A replacement can keep the `uses` of the old order,
+        unless that is an expired hold (but see `level_5`)."""
         old = self.orders.get(later_of(cart).replaces, position)
         end = old.expires_at if old and old.state in (HELD, EXPIRED) else math.inf
         sources = [None] * (old is not None and times[1] >= end) + [old] * (
@@ -326,7 +333,9 @@ class ShopModel:
         return [self._uses(cart.lines, each, position) for each in sources]
 
     def _uses(self, lines: tuple[CartLine, ...], old: SeenOrder | None, position: int) -> _Uses:
-        """A line that does not grow keeps the stock that it took, but its seats move."""
+        """The `uses` of each ordered item. If a replacement of `old` does not increase an item's
+        quantity, it keeps the old order's used items that have no capacity. Used items with a
+        capacity always follow the current `uses`."""
 
         def has_capacity(use: tuple[str, int]) -> bool:
             return _later(self.items.get(use[0], position)).capacity is not None
@@ -366,7 +375,8 @@ class ShopModel:
             raise IllegalEventError("the hold expired early")
 
     def _move_units(self, order: SeenOrder, bought: int, held: int, position: int) -> None:
-        """`bought` and `held` are -1, 0 or 1, and multiply each quantity."""
+        """Apply an order to the stock, the held units and the customer's totals. `bought` and
+        `held` are -1, 0 or 1, and multiply each quantity."""
         for name, quantity in _taken(order).items():
             if item := self.items.get(name, position):
                 stock = item.stock - bought * quantity
@@ -459,7 +469,7 @@ class ShopModel:
         return [(why, value) for why, value, applies in causes if applies]
 
     def _owned(self, customer: str, item: ItemState, position: int) -> int:
-        """The units that count toward the customer's limit (6.14)."""
+        """The units that count toward the customer's limit (PROTOCOL 6.14)."""
         if customer and _later(item).capacity is not None:
             numbers = self._numbers[customer][: MAX_RECOUNTED_LINES + 1]
             orders = [order for n in numbers if (order := self.orders.get(n, position))]
@@ -469,7 +479,7 @@ class ShopModel:
         return self._units.get((customer, item.item), position) or 0
 
     def _invalid_items(self, written: list[ItemState], position: int) -> Iterator[Rejection]:
-        """The rules for `uses` and windows apply to the result of the whole batch."""
+        """Yield rejections for invalid `uses` and sale windows, judged after the whole batch."""
         items = {each.item: _later(each) for each in (*self.items.values(position), *written)}
         used = {name for each in items.values() for name, _ in each.uses}
         for index, item in enumerate(written):
@@ -489,7 +499,8 @@ class ShopModel:
         yield from self._invalid_items(list(request.items), position)
 
     def _needs_capacity(self, item: ItemState, position: int) -> bool:
-        """Whether it is overfull, or the orders of a user took other units than they occupy."""
+        """Whether the item's capacity cannot be removed: orders occupy more than the capacity, or a
+        change of `uses` made them occupy a different number of units than they originally took."""
         moved: Counter[str] = Counter()
         for order in self.orders.values(position):
             if order.side == BUY and order.state not in RELEASED:
@@ -503,7 +514,8 @@ class ShopModel:
         return bool(_later(item).uncounted_units) or any(moved.values())
 
     def _moving(self, request: shop.EditItems, position: int) -> Iterator[str]:
-        """The items into or out of which the batch moves orders."""
+        """The items whose occupied units change because the batch edits the `uses` of an item with
+        active orders."""
         for edit in request.items:
             item = self.items.get(edit.item, position)
             if item and (changed := {*_later(item).uses} ^ {*_later(edited(item, edit)).uses}):

@@ -1,4 +1,4 @@
-"""Whether a response is correct in one state of the shop model."""
+"""Decides whether a response is correct in a given state of the shop model."""
 
 from __future__ import annotations
 
@@ -69,7 +69,8 @@ def _any_read_fits(
 def _availability_fits(
     model: ShopModel, item: ItemState, seen: SeenAvailability, position: int
 ) -> bool:
-    """An order of that many units succeeds, and one of a further unit fails for that reason."""
+    """Whether exactly `seen.available` units can be ordered. If that is 0, an order must fail with
+    `seen.reason`."""
 
     def reasons(quantity: int) -> set[str]:
         cart = shop.PlaceOrder("", (shop.CartLine(item.item, quantity),))
@@ -91,7 +92,8 @@ def _availability_fits(
 
 
 def _without_holds(item: ItemState, seats_held: int) -> int:
-    """The stock once holds are released. A user's `seats_held` may have moved into a capacity."""
+    """The item's stock if all holds were released. `seats_held` is the units that holds of the
+    ordered item occupy here. After a change of `uses`, `item.held` may not include them."""
     if attributes_of(item).capacity is None:
         return item.stock + item.held
     return item.stock - attributes_of(item).uncounted_units + max(item.held, seats_held)
