@@ -1,17 +1,17 @@
-"""The fault agent of the scenario job: it injects from outside the faults that a pod may not.
+"""The queue through which the scenario job asks an external agent to inject faults.
 
 The job's pod may only delete pods of its namespace. To kill a process with SIGKILL, freeze a pod,
-lose a disk, cut a node off, run Helm or stop the API server, it asks a **fault agent** outside the
-cluster through a queue of files: `CommandQueue.ask` writes a request and waits for the answer. The
-agent runs, with `kubectl exec` in the job's pod, `python3 -m emporium.lab.cluster.fault_injection`
-with
+lose a disk, partition a node, run Helm or stop the API server, it asks a **fault agent** outside
+the cluster through a queue of files: `CommandQueue.ask` writes a request and waits for the
+response. In the job's pod, the agent uses `kubectl exec` to run `python3 -m
+emporium.lab.cluster.fault_injection` with one of these commands:
 
-    next --wait 20    print the oldest request without an answer as JSON; {} when none comes
+    next --wait 20    print the oldest pending request as JSON, or {} if none arrives
     answer ID JSON    {"ok": true, ...} or {"ok": false, "reason": "..."}
-    pack              write the report's folder as a tar
+    pack              write the report directory as a tar archive
 
-Requests are numbered, so that an answer that comes twice, or an exec that is interrupted and
-repeated, does no harm. Files are renamed into place, so that a reader sees only whole ones.
+Requests are numbered, so that a duplicate response, or an exec that is interrupted and repeated,
+does no harm. Files are renamed into place, so that a reader never sees a partial file.
 """
 
 from __future__ import annotations
@@ -29,10 +29,10 @@ from typing import Any, BinaryIO, Final
 from emporium.lab.cluster.port import DeadlinePassedError, FaultInjectionError, wait_until
 
 FOLDER: Final = "fault-agent"
-"""The queue's folder, below the report's."""
+"""The queue's subdirectory in the report directory."""
 REPORT: Final = "/report"
 ANSWER_S: Final = 600.0
-"""A roll-out of all roles on a slow cluster takes minutes."""
+"""The timeout for the agent's response. A rollout of all roles on a slow cluster takes minutes."""
 
 KILL_PROCESS, FREEZE, THAW, LOSE_DISK = "kill-process", "freeze", "thaw", "lose-disk"
 CUT_NODE, HEAL_NODE, DRAIN_NODE, UNCORDON_NODE = (
@@ -68,7 +68,7 @@ class FaultRequest:
 
 
 class CommandQueue:
-    """Requests and answers, as files in one folder."""
+    """Fault requests and their responses, stored as files in one directory."""
 
     def __init__(self, report: Path) -> None:
         """The queue of the job whose report goes into `report`."""
@@ -77,8 +77,8 @@ class CommandQueue:
     def ask(
         self, verb: str, parameters: Mapping[str, str], deadline_s: float = ANSWER_S
     ) -> dict[str, Any]:
-        """Have a fault injected. Returns the answer. Raises FaultInjectionError when the agent
-        couldn't do it or didn't answer."""
+        """Request a fault, and return the agent's response. Raises FaultInjectionError if the agent
+        fails or does not respond in time."""
         self.folder.mkdir(parents=True, exist_ok=True)
         number = 1 + max((request.id for request in self._requests()), default=0)
         _write(
@@ -96,7 +96,7 @@ class CommandQueue:
         return content
 
     def next(self, wait_s: float) -> FaultRequest | None:
-        """The oldest request without an answer; None when none comes within `wait_s`."""
+        """The oldest pending request, or None if none arrives within `wait_s`."""
         found: list[FaultRequest] = []
 
         def found_one() -> bool:
@@ -110,8 +110,8 @@ class CommandQueue:
         return found[0]
 
     def answer(self, number: int, content: Any) -> None:
-        """Answer a request; a second answer changes nothing. Raises ValueError for an answer
-        without `ok` and for an unknown request."""
+        """Store the response to a request, and ignore duplicates. Raises ValueError if the response
+        lacks `ok` or the request is unknown."""
         if not (isinstance(content, dict) and content.get("ok") in (True, False)):
             raise ValueError('the response must be a JSON object with "ok": true or false')
         if not self._path("request", number).exists():
@@ -137,7 +137,7 @@ def _write(path: Path, text: str) -> None:
 
 
 def pack(report: Path, to: BinaryIO) -> None:
-    """Write the report's folder as a tar, without the queue."""
+    """Write the report directory as a tar archive, without the queue."""
     with tarfile.open(fileobj=to, mode="w|") as archive:
         for path in sorted(report.iterdir()):
             if path.name != FOLDER:
@@ -145,7 +145,7 @@ def pack(report: Path, to: BinaryIO) -> None:
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Run one command of the fault agent. Exit code 2 for an invalid answer."""
+    """Run one command of the fault agent. Exit code 2 for an invalid response."""
     parser = argparse.ArgumentParser(prog="emporium.lab.cluster.fault_injection")
     parser.add_argument(
         "--report", type=Path, default=Path(REPORT), help=f"report directory (default: {REPORT})"

@@ -1,12 +1,12 @@
-"""The `Cluster` port on Kubernetes, as the scenario job sees it from inside its pod.
+"""Implements `Cluster` on Kubernetes, for the scenario job that runs in a pod.
 
-A kill is a pod's deletion: signal 9 deletes it without grace (its process gets at most the
-kubelet's two seconds), 15 as `kubectl delete pod` does. The StatefulSet recreates every pod, so
-`start` has nothing to do. The fault agent outside (`lab/cluster/fault_injection.py`) injects the
-faults that a pod may not.
+`kill` deletes a pod. Signal 9 deletes it without a grace period (the kubelet gives the process at
+most two seconds), and signal 15 acts like `kubectl delete pod`. The StatefulSet recreates every
+pod, so `start` does nothing. An external fault agent (`fault_injection.py`) injects the faults for
+which the job has no permission.
 
-The address of a member is its pod's own IP address, since a name may lead to its successor. Clients
-use the names.
+A member's address is its pod's IP address, because the DNS name may resolve to a replacement pod.
+With TLS it is the DNS name. Clients always use the DNS names.
 """
 
 from __future__ import annotations
@@ -37,41 +37,43 @@ from emporium.lab.cluster.port import (
 from emporium.ops.config.settings import ClientSettings
 
 GRACE_S: Final = {9: 0, 15: None}
-"""The grace period of a pod's deletion, by signal; None: the pod's own."""
+"""The grace period for deleting a pod, by signal. None selects the pod's configured period."""
 GONE_S: Final = 60.0
 POLL_S: Final = 0.2
-"""Reading the state of all pods costs the API server and nine processes CPU time."""
+"""The polling interval. Each poll costs CPU time in the API server and in nine processes."""
 CONNECT_S: Final = 0.5
 SECRETS: Final = "emporium/secrets"
 """An annotation of the store's pods: the generation of the group secret, whether the previous one
 is accepted, the generation of the operator token."""
 NOT_ACTIVITY: Final = re.compile(r"time=|\[\d{4}-")
-"""The start of lines of the structured log and of gunicorn, which a pod's log has, too."""
+"""Matches the lines of the structured log and of gunicorn, which a pod's log contains in addition
+to the activity log."""
 
 
 SILENT_S: Final = 30.0
-"""The time in which the API server may be too busy to answer."""
+"""How long a request is retried while the API server does not respond."""
 
 REFUSALS: Final = (400, 401, 403, 404, 409, 422)
-"""HTTP statuses; others mean that the API server, or a kubelet behind it, has failed itself."""
+"""The HTTP statuses of a rejected request. Other errors mean that the API server, or a kubelet
+behind it, has failed."""
 
 T = TypeVar("T")
 
 
 class RefusedError(OSError):
-    """The API server refused a request: the pod doesn't exist, or another one has its name."""
+    """The API server rejected a request, for example because the pod is gone or was replaced."""
 
 
 class PodApi(Protocol):
-    """The requests to the API server. All raise RefusedError for a refusal, and OSError without an
-    answer."""
+    """The requests to the API server. All raise RefusedError if the request is rejected, and
+    OSError if it gets no response."""
 
     def pods(self) -> list[dict[str, Any]]:
         """The pods of this namespace, as JSON objects."""
 
     def delete(self, pod: str, uid: str, grace_s: int | None) -> None:
-        """Delete a pod, unless another one has its name by now. `grace_s` None: with the pod's own
-        grace period."""
+        """Delete a pod, unless it has been replaced by a pod with another `uid`. If `grace_s` is
+        None, the pod's configured grace period applies."""
 
     def log(self, pod: str) -> str:
         """The log of a pod's container since its start."""
@@ -81,7 +83,7 @@ class PodApi(Protocol):
 
 
 class KubernetesCluster(HttpCluster):
-    """Adapter of `port.Cluster`. `store` is the prefix of its pods' names."""
+    """Implements `port.Cluster` with pods. `store` is the prefix of the pod names."""
 
     def __init__(
         self,
@@ -92,8 +94,8 @@ class KubernetesCluster(HttpCluster):
         agent_verbs: Collection[str] = (),
         token: Callable[[], str] | None = None,
     ) -> None:
-        """`agent_verbs`: those of `fault_injection.VERBS` that the fault agent can do; empty
-        without an agent. `token` reads the operator token, which a rotation changes."""
+        """`agent_verbs` is the subset of `fault_injection.VERBS` that the fault agent supports, and
+        is empty without an agent. `token` reads the operator token, which a rotation changes."""
         self._api = api
         self._settings = settings
         self.ports = PublicPorts.of(settings)
@@ -105,8 +107,8 @@ class KubernetesCluster(HttpCluster):
         self._uids: dict[str, str] = {}  # by pod
 
     def injectable(self) -> frozenset[str]:
-        """The faults that the API server allows this pod, cuts and slow disks by the operator's
-        fault routes, and the verbs of the fault agent."""
+        """Pod deletion and scaling (through the API server), partitions and slow disks (through the
+        store's fault routes), and the faults that the agent supports."""
         found = {KILL, CUT, SLOW_DISK, fault_injection.SCALE} | self._agent_verbs
         if {fault_injection.FREEZE, fault_injection.THAW} <= self._agent_verbs:
             found.add(PAUSE)
@@ -115,7 +117,7 @@ class KubernetesCluster(HttpCluster):
         return frozenset(found)
 
     def members(self) -> list[Member]:
-        """Every pod that the settings name; while the API server is silent, as it last was."""
+        """Every pod in the settings. Returns the previous list if the API server is unreachable."""
         with contextlib.suppress(OSError):
             pods = {pod["metadata"]["name"]: pod for pod in self._api.pods()}
             self._uids = {name: str(pod["metadata"]["uid"]) for name, pod in pods.items()}
@@ -142,7 +144,7 @@ class KubernetesCluster(HttpCluster):
                 yield role, replica, str(endpoint), endpoint.port + found.health_offset
 
     def frontends(self) -> list[str]:
-        """The base URLs by name, which outlive the pods' addresses."""
+        """The frontends' base URLs. They use DNS names, which outlive the pods' IP addresses."""
         return [self.ports.url(endpoint) for endpoint in self._settings.frontend]
 
     def cache_mode(self) -> str:
@@ -154,8 +156,8 @@ class KubernetesCluster(HttpCluster):
         return self._token() if self._token else self._settings.operator_token
 
     def secret_generations(self) -> tuple[int, int]:
-        """The generations that the store's pods have; the newest during a rotation. Raises
-        FaultInjectionError."""
+        """The generations of the group secret and the operator token, from the pods' annotations.
+        Returns the newest during a rotation. Raises FaultInjectionError."""
         annotations = [
             pod["metadata"].get("annotations", {}).get(SECRETS, "").split()
             for pod in self._list()
@@ -188,8 +190,8 @@ class KubernetesCluster(HttpCluster):
         self._wait_gone(before)
 
     def _delete(self, pod: str, uid: str, grace_s: int | None) -> None:
-        """Delete a pod. A retry after a lost answer may be refused, since the first try has
-        worked."""
+        """Delete a pod. A rejected retry counts as success, because an earlier attempt may have
+        deleted the pod although its response was lost."""
         tries = 0
 
         def delete() -> None:
@@ -204,8 +206,8 @@ class KubernetesCluster(HttpCluster):
         self._retry(delete, f"cannot delete {pod}")
 
     def _retry(self, request: Callable[[], T], failure: str) -> T:
-        """Send a request to the API server, again while it is silent. Raises FaultInjectionError,
-        which begins with `failure`."""
+        """Send a request to the API server, and retry while it does not respond. Raises
+        FaultInjectionError with a message that begins with `failure`."""
         found: list[T] = []
         silence: list[OSError] = []
 
@@ -226,14 +228,14 @@ class KubernetesCluster(HttpCluster):
         return found[0]
 
     def _wait_gone(self, before: Member) -> None:
-        """Wait until a process has ended. A pod that was deleted by force leaves the list before
-        that."""
+        """Wait until a process has exited. A force-deleted pod disappears from the pod list while
+        its process may still be running."""
 
         def gone() -> bool:
             now = self.member(before.name)
             if now.process == before.process:
                 return False
-            reused = now.running and now.health == before.health  # the successor has its address
+            reused = now.running and now.health == before.health  # the new pod has the same address
             return reused or not _listens(before.health)
 
         try:
@@ -248,22 +250,22 @@ class KubernetesCluster(HttpCluster):
         return False
 
     def pause(self, name: str) -> None:
-        """Freeze all processes of the pod, by the fault agent."""
+        """Have the fault agent freeze all processes of the pod."""
         self._ask(fault_injection.FREEZE, pod=name)
 
     def resume(self, name: str) -> None:
-        """Let the pod's processes run again, by the fault agent."""
+        """Have the fault agent resume the pod's processes."""
         self._ask(fault_injection.THAW, pod=name)
 
     def lose_disk(self, name: str) -> None:
-        """Delete the volume claim and the pod, by the fault agent."""
+        """Have the fault agent delete the volume claim and the pod."""
         before = self.member(name)
         self._ask(fault_injection.LOSE_DISK, pod=name)
         self._wait_gone(before)
 
     def inject(self, verb: str, **parameters: str) -> dict[str, Any]:
-        """Scale a role (`role`, `replicas`) by the API server; leave all other faults to the fault
-        agent."""
+        """Scale a role (`role`, `replicas`) through the API server; leave all other faults to the
+        fault agent."""
         if verb != fault_injection.SCALE:
             return self._ask(verb, **parameters)
         statefulset, replicas = f"{self._store}-{parameters['role']}", int(parameters["replicas"])
@@ -273,8 +275,8 @@ class KubernetesCluster(HttpCluster):
         return {"ok": True, **parameters}
 
     def pods(self, role: str) -> dict[str, bool]:
-        """All existing pods of a role, also those that no setting names, each with whether a
-        container of it has ever started. Raises FaultInjectionError."""
+        """Map each pod of a role, even if it is not in the settings, to whether any of its
+        containers has ever started. Raises FaultInjectionError."""
         pattern = re.compile(re.escape(f"{self._store}-{role}-") + r"\d+")
         found = {str(pod["metadata"]["name"]): _has_started(pod) for pod in self._list()}
         return {name: found[name] for name in sorted(found) if pattern.fullmatch(name)}
@@ -289,7 +291,7 @@ class KubernetesCluster(HttpCluster):
 
     def logs(self, name: str) -> list[str]:
         """The activity log of the running process; empty when none runs. Raises FaultInjectionError
-        while the API server is silent."""
+        if the API server is unreachable."""
 
         def log() -> str:
             try:
@@ -301,16 +303,15 @@ class KubernetesCluster(HttpCluster):
         return [line for line in text.splitlines() if not NOT_ACTIVITY.match(line)]
 
     def wait_until(self, condition: Callable[[], object], deadline_s: float, what: str) -> None:
-        """Check a condition until it is true, less often than elsewhere. Raises
-        DeadlinePassedError."""
+        """Poll a condition at this module's longer `POLL_S`. Raises DeadlinePassedError."""
         wait_until(condition, deadline_s, what, POLL_S)
 
 
 def _member(
     role: str, replica: int, endpoint: str, health_port: int, pod: dict[str, Any] | None
 ) -> Member:
-    """A member as its pod is. Its process is identified by the beginnings of the pod's uid and of
-    its container's id."""
+    """Build a `Member` from a pod's status. Prefixes of the pod's UID and of its container's ID
+    identify the process."""
     name, port = f"{role}-{replica}", endpoint.rpartition(":")[2]
     status = pod.get("status", {}) if pod else {}
     states = status.get("containerStatuses") or [{}]
@@ -343,7 +344,7 @@ def _listens(address: str) -> bool:
 
 
 class InPodApi:
-    """The API server, reached from a pod with a ServiceAccount by the Kubernetes client."""
+    """Implements `PodApi` with the Kubernetes client and the pod's ServiceAccount."""
 
     TIMEOUT_S: Final = 5.0
 
@@ -412,8 +413,7 @@ class InPodApi:
 
 @contextlib.contextmanager
 def _as_os_error() -> Iterator[None]:
-    """Raise RefusedError for the client's refusals, and OSError for urllib3's errors and broken
-    answers."""
+    """Convert the API server's rejections into RefusedError, and other failures into OSError."""
     from kubernetes.client.exceptions import ApiException  # noqa: PLC0415
     from urllib3.exceptions import HTTPError  # noqa: PLC0415
 

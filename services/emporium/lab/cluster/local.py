@@ -1,7 +1,7 @@
-"""The `Cluster` port on this machine: a store of real processes that scenarios may break.
+"""Implements `Cluster` for a store whose processes run on this machine.
 
-`LocalCluster.fresh(...)` starts a new store in a temporary folder on free ports and waits until it
-answers; leaving the `with` block stops every process and removes the folder.
+`LocalCluster.fresh(...)` starts a new store in a temporary directory on free ports and waits until
+it responds; leaving the `with` block stops every process and removes the directory.
 `LocalCluster.running(folder)` is the store that `emporium up` runs.
 """
 
@@ -47,14 +47,14 @@ def temporary_plan(
     faults: bool = True,
     settings: tuple[tuple[str, str], ...] = (),
 ) -> Plan:
-    """A plan on a free block of ports, with a cache process in cache mode `server` alone."""
+    """A launch plan on a free block of ports. Only cache mode `server` gets a cache process."""
     counts = counts | {"cache": 1 if cache_mode == "server" else 0}
     endpoints = default_endpoints(counts, HOST, free_base(HOST, port_offsets(counts)))
     return Plan(edition, cache_mode, endpoints, items_file, faults, settings)
 
 
 class LocalCluster(HttpCluster):
-    """Adapter of `port.Cluster`. Its names are those of the table that `up` prints."""
+    """Implements `port.Cluster` with local processes, named as in the output of `emporium up`."""
 
     def __init__(self, launcher: Launcher) -> None:
         """Wrap a store that has been started."""
@@ -81,9 +81,10 @@ class LocalCluster(HttpCluster):
         keep_logs: Path | None = None,
         prepare: Callable[[StoreFolder], None] = lambda _: None,
     ) -> Iterator[LocalCluster]:
-        """A new store in a temporary folder that answers. `items` is the text of an items file
-        (empty: the edition's own). The logs are copied to `keep_logs` before the folder is removed.
-        `prepare` may put data into the folder first."""
+        """Start a new store in a temporary directory, and wait until it responds. `items` is the
+        text of an items file (empty: the edition's default items). The logs are copied to
+        `keep_logs` before the directory is removed. `prepare` may put data into the directory
+        first."""
         root = Path(tempfile.mkdtemp(prefix="emporium-"))
         launcher: Launcher | None = None
         try:
@@ -112,7 +113,7 @@ class LocalCluster(HttpCluster):
             shutil.rmtree(root, ignore_errors=True)
 
     def injectable(self) -> frozenset[str]:
-        """Kills, pauses and disk loss; cuts and slow disks where the fault routes are open."""
+        """Kills, pauses and disk loss, plus link and disk faults if the fault routes are on."""
         faults = {KILL, PAUSE, LOSE_DISK}
         return frozenset(faults | {CUT, SLOW_DISK} if self.launcher.plan.faults else faults)
 
@@ -148,11 +149,11 @@ class LocalCluster(HttpCluster):
         return self.launcher.plan.cache_mode
 
     def operator_token(self) -> str:
-        """The token in the data folder."""
+        """The token in the data directory."""
         return self.folder.token()
 
     def kill(self, name: str, signal: int = signal.SIGKILL) -> None:
-        """Signal a process; after 9 its whole process group has ended."""
+        """Signal a process. With SIGKILL, return only after its whole process group has exited."""
         with _as_fault_injection_error():
             self.launcher.kill(name, _signal_of(signal))
 
@@ -175,15 +176,15 @@ class LocalCluster(HttpCluster):
         self._paused.discard(name)
 
     def lose_disk(self, name: str) -> None:
-        """Kill a replica and delete its data folder."""
+        """Kill a replica and delete its data directory."""
         if self.launcher.plan.endpoint(name).role not in GROUPS:
             raise FaultInjectionError(f"{name} has no data directory")
         self.kill(name)
         shutil.rmtree(self.folder.replica(name), ignore_errors=True)
 
     def logs(self, name: str) -> list[str]:
-        """The activity log, line by line. A replica that was alone in its group began it under
-        another name."""
+        """The lines of the activity log. The file has a different name while a replica is the only
+        member of its group, so both files are read."""
         endpoint = self.launcher.plan.endpoint(name)
         names = [file_name(endpoint.role, endpoint.replica, alone=alone) for alone in (True, False)]
         paths = [self.folder.output / each for each in dict.fromkeys(names)]
@@ -193,7 +194,7 @@ class LocalCluster(HttpCluster):
 
 @contextmanager
 def _as_fault_injection_error() -> Iterator[None]:
-    """Raise FaultInjectionError for LocalError: scenarios know only the former."""
+    """Convert LocalError into FaultInjectionError, which is the error that scenarios handle."""
     try:
         yield
     except LocalError as error:

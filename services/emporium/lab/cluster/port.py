@@ -1,11 +1,12 @@
-"""The `Cluster` port: everything that scenarios may do to a store besides plain HTTP.
+"""The `Cluster` interface, through which scenarios inspect a store and inject faults.
 
-An adapter names, kills and starts the processes of one substrate (`lab/cluster/local.py`: this
-machine; `kubernetes_cluster.py`: pods). The part that goes over HTTP is the same everywhere:
-`HttpCluster`. An adapter derives from it, lists its members and does the faults that `injectable()`
-returns. A scenario that needs another fault is "not shown".
+An adapter lists, kills and starts the processes on one platform: `local.py` on this machine, and
+`kubernetes.py` in pods. Adapters derive from `HttpCluster`, which implements the operations that
+use HTTP, and implement the faults that their `injectable()` returns. A scenario that needs any
+other fault gets the verdict "not shown".
 
-The name of a member is its role and id: `catalog-0`. Addresses are `host:port` of the public port.
+A member is named by its role and ID, as in `catalog-0`. Its address is the `host:port` of its
+public port.
 """
 
 from __future__ import annotations
@@ -33,16 +34,16 @@ POLL_S = 0.05
 
 
 class DeadlinePassedError(AssertionError):
-    """A condition didn't become true in time; the text names it."""
+    """A condition didn't become true in time; the message names it."""
 
 
 class FaultInjectionError(RuntimeError):
-    """The substrate can't inject a fault, or a process didn't take it."""
+    """The platform cannot inject a fault, or a process rejected the request for it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """One process as the substrate shows it. `pid` is 0 while it doesn't run, and on Kubernetes,
+    """One process as the platform reports it. `pid` is 0 while it doesn't run, and on Kubernetes,
     where `process` identifies a running process by the uids of its pod and container."""
 
     name: str
@@ -55,14 +56,14 @@ class Member:
 
     @property
     def running(self) -> bool:
-        """Whether there is a process."""
+        """Whether the process is running."""
         return self.pid != 0 or bool(self.process)
 
 
 @dataclass(frozen=True, slots=True)
 class MemberStatus:
-    """One process with the status that it reports. Without an answer (`answers` is False) the
-    fields after it have no meaning."""
+    """One process with the status that it reports. If it did not respond, `answers` is False and
+    the later fields are meaningless."""
 
     name: str
     role: str
@@ -84,21 +85,21 @@ class MemberStatus:
     last_index: int = 0
     group: str = ""
     message_version: int = 0  # the lowest on any of its connections
-    mode: str = ""  # of its group
+    mode: str = ""  # the election mode of its group
     feature_level: int = 0
-    impaired: bool = False  # by a slow disk, or by a slow or cut link
+    impaired: bool = False  # whether it has a slow disk, or a slow or partitioned link
 
     @property
     def healthy(self) -> bool:
-        """Whether a replica of a group is a voter, caught up and serves; for other roles: whether
-        it answers."""
+        """Whether the process responds. A replica must also be a voter, caught up and serving."""
         if self.role not in GROUPS:
             return self.answers
         return self.answers and self.voter and self.caught_up and self.serving
 
 
 class Cluster(Protocol):
-    """What a scenario may do to a store. Names are member names; times are in seconds."""
+    """The operations that scenarios perform on a store. Processes are identified by member name,
+    and times are in seconds unless the parameter says otherwise."""
 
     def injectable(self) -> frozenset[str]:
         """The faults that this cluster can inject: KILL, PAUSE, LOSE_DISK, CUT (which includes
@@ -114,28 +115,28 @@ class Cluster(Protocol):
         """The current bearer token of the operator routes; empty where none is needed."""
 
     def replicas(self, role: str = "") -> list[MemberStatus]:
-        """Every process, or those of a role, by role and id, with its current status."""
+        """The current status of each process, optionally of one role, sorted by role and ID."""
 
     def pods(self, role: str) -> dict[str, bool]:
-        """The processes or pods that the substrate has of a role, also those that no setting names.
-        By name: whether it has ever been started. Raises FaultInjectionError."""
+        """Map the name of each process or pod of a role, even if it is not in the settings, to
+        whether it has ever started. Raises FaultInjectionError."""
 
     def secret_generations(self) -> tuple[int, int]:
         """The generations of the group secret and of the operator token that the store uses,
         counted from 1. Raises FaultInjectionError."""
 
     def reachable(self) -> bool:
-        """Whether the substrate's control (an API server) answers."""
+        """Whether the platform's control plane, such as the Kubernetes API server, responds."""
 
     def kill(self, name: str, signal: int = 9) -> None:
-        """Send a signal; after 9 the process has ended. Raises FaultInjectionError."""
+        """Send a signal. With SIGKILL, wait until the process exits. Raises FaultInjectionError."""
 
     def kill_all(self, names: Sequence[str], signal: int = 9) -> None:
         """Kill several processes at once. Raises FaultInjectionError."""
 
     def start(self, name: str) -> bool:
-        """Start a killed process; it may not serve yet. Returns False, and does nothing, where the
-        substrate restarts processes. Raises FaultInjectionError."""
+        """Start a killed process; it may not serve yet. Returns False, and does nothing, if the
+        platform restarts processes itself. Raises FaultInjectionError."""
 
     def pause(self, name: str) -> None:
         """Freeze a process. Raises FaultInjectionError."""
@@ -144,11 +145,11 @@ class Cluster(Protocol):
         """Let a frozen process run again. Raises FaultInjectionError."""
 
     def lose_disk(self, name: str) -> None:
-        """Kill a process and delete its data folder. Raises FaultInjectionError."""
+        """Kill a process and delete its data directory. Raises FaultInjectionError."""
 
     def inject(self, verb: str, **parameters: str) -> dict[str, Any]:
-        """Inject a fault that only some substrates have (`lab/cluster/fault_injection.py` has the
-        verbs). Returns the answer. Raises FaultInjectionError."""
+        """Inject a platform-specific fault, and return the result. `fault_injection.py` lists the
+        verbs. Raises FaultInjectionError."""
 
     def cut(self, source: str, target: str) -> None:
         """Drop all messages from `source` to `target` from now on. Raises FaultInjectionError."""
@@ -170,7 +171,7 @@ class Cluster(Protocol):
         """The number of events of each kind in a process; empty when it doesn't answer."""
 
     def digest(self, name: str) -> dict[str, Any]:
-        """The fields of the replica's StateDigest, with `books` decoded. Raises
+        """The fields of the replica's StateDigest, with `items` decoded from JSON. Raises
         FaultInjectionError."""
 
     def wait_until(self, condition: Callable[[], object], deadline_s: float, what: str) -> None:
@@ -189,7 +190,7 @@ def wait_until(
 
 
 def with_status(member: Member, status: Mapping[str, Any] | None) -> MemberStatus:
-    """A member with the status that it reported; None: it didn't answer."""
+    """Combine a member with its reported `status`, which is None if it did not respond."""
     plain = (member.name, member.role, member.replica, member.address, member.pid, member.process)
     if status is None:
         return MemberStatus(*plain, answers=False)
@@ -230,7 +231,7 @@ class HttpCluster:
         raise NotImplementedError
 
     def operator_token(self) -> str:
-        """No token, unless an adapter has one."""
+        """An empty token, unless an adapter overrides this method."""
         return ""
 
     def member(self, name: str) -> Member:
@@ -245,11 +246,12 @@ class HttpCluster:
         return [f"http://{m.address}" for m in self.members() if m.role == "frontend"]
 
     def replicas(self, role: str = "") -> list[MemberStatus]:
-        """Every process, or those of a role, with its current status."""
+        """The current status of all processes, or of the processes of one role."""
         chosen = [m for m in self.members() if role in ("", m.role)]
         if not chosen:
             return []
-        with ThreadPoolExecutor(len(chosen)) as pool:  # a paused process delays no other
+        # In parallel, so that a paused process does not delay the others.
+        with ThreadPoolExecutor(len(chosen)) as pool:
             found = pool.map(self._status, chosen)
             return [with_status(m, status) for m, status in zip(chosen, found, strict=True)]
 
@@ -258,11 +260,11 @@ class HttpCluster:
         return {m.name: True for m in self.members() if m.role == role and m.running}
 
     def secret_generations(self) -> tuple[int, int]:
-        """None: raises FaultInjectionError, unless an adapter overrides it."""
+        """Raise FaultInjectionError, unless an adapter overrides this method."""
         raise FaultInjectionError("this store does not support secret rotation")
 
     def reachable(self) -> bool:
-        """True, where the processes run without a control server."""
+        """True by default, for platforms without a control plane."""
         return True
 
     def kill(self, name: str, signal: int = 9) -> None:
@@ -270,13 +272,12 @@ class HttpCluster:
         raise NotImplementedError
 
     def kill_all(self, names: Sequence[str], signal: int = 9) -> None:
-        """Kill each process in a thread of its own, so that no fault waits for the end of another
-        process."""
+        """Kill the processes in parallel, so that no kill waits for another process to exit."""
         with ThreadPoolExecutor(len(names)) as pool:
             list(pool.map(lambda name: self.kill(name, signal), names))
 
     def inject(self, verb: str, **parameters: str) -> dict[str, Any]:
-        """None: raises FaultInjectionError, unless an adapter overrides it."""
+        """Raise FaultInjectionError, unless an adapter overrides this method."""
         raise FaultInjectionError(f"this cluster does not support the fault {verb} {parameters}")
 
     def cut(self, source: str, target: str) -> None:
@@ -308,7 +309,7 @@ class HttpCluster:
         return read_event_counts(self.member(name).health)
 
     def digest(self, name: str) -> dict[str, Any]:
-        """The answer of one replica to `GET /v1/digest`. Raises FaultInjectionError."""
+        """The response of one replica to `GET /v1/digest`. Raises FaultInjectionError."""
         try:
             return fetch_digest(name, self.member(name).address, self.operator_token())
         except DigestUnavailable as error:
