@@ -13,8 +13,8 @@ Action = Callable[[str], object]
 
 @dataclass(frozen=True, slots=True)
 class FaultKind:
-    """`inject` takes all targets at once. `recover` is called for each target, even if the
-    injection failed, because it may have been applied in part."""
+    """How to start and end a fault. `inject` takes all targets at once. `recover` is called for
+    each target, even if the injection failed, because it may have been applied in part."""
 
     inject: Callable[[Sequence[str]], object]
     recover: Action

@@ -25,7 +25,8 @@ from emporium.lab.cluster.port import (
 )
 from emporium.lab.faults.kinds import FaultKind
 
-LEADER, RAFT = "leader", "raft"  # modes that differ from primary-backup in who is preferred
+# Election modes whose preferred leader differs from primary-backup's.
+LEADER, RAFT = "leader", "raft"
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +62,6 @@ class FaultRunner:
     """Runs faults against one cluster, from one thread."""
 
     def __init__(self, cluster: Cluster, deadlines: Deadlines) -> None:
-        """Start with no active fault."""
         self.cluster = cluster
         self.deadlines = deadlines
         self.active: list[Outage] = []
@@ -136,7 +136,7 @@ class FaultRunner:
         raise FaultInjectionError(f"this store has no process named {name}")
 
     def leader(self, role: str) -> MemberStatus | None:
-        """The leader of a group, by the newest epoch; None between two leaderships."""
+        """The leader with the highest epoch in a group, or None if there is no leader."""
         leading = [replica for replica in self.replicas(role) if replica.leading]
         return max(leading, key=lambda replica: replica.epoch, default=None)
 
@@ -145,8 +145,9 @@ class FaultRunner:
         return self.wait_leader(role, 0)
 
     def settled_primary(self, role: str) -> MemberStatus:
-        """The leader after a failback to the preferred replica; the current leader where none comes
-        in time, or the mode has none. Raises DeadlinePassedError without a leader."""
+        """Wait for a failback to the preferred replica, and return the leader. Returns the current
+        leader if the failback times out or the mode has no failback. Raises DeadlinePassedError if
+        there is no leader."""
         if self.fails_back(role):
             with contextlib.suppress(DeadlinePassedError):
                 self.wait_for_failback(role, self.deadlines.takeover_s)
@@ -186,8 +187,7 @@ class FaultRunner:
         return found[-1]
 
     def backups(self, role: str) -> list[MemberStatus]:
-        """The healthy replicas of a group without its leader; waits for one. Raises
-        DeadlinePassedError."""
+        """The healthy followers of a group. Waits for at least one. Raises DeadlinePassedError."""
         found: list[MemberStatus] = []
 
         def has_backup() -> bool:
@@ -203,8 +203,9 @@ class FaultRunner:
     # --- health ---
 
     def wait_healthy(self, *names: str) -> list[MemberStatus]:
-        """Wait until these processes (default: all) are healthy. Returns them as they were in that
-        very reading: in another one a busy replica may not answer. Raises DeadlinePassedError."""
+        """Wait until these processes (default: all) are healthy. Returns their status from the
+        successful poll, because a busy replica might not respond to another poll. Raises
+        DeadlinePassedError."""
         chosen: list[MemberStatus] = []
         unhealthy: list[str] = []
 
@@ -244,7 +245,7 @@ class FaultRunner:
         )
 
     def start_again(self, *names: str) -> list[MemberStatus]:
-        """Start processes that don't run. Returns them once they are healthy."""
+        """Start stopped processes, and return their status once they are healthy."""
         for name in names:
             self.cluster.start(name)
         now = {replica.name: replica for replica in self.wait_healthy(*names)}
