@@ -1,7 +1,8 @@
 """Plays a lesson against the running store, in a thread of its supervisor.
 
-Each step waits until its effect is measured, and long enough to be read. The verdict is computed by
-the store's frontends: from the acknowledged purchases, the ledger and every replica's digest.
+Each step waits until its effect is measured, and lasts long enough for the user to read its
+caption. The verdict is computed by the store's frontends from the acknowledged purchases, the
+ledger and every replica's digest.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ RUNNING, PASSED, FAILED = "running", "passed", "failed"
 
 
 class LessonPlayer:
-    """At most one lesson at a time. `report` is called after each change of `steps`."""
+    """Plays at most one lesson at a time. `report` is called after each change of `steps`."""
 
     def __init__(
         self,
@@ -51,7 +52,6 @@ class LessonPlayer:
         load: LoadProcess,
         report: Callable[[], object],
     ) -> None:
-        """No lesson is played."""
         self.steps: deque[dict[str, object]] = deque(maxlen=KEPT)
         self._launcher, self._load, self._report = launcher, load, report
         self._reading_s = READING_S
@@ -68,7 +68,7 @@ class LessonPlayer:
 
     def play(self, number: int, reading_s: float) -> None:
         """Begin a lesson, whose steps take at least `reading_s` each. Raises LocalError for an
-        unknown one, and while another is played."""
+        unknown lesson, or if a lesson is already running."""
         lesson = next((each for each in LESSONS if each.number == number), None)
         if lesson is None:
             known = ", ".join(str(each.number) for each in LESSONS)
@@ -82,7 +82,7 @@ class LessonPlayer:
         self._thread.start()
 
     def stop(self) -> None:
-        """End with the present step."""
+        """Stop the lesson after its current step."""
         self._stopping.set()
 
     # --- the thread ---
@@ -116,13 +116,13 @@ class LessonPlayer:
             "state": state,
             "detail": detail or None,
             "verdict": detail if step.verb == lessons.VERDICT and state != RUNNING else None,
-            "seed": 1,  # of the load's random choices
+            "seed": 1,  # the random seed of the load
         }
         self.steps.append(told)
         self._report()
 
     def _do(self, step: Step, began_ms: float) -> tuple[str, bool]:
-        """Do one step: what was measured, and whether it is good."""
+        """Run one step. Returns a description of the result, and whether the step passed."""
         runner = self._runner
         match step.verb:
             case lessons.VERDICT:
@@ -161,7 +161,7 @@ class LessonPlayer:
         return f"{self._orders() - before} purchases so far"
 
     def _verdict(self, began_ms: float) -> tuple[str, bool]:
-        """Stop the load, let the replicas come to rest, and read the verdict."""
+        """Stop the load, let the replicas converge, and read the verdict."""
         self._load.run(0)
         audit: dict[str, Any] = {}
 
@@ -215,7 +215,8 @@ class LessonPlayer:
     def _ask(
         self, method: str, path: str, wanted: dict[str, object] | None = None
     ) -> dict[str, Any]:
-        """The answer of the first frontend that gives a good one. Raises LocalError."""
+        """Try each frontend in turn, and return the first successful response. Raises
+        LocalError."""
         token, reason = self._launcher.folder.token(), ""
         for endpoint in self._launcher.plan.of("frontend"):
             address = Address(endpoint.host, endpoint.port)
