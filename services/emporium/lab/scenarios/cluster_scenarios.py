@@ -1,4 +1,4 @@
-"""Scenarios for Kubernetes, second part: faults of nodes, releases and the API server."""
+"""Kubernetes scenarios for node faults, Helm upgrades, scaling and API server outages."""
 
 from __future__ import annotations
 
@@ -26,11 +26,11 @@ from emporium.lab.workload.store import Store
 
 CUT_THRESHOLD = Threshold(3.0, 8.0)
 CHANGED = "requests.timeoutMs=4800"
-"""A value that every role reads: a change replaces every pod."""
+"""A Helm value that every role reads, so changing it replaces every pod."""
 OUTAGE_S = 20
 CHECK_S = 0.2
 BROKEN = 500
-"""From this HTTP status on, an answer doesn't depend on the token."""
+"""A response with this HTTP status or higher says nothing about the token's validity."""
 
 
 def node_cut(context: ScenarioContext) -> None:
@@ -62,8 +62,8 @@ def _on_its_node(
     proof: tuple[str, Compare],
     threshold: Threshold | None = None,
 ) -> None:
-    """Inject faults into nodes and recover each. Until then the pod that led there must be
-    silent."""
+    """Inject a fault into a leader's node and recover the node, `times` times. The leader's pod
+    must be unreachable until the recovery."""
     begin, end = faults
     nodes: list[str] = []
     silent: list[bool] = []
@@ -83,8 +83,8 @@ def _on_its_node(
 
 
 def _begin(context: ScenarioContext, begin: str, end: str, pod: str) -> str:
-    """Begin a fault on a pod's node. Returns the node. A fault that fails may be half done, so it
-    is ended before FaultInjectionError is raised."""
+    """Begin a fault on a pod's node. Returns the node. A failed injection may have been applied in
+    part, so it is undone before FaultInjectionError is raised."""
     try:
         return str(context.cluster.inject(begin, pod=pod)["node"])
     except FaultInjectionError:
@@ -116,8 +116,8 @@ def node_drained(context: ScenarioContext) -> None:
 
 
 def _check_disruption_budget(context: ScenarioContext, drained: MemberStatus) -> None:
-    """Check that a group with a missing replica refuses the eviction of another one. Where the
-    drained pod runs on another node by now, one more is evicted first."""
+    """Check that a second eviction is rejected while a group is missing a replica. If the drained
+    pod already runs on another node, a follower is evicted first."""
     group = drained.role
     missing = drained.name
     if context.replica(drained.name).healthy:
@@ -136,7 +136,7 @@ def _check_disruption_budget(context: ScenarioContext, drained: MemberStatus) ->
 
 class _RunningCounts:
     """Counts the running processes of each group while the block runs, and keeps the lowest count.
-    A disruption budget is about processes; that clients follow a new leader takes longer."""
+    A disruption budget covers only processes, and clients take longer to reach a new leader."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
@@ -182,7 +182,7 @@ def rollback(context: ScenarioContext) -> None:
 
 
 def _roll(context: ScenarioContext, update: Callable[[], object], *needs: str) -> None:
-    """Replace every pod by a rolling update. The load must get an answer to every purchase and
+    """Replace every pod by a rolling update. The load must get a response to every purchase and
     read, which is checked after it has stopped."""
     context.needs(*needs)
     context.all_answered = True
@@ -249,7 +249,7 @@ def secrets_rotated(context: ScenarioContext) -> None:
         _roll(
             context, functools.partial(context.cluster.inject, fault_injection.UPGRADE, set=values)
         )
-    context.cluster.wait_until(  # the kubelet brings a changed Secret's files within about a minute
+    context.cluster.wait_until(  # the kubelet updates a mounted Secret within about a minute
         lambda: context.cluster.operator_token() != old,
         context.options.healthy_s,
         "the new operator token is mounted",
@@ -273,7 +273,7 @@ def _check_token(context: ScenarioContext, what: str, token: str, expected: int)
     def all_answered() -> bool:
         group = context.replicas("catalog")
         for replica in group:
-            with contextlib.suppress(StoreError):  # too busy just now
+            with contextlib.suppress(StoreError):  # a busy replica is polled again
                 found[replica.name] = client.get_at(f"{base_url(replica.address)}/v1/digest").status
         return len(found) == len(group) and max(found.values()) < BROKEN
 
@@ -311,7 +311,7 @@ def api_outage(context: ScenarioContext) -> None:
 
 
 def _first_silence(context: ScenarioContext, outage: _BackgroundFault) -> bool:
-    """Wait until the API server is silent, or the outage is over. Returns whether it was silent."""
+    """Wait until the API server is unreachable (True) or the outage is over (False)."""
     silent = False
 
     def silent_or_over() -> bool:
@@ -348,7 +348,7 @@ class _BackgroundFault:
         return not self._thread.is_alive()
 
     def wait(self) -> None:
-        """Wait for its end. Raises what it raised."""
+        """Wait for the thread, and re-raise its FaultInjectionError, if any."""
         self._thread.join()
         for error in self.errors:
             raise error

@@ -29,26 +29,26 @@ from emporium.lab.workload.store import ClientLog, Store
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    """Bounds of a run. Deadlines in seconds."""
+    """The sizes and deadlines of a run. Times are in seconds."""
 
-    purchases: int = 500  # acknowledged by the background load, at least
-    before: int = 60  # of them, before the fault
-    during: int = 40  # of them, while the fault lasts
+    purchases: int = 500  # the minimum number of acknowledged background purchases
+    before: int = 60  # purchases to wait for before the fault
+    during: int = 40  # purchases to wait for while the fault lasts
     healthy_s: float = 60.0  # until all replicas are voters, caught up and serving
     takeover_s: float = 30.0  # until a group has a new leader
-    load_s: float = 120.0  # until the load has its purchases
+    load_s: float = 120.0  # until the load has made the required purchases
     settle_s: float = 30.0  # until the replicas are equal
-    longest_gap_s: float = 0.0  # without a buy; a longer one fails. 0: no bound
-    repeats: int = 1  # of a fault whose gaps are compared with a threshold
-    rolling_purchases: int = 5000  # while every pod is deleted, one after the other
-    next_tag: str = ""  # of images whose message version is one higher
+    longest_gap_s: float = 0.0  # the maximum allowed write downtime; 0 for no limit
+    repeats: int = 1  # injections of each fault whose write downtime is measured
+    rolling_purchases: int = 5000  # purchases to make while each pod is deleted in turn
+    next_tag: str = ""  # the tag of images whose message version is one higher
     load: LoadSettings = field(default_factory=LoadSettings)
-    hold_s: float = 4.0  # of watching for a failback that must not happen
+    hold_s: float = 4.0  # how long to watch for a failback that must not happen
 
 
 class NotPossibleError(Exception):
-    """The cluster can't inject the fault of a scenario. Nothing was done to it, so the scenario is
-    "not shown", with this reason."""
+    """The cluster cannot inject a scenario's fault, and was left unchanged. The scenario gets the
+    verdict "not shown", with this message as the reason."""
 
 
 class ScenarioContext(FaultRunner):
@@ -74,9 +74,10 @@ class ScenarioContext(FaultRunner):
         self.recorder = Recorder()
         self.log = ClientLog(output / "client_log")
         self.load: Load | None = None
-        self.all_answered = False  # whether the load must get an answer to every call
+        self.all_answered = False  # whether every request of the load must get a response
         self.items_with_holds: set[str] = set()  # used by clients outside the history
-        self.memory = {} if memory is None else memory  # the killed replicas as they were, by name
+        # The status of each killed replica before the kill, by name.
+        self.memory = {} if memory is None else memory
 
     # --- findings ---
 
@@ -169,7 +170,7 @@ class ScenarioContext(FaultRunner):
         )
 
     def new_process(self, before: MemberStatus, after: MemberStatus) -> None:
-        """Add evidence that another process runs than before."""
+        """Add evidence that the member has restarted as a new process."""
         old, new = before.process or before.pid, after.process or after.pid
         self.evidence(f"{before.name} is a new process", new and new != old, f"{old} → {new}")
 

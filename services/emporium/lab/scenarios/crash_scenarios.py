@@ -1,4 +1,4 @@
-"""Scenarios 5-8: the seeds' crashes of a catalog replica, by kill -9, and its recovery."""
+"""Scenarios 5-8, from the course designs: kill a catalog replica with SIGKILL, and restart it."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from emporium.lab.scenarios.timed_faults import longest_gap_s
 BOOK = "4"
 COPIES = 3
 FAILBACK_S = 60.0
-"""The delay of a failback grows with each lost leadership."""
+"""The timeout for a failback, whose delay grows each time the replica loses leadership."""
 
 
 def _buy_copies(context: ScenarioContext, before: int, number: int, marks: golden.Marks) -> None:
@@ -41,8 +41,8 @@ def _healthy_primary(context: ScenarioContext) -> MemberStatus:
 
 
 def _crash(context: ScenarioContext, victim: MemberStatus, number: int) -> None:
-    """Kill one catalog replica: buys and lookups still work, and the others log the updates. The
-    logs are those of scenario `number`."""
+    """Kill one catalog replica. Check that purchases and lookups still work, and that the other
+    replicas' activity logs match the golden logs of scenario `number`."""
     context.wait_equal("catalog")
     stock = context.store(logged=False, recorded=False).lookup_book(BOOK).stock
     marks = golden.without(golden.mark(context), victim.name)
@@ -55,7 +55,7 @@ def _crash(context: ScenarioContext, victim: MemberStatus, number: int) -> None:
 
 
 def _dead(context: ScenarioContext) -> MemberStatus | None:
-    """The dead replica as it was before its kill; None when all run."""
+    """The status of the dead replica before it was killed, or None if all replicas are running."""
     for replica in context.replicas("catalog"):
         if not replica.pid and not replica.process:
             return context.memory.get(replica.name, replica)
@@ -63,9 +63,12 @@ def _dead(context: ScenarioContext) -> MemberStatus | None:
 
 
 def _recover(context: ScenarioContext, before: MemberStatus, number: int) -> None:
-    """Start the dead replica: it catches up and shows the sales that it missed. The logs are those
-    of scenario `number`, unless the substrate starts it: then it may have missed fewer sales, and
-    have written its log before the mark."""
+    """Restart the dead replica, and check that it catches up on the sales that it missed.
+
+    The activity logs must match the golden logs of scenario `number`, unless the platform restarts
+    the replica by itself. In that case it may have missed fewer sales, and may have logged them
+    before the mark.
+    """
     stock = context.store(logged=False, recorded=False).lookup_book(BOOK).stock
     marks = golden.mark(context, before.name)
     started = context.cluster.start(before.name)
@@ -86,7 +89,7 @@ def _recover(context: ScenarioContext, before: MemberStatus, number: int) -> Non
 
 
 def _check_failback(context: ScenarioContext) -> None:
-    """Check that the preferred replica becomes the primary again, where the mode has one."""
+    """Check that the preferred replica leads again, if the group's mode has failback."""
     if not context.fails_back("catalog"):
         return
     text = "the preferred replica is the leader again"

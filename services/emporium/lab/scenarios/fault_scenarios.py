@@ -1,4 +1,4 @@
-"""Scenarios 12-15: a pause, a retry storm, a lost disk, one-way cuts; all under load."""
+"""Scenarios 12-15, under load: a pause, a retry storm, a lost disk and one-way partitions."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ DELAY_MS = 300.0
 
 
 def _refused(context: ScenarioContext, names: list[str]) -> dict[str, int]:
-    """The number of refused messages of older epochs at each of these replicas that answers."""
+    """The number of messages rejected for a stale epoch, for each named replica that responds."""
     counts = {name: context.cluster.event_counts(name) for name in names}
     return {name: events.get(STALE_EVENT, 0) for name, events in counts.items() if events}
 
@@ -71,7 +71,7 @@ def _pause(context: ScenarioContext, before: MemberStatus, others: list[str]) ->
         found.update(_refused(context, others))
         return any(count > before_pause.setdefault(name, count) for name, count in found.items())
 
-    with contextlib.suppress(DeadlinePassedError):  # a replica that has no event yet
+    with contextlib.suppress(DeadlinePassedError):  # a replica may have no events yet
         context.cluster.wait_until(
             all_counted, context.options.settle_s, "all followers report event counts"
         )

@@ -39,17 +39,17 @@ class Customer:
 
     @property
     def quantity(self) -> int:
-        """A third want one ticket, so that the last ticket also sells."""
+        """The number of tickets wanted. A third of customers want one, so the last ticket sells."""
         return LIMIT if self.number % 3 else 1
 
     @property
     def abandons(self) -> bool:
-        """A fifth let their hold expire."""
+        """Whether the customer lets the hold expire, as a fifth of customers do."""
         return self.number % 5 == 0
 
     @property
     def greedy(self) -> bool:
-        """A tenth try to exceed the limit, both before and after paying."""
+        """Whether the customer tries to exceed the limit before and after paying, as a tenth do."""
         return self.number % 10 == 1
 
     @property

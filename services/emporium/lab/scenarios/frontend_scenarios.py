@@ -1,7 +1,7 @@
-"""Scenarios 17 and 18: frontends that contradict each other, and no frontend at all; under load.
+"""Scenarios 17 and 18, under load: frontends disagree about the leader, or all of them crash.
 
-In mode `leader` the frontends nominate the leader of the order group, so that both could harm it.
-The replicas must find one leader all the same.
+In mode `leader`, the frontends nominate the leader of the order group, so either fault could
+disrupt its elections. The replicas must still agree on one leader.
 """
 
 from __future__ import annotations

@@ -1,12 +1,13 @@
-"""Golden logs: the lines that scenarios 1-8 add to the activity logs of a fresh store.
+"""Compares the activity logs of scenarios 1-8 with golden files that hold the expected lines.
 
-The files in `golden/` are in the seeds' format. A section has a heading, `## client`, and the lines
-below it. `update` lines must be in every catalog replica's log; all other lines of a role are
-compared over all its replicas together, since any of them may have answered
-(docs/reference/http.md). Where several clients race (scenario 4), lines are compared as a multiset
-and without the client's number.
-After a crash (scenarios 5-8) a request may be tried again, so that a client or the catalog logs it
-more than once; updates and orders are there once all the same.
+The files in `golden_logs/` use the log format of the course designs (docs/teaching/presets.md).
+Each section starts with a heading such as `## client`. `update` lines must be in every catalog
+replica's log. All other lines of a role are pooled over its replicas, because any of them may have
+served the request. When several clients race (scenario 4), lines are compared as a multiset and
+without the client's number.
+
+After a crash (scenarios 5-8), a request may be retried, so a client or the catalog may log it more
+than once. Updates and orders must still appear exactly once.
 """
 
 from __future__ import annotations
@@ -26,21 +27,21 @@ from emporium.lab.scenarios.context import ScenarioContext
 
 CLIENT, CACHE = "client", "cache"
 CATALOG_EACH, CATALOG_ALL, ORDER_ALL = "catalog each", "catalog all", "order all"
-CATALOG_RETURNED = "catalog returned"  # the updates of a replica that was away
+CATALOG_RETURNED = "catalog returned"  # the updates that a restarted replica logs
 RESYNC = "resync,"
-"""A line of a leader that had to find out where the log of a returned replica ended. It may know,
-so the line isn't compared."""
+"""The prefix of the line that a leader logs when it has to find the end of a restarted replica's
+log. The leader may already know the end, so the line is not compared."""
 READ_TWICE = (1, 2)
 """Scenarios that read every item twice."""
 SECTIONS = (CLIENT, CATALOG_EACH, CATALOG_RETURNED, CATALOG_ALL, ORDER_ALL)
-"""Without the cache's, which is compared only where a file has it."""
+"""The sections that are always compared. `CACHE` is compared only if the golden file has it."""
 _BASE = re.compile(r"http://[^/ ]+")
 _CLIENT = re.compile(r"^Client\d+: ")
 
 
 @dataclass(frozen=True, slots=True)
 class Marks:
-    """The length of each log at the start of the golden part. `away` didn't run then."""
+    """The length of each log where the comparison starts. `away` is a replica that was down."""
 
     lengths: dict[str, int]
     client: int
@@ -77,8 +78,8 @@ def _marked(context: ScenarioContext) -> tuple[str, ...]:
 
 
 def mark(context: ScenarioContext, away: str = "") -> Marks:
-    """The current ends of all logs; `away` is a replica that doesn't run. Raises
-    DeadlinePassedError when a log doesn't become complete."""
+    """Record the current end of each log. `away` is a replica that is down. Raises
+    DeadlinePassedError if a marker does not reach its log."""
     marked = [replica for role in _marked(context) for replica in context.replicas(role)]
     lengths = log_marks.mark(context, [replica for replica in marked if replica.name != away])
     others = [name for name in _names(context) if name not in lengths]
@@ -87,13 +88,14 @@ def mark(context: ScenarioContext, away: str = "") -> Marks:
 
 
 def without(marks: Marks, name: str) -> Marks:
-    """The marks for a part in which this replica is dead."""
+    """The marks without replica `name`, which is down during the comparison."""
     rest = {each: length for each, length in marks.lengths.items() if each != name}
     return dataclasses.replace(marks, lengths=rest)
 
 
 def written(context: ScenarioContext, marks: Marks, *, racing: bool) -> dict[str, list[str]]:
-    """The lines since the marks, by section; those of `catalog each` by replica, as `catalog-0`."""
+    """The lines logged since the marks, by section. Each catalog replica's `update` lines are under
+    its own name, such as `catalog-0`."""
     sections: dict[str, list[str]] = {name: [] for name in (CACHE, CATALOG_ALL, ORDER_ALL)}
     for name, length in marks.lengths.items():
         lines = log_marks.without(context.cluster.logs(name)[length:])
@@ -121,7 +123,7 @@ def _expected(
     if context.cluster.cache_mode() != "server":
         expected.pop(CACHE, None)
     if context.cluster.cache_mode() == "off" and number in READ_TWICE:
-        expected[CATALOG_ALL] *= 2  # without a cache the second read logs, too
+        expected[CATALOG_ALL] *= 2  # without a cache, the catalog also logs the second read
     if racing:
         expected[CLIENT] = [_CLIENT.sub("", line) for line in expected[CLIENT]]
     return expected
@@ -147,8 +149,9 @@ def compare(
     racing: bool = False,
     words: Mapping[str, str] | None = None,
 ) -> None:
-    """Check that the logs got the lines of the golden file; backups may take a moment. `words` are
-    given after a crash: they stand in the file for what only the run knows."""
+    """Check that the logs match the golden file, allowing followers time to catch up. `words` maps
+    placeholders in the file to values from this run. Crash scenarios pass it, even if empty, which
+    also allows repeated requests."""
     expected = _expected(number, context, marks, racing=racing)
     for name, value in (words or {}).items():
         expected = {k: [line.replace(name, value) for line in v] for k, v in expected.items()}

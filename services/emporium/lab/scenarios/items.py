@@ -1,10 +1,10 @@
-"""The items that the scenarios sell: the seeds' seven books and the topic `load`.
+"""The items that the scenarios sell: the course designs' seven books and the topic `load`.
 
     python3 -m emporium.lab.scenarios.items     print them as an items file
 
-The store under test starts with `scenario_items(...)`, in the seeds' `init` format: scenarios 1-8
-find the books as the seeds have them, and 9-16 have a million copies of every item that the
-background load buys, plus one scarce item.
+The store under test starts with `scenario_items(...)`, in the course designs' `init` format.
+Scenarios 1-8 use the original books. The scenarios under load have a million units of every item
+that the background load buys, plus one scarce item.
 """
 
 from __future__ import annotations

@@ -1,11 +1,11 @@
-"""`python -m emporium.lab.scenarios.job`: the scenario job, in a pod of the store's namespace.
+"""`python -m emporium.lab.scenarios.job`: runs scenarios from a pod in the store's namespace.
 
 It waits until the store is healthy, runs the scenarios, which delete pods, and checks the state of
 the store and the history of all clients. It prints each step as a line and at the end the report
-between two marker lines; the files go to the report's folder. The exit code is the verdict. Faults
+between two marker lines; the files go to the report directory. The exit code is the verdict. Faults
 that a pod may not inject are done by a fault agent outside, when there is one (`--fault-agent`; see
-`lab/cluster/fault_injection.py`). A scenario that needs another fault is "not shown", with the
-missing fault.
+`lab/cluster/fault_injection.py`). A scenario that needs another fault is "not shown", and the
+report names the missing fault.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ MALFORMED: Final = 2
 
 
 def _verbs(text: str) -> tuple[str, ...]:
-    """The verbs that the fault agent can do, separated by commas."""
+    """Parse the comma-separated list of actions that the fault agent supports."""
     found = tuple(part for part in text.split(",") if part)
     for verb in found:
         if verb not in fault_injection.VERBS:
@@ -123,8 +123,8 @@ def _arguments(arguments: Sequence[str]) -> argparse.Namespace:
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Run the scenarios. Exit code 0: all passed; 1: not; 2: the arguments or the environment are
-    invalid."""
+    """Run the scenarios. Returns 0 if all passed, 2 if the arguments or the environment are
+    invalid, and otherwise 1."""
     show_everything()
     chosen = _arguments(arguments)
     if chosen.list:
@@ -167,7 +167,8 @@ def _has_only_left_out(report: Report) -> bool:
 def connect(
     environ: Mapping[str, str], output: Path, agent_verbs: Sequence[str]
 ) -> KubernetesCluster:
-    """The store around this pod. Raises SettingsError, ValueError and OSError."""
+    """Connect to the store that this pod belongs to. Raises SettingsError, ValueError and
+    OSError."""
     found = _settings(environ)
     missing = [name for name in (NAMESPACE, STORE) if not environ.get(name)]
     if missing:
@@ -207,7 +208,7 @@ def _print(line: str) -> None:
 
 
 def _collect_report(cluster: KubernetesCluster) -> None:
-    """Have the fault agent fetch the report's folder while this pod still runs."""
+    """Have the fault agent fetch the report directory while this pod still runs."""
     if fault_injection.COLLECT in cluster.injectable():
         try:
             cluster.inject(fault_injection.COLLECT)

@@ -1,9 +1,9 @@
 """The kill loop: random kills, pauses and restarts of replicas of both groups, under load.
 
-It has two forms. Waiting: one fault at a time; before the next one every replica is a voter and
-caught up again, and purchases have gone on. This checks safety and that the store heals. Without
-waiting: faults at random moments, also of majorities. This checks safety alone, after every replica
-runs again.
+With `waiting`, it injects one fault at a time, and then waits until every replica is a caught-up
+voter and purchases have resumed. This checks safety and recovery. Without `waiting`, faults overlap
+at random and may take down a majority. This checks only safety, once every replica is running
+again.
 """
 
 from __future__ import annotations
@@ -31,9 +31,9 @@ from emporium.lab.scenarios.post_run_checks import StoreAudit
 from emporium.lab.scenarios.runner import Scenario, keep_logs, play, show_kinds
 
 ROUND_PURCHASES = 10
-"""Purchases between two faults of the waiting form."""
+"""The number of purchases to wait for between two faults, with `waiting`."""
 SHORTEST_S, LONGEST_S = 0.1, 1.5
-"""The duration of a fault; without waiting, the time between two faults."""
+"""The range of a fault's duration or, without `waiting`, of the time between two actions."""
 _KINDS = {KILL: kinds.kill, PAUSE: kinds.pause}
 
 
@@ -44,7 +44,8 @@ def _wait(seconds: float) -> None:
 def _draw(
     context: ScenarioContext, chance: random.Random, targets: list[MemberStatus]
 ) -> tuple[MemberStatus, str, float]:
-    """A random target, action and duration. Seeds depend on the order of these draws."""
+    """A random target, action and duration. Reordering these draws would change the faults that a
+    given random seed produces."""
     actions = sorted(_KINDS.keys() & context.cluster.injectable())
     return chance.choice(targets), chance.choice(actions), chance.uniform(SHORTEST_S, LONGEST_S)
 

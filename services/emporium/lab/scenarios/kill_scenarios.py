@@ -1,4 +1,4 @@
-"""Scenarios 9, 10, 11 and 16: kill -9 under load, of one process, of two, of all replicas."""
+"""Scenarios 9, 10, 11 and 16: kill one process, two processes or all replicas under load."""
 
 from __future__ import annotations
 

@@ -100,7 +100,8 @@ def _expect_stable_leader(context: ScenarioContext, leader: MemberStatus) -> Non
 
 
 def _frontend_cut(context: ScenarioContext) -> kinds.FaultKind:
-    """Drop a replica's messages to the first frontend. Frontends have no fault table to change."""
+    """Drop a replica's messages to the first frontend. The partition is one-way, because link
+    faults can be set only on replicas."""
     return kinds.partition(context.cluster, [context.replicas("frontend")[0].name])
 
 

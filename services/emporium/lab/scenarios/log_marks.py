@@ -1,9 +1,9 @@
-"""Marks in the activity logs: the end of everything that was done before.
+"""Writes markers into the activity logs, to separate earlier lines from later lines.
 
-A replica writes its log after its work, and on Kubernetes the log is read through the API server,
-so that lines of earlier work may arrive late. A log is in order, though: a read with a unique word
-is logged after everything that the replica has applied before. When that word is in the log, all
-earlier lines are, too.
+A replica logs an operation after performing it, and on Kubernetes the log is read through the API
+server, so lines may arrive late. They do arrive in order. A marker is a search for a unique topic,
+and is logged after everything that the replica applied before. Once the marker is in the log, all
+earlier lines are too.
 """
 
 from __future__ import annotations
@@ -18,19 +18,19 @@ from emporium.lab.cluster.port import MemberStatus
 from emporium.lab.scenarios.context import ScenarioContext
 
 READS = {"catalog": "query_by_topic", "cache": "search"}
-"""By role: the bookstore's read of a topic, as a route of the replica and in its log."""
+"""The name of each role's topic search, which is both its route and the start of its log line."""
 _OK = 200
 _WORD = "mark-"
 
 
 def without(lines: Sequence[str]) -> list[str]:
-    """The lines without those of marks. A read that was retried is logged more than once."""
+    """Remove all marker lines. A marker appears more than once if its read was retried."""
     return [line for line in lines if f",{_WORD}" not in line]
 
 
 def mark(context: ScenarioContext, replicas: Sequence[MemberStatus]) -> dict[str, int]:
-    """Read a unique word at each replica, wait for it in their logs, and return the number of lines
-    up to it. Raises DeadlinePassedError when a replica doesn't answer or log."""
+    """Send a marker to each replica, and return the length of each log up to that marker. Raises
+    DeadlinePassedError if a replica does not respond or does not log it."""
     word = f"{_WORD}{uuid.uuid4().hex[:8]}"
     store = context.store(logged=False, recorded=False)
     ends: dict[str, int] = {}

@@ -1,4 +1,4 @@
-"""Scenarios for Kubernetes, first part: deleted pods and killed processes."""
+"""Kubernetes scenarios that delete pods and kill processes."""
 
 from __future__ import annotations
 

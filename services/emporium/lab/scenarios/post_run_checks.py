@@ -1,5 +1,5 @@
-"""The checks after each scenario: the load has stopped, the replicas become equal, and their state
-is checked."""
+"""Checks the store's state and the clients' history after each scenario, once the load has stopped
+and the replicas have converged."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.workload.store import Store
 
 SAMPLES = 20
-"""Orders that are also read by their numbers."""
+"""The approximate number of listed orders that are also fetched individually."""
 FEWEST_DIGESTS = 2
-"""One for each group, where a group has a single replica."""
+"""The minimum number of digests: two groups with a single replica each."""
 SHOWN_VIOLATIONS = 3
 CHECKED = "orders"
-"""The figure of a result whose store was checked."""
+"""The key in `result.figures` for the number of new orders. Absent if the store was not checked."""
 KINDS_FIGURE = "checked"
-"""The figure with the number of orders of each kind."""
+"""The key in `result.figures` for the number of orders of each kind."""
 
 
 class StoreAudit:
@@ -36,12 +36,11 @@ class StoreAudit:
     readings."""
 
     def __init__(self) -> None:
-        """Start without known orders."""
         self._known: dict[int, Order] = {}
         self.feed = ShopFeed()
 
     def digests(self, context: ScenarioContext) -> list[Digest]:
-        """The digest of every replica once all are equal; after the deadline, as they are."""
+        """Wait for the replicas to converge, and return their digests, even after a timeout."""
         found: list[Digest] = []
 
         def equal() -> bool:
@@ -55,7 +54,8 @@ class StoreAudit:
         return found
 
     def orders(self, context: ScenarioContext) -> list[Order]:
-        """All orders as a frontend lists them. Adds the findings on the list itself."""
+        """List all orders. Check that earlier orders are unchanged, and that a sample can be read
+        by number."""
         store = Store(context.cluster.frontends(), token=context.cluster.operator_token())
         try:
             found = store.orders()
@@ -77,7 +77,7 @@ class StoreAudit:
 
 
 def _same(read: Order | None, listed: Order) -> bool:
-    """A slow store may omit the state of a plain purchase."""
+    """Whether two reads of an order agree. A slow store may omit the state of a plain purchase."""
     return (
         read is not None
         and terms(read) == terms(listed)
@@ -90,7 +90,8 @@ def _digests(context: ScenarioContext) -> list[Digest]:
     for role in GROUPS:
         for replica in context.replicas(role):
             if not replica.answers and not replica.pid and not replica.process:
-                continue  # dead; a scenario that must not leave it dead has checked that
+                # The replica is dead; scenarios that require its recovery check that themselves.
+                continue
             try:
                 found.append(Digest.of(replica.name, role, context.cluster.digest(replica.name)))
             except FaultInjectionError:
@@ -155,7 +156,8 @@ def _is_mixed(context: ScenarioContext) -> bool:
 
 
 def wait_for_every_kind(context: ScenarioContext) -> None:
-    """A short run can end before its first hold expires, or just after an upgrade."""
+    """Wait until every kind of order has succeeded. Otherwise a short run could end before its
+    first hold expires, or just after an upgrade."""
     if _is_mixed(context) and has_carts(context):
         with contextlib.suppress(DeadlinePassedError):  # the evidence will show it
             context.cluster.wait_until(
@@ -183,8 +185,8 @@ def reads_linearizable(
     orders: Sequence[Order],
     restock: AutomaticRestock | None = None,
 ) -> Finding:
-    """The finding of the checker of stock counters on a history without carts and cancellations.
-    `restock`: the store's automatic one."""
+    """Run `linearizability.check` on a history without carts and cancellations. `restock` describes
+    the store's automatic restock."""
     violations = linearizability.check(history, initial, orders, restock=restock)
     reads = sum(operation.kind == READ for operation in history)
     detail = f"{len(history)} operations, including {reads} reads"

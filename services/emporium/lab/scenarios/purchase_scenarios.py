@@ -1,4 +1,4 @@
-"""Scenarios 1-4: the seeds' tests without a fault, on a fresh store, against the golden logs."""
+"""Scenarios 1-4, from the course designs: reads and purchases on a fresh store without faults."""
 
 from __future__ import annotations
 
@@ -25,9 +25,11 @@ STOCKS = {"1": 3, "2": 3, "3": 3, "4": 6, "5": 3, "6": 3, "7": 3}
 
 
 def begin(context: ScenarioContext) -> golden.Marks:
-    """Make the copies as in a fresh store, and mark the ends of the logs: the cache works and has
-    no copy of a book, though earlier scenarios may have read some. There must be no failback
-    either, since a new leader's copies start empty."""
+    """Reset the cache to the state of a fresh store, and mark the ends of the activity logs.
+
+    The cache must be working but hold no book, although earlier scenarios may have read some. Any
+    failback must finish first, because a leader change empties the cache.
+    """
     for role in GROUPS:
         context.settled_primary(role)
     store = context.store(logged=False, recorded=False)
@@ -45,13 +47,13 @@ def begin(context: ScenarioContext) -> golden.Marks:
 
 
 def _drop_copies(context: ScenarioContext, store: Store, book: str) -> bool:
-    """Set the same price again, which invalidates the copies of the book and of its topic. Returns
-    whether it worked; it may be repeated."""
+    """Set the same price again, which invalidates the cache entries of the book and its topic.
+    Returns whether it succeeded. Safe to retry."""
     operator = context.operator()
     try:
         price = int(store.get(f"/v1/items/{book}?read=primary")["price"])
         operator.change(book, price=price)
-    except (StoreError, KeyError):  # between two leaderships
+    except (StoreError, KeyError):  # during a leader change
         return False
     finally:
         operator.close()
@@ -129,7 +131,7 @@ def _kinds(results: list[PurchaseOutcome]) -> str:
 
 
 def replica_stock(store: Store, address: str, item: str) -> int:
-    """The stock by a catalog replica's own `query_by_item`; -1 when it doesn't answer."""
+    """Read the stock directly from one catalog replica. Returns -1 if the read fails."""
     try:
         answer = store.get_at(f"{base_url(address)}/query_by_item?item_number={item}")
     except StoreError:
@@ -139,8 +141,8 @@ def replica_stock(store: Store, address: str, item: str) -> int:
 
 
 def check_stock_everywhere(context: ScenarioContext, store: Store, item: str, stock: int) -> None:
-    """Check that every serving catalog replica shows the same stock. A replica that can't answer,
-    as between two leaderships, is read again; its first answer counts."""
+    """Check that every serving catalog replica reports `stock`. A failed read, for example during a
+    leader change, is retried. Each replica's first successful response counts."""
     seen: dict[str, int] = {}
 
     def all_answered() -> bool:
@@ -161,12 +163,12 @@ def check_stock_everywhere(context: ScenarioContext, store: Store, item: str, st
 
 
 def check_even_load(context: ScenarioContext) -> None:
-    """Check that reads per healthy catalog replica differ by at most 1, and that a dead one gets
-    none.
+    """Check that the read counts of healthy catalog replicas differ by at most 1, and that dead
+    replicas get no reads.
 
-    Every read searches a topic of its own, so that no copy answers. All go through one frontend,
-    since each frontend has a round robin of its own. Only reads count during which no replica came
-    or went, neither by the status of the replicas nor by that frontend's view.
+    Each read searches for a unique topic, so it misses the cache. All reads go through one
+    frontend, because each frontend has its own round robin. They are repeated if a replica joins or
+    leaves meanwhile, according to either the replicas' status or that frontend's view.
     """
     store = context.store(logged=False, recorded=False)
     replicas = context.replicas("catalog")
@@ -187,7 +189,7 @@ def check_even_load(context: ScenarioContext) -> None:
         logs = {replica.name: context.cluster.logs(replica.name) for replica in replicas}
         return {name: sum(line in each for each in lines) for name, lines in logs.items()}
 
-    with contextlib.suppress(DeadlinePassedError):  # then the last reads count
+    with contextlib.suppress(DeadlinePassedError):  # on a timeout, use the last round of reads
         what = f"the set of replicas is stable for {EVEN_READS} reads"
         context.cluster.wait_until(undisturbed, context.options.healthy_s, what)
     store.close()

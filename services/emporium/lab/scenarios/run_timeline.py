@@ -1,5 +1,5 @@
-"""What happened during a run, and when: the faults that were made, what the frontends observed of
-the cluster, and the purchases of its clients."""
+"""Records the timeline of a run: injected faults, cluster changes that frontends observed, and
+purchases."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from emporium.lab.checkers.history import Operation
 from emporium.lab.cluster.port import Cluster, FaultInjectionError
 
 GAP_MS: Final = 200
-"""Shorter times without a purchase are no gap, as on the page."""
+"""The shortest interval without a purchase that counts as write downtime, as in the web UI."""
 MOST_BARS: Final = 240
 BARS_MS: Final = (100, 200, 500, 1_000, 2_000, 5_000, 10_000, 30_000, 60_000, 300_000)
 HISTORY_S: Final = 1.0
@@ -32,9 +32,10 @@ MARKS: Final = {
     "heal": "link and disk faults ended",
     "inject": "fault",
 }
-"""Methods of a `Cluster` that break or mend something, in words."""
+"""The timeline label of each `Cluster` method that injects or ends a fault."""
 BUYER: Final = "buyer"
-"""The clients of the load, without whose purchases there is a gap."""
+"""The name prefix of the background load's buyers. Only their purchases determine write
+downtime."""
 
 
 def purchase_bars(times_ms: Sequence[int], span_ms: int) -> dict[str, Any]:
@@ -50,19 +51,20 @@ class RunTimeline:
     """Collects the events of one run. Times are ms since 1970."""
 
     def __init__(self, cluster: Cluster) -> None:
-        """The run begins now."""
+        """Start the timeline at the current time."""
         self._source = cluster
         self._wall_ms = time.time() * 1000 - time.monotonic() * 1000
         self._began = self._now()
         self._events: dict[tuple[int, str, str], dict[str, Any]] = {}
         marked: Any = _MarkedCluster(cluster, self._mark)
-        self.cluster: Cluster = marked  # notes each fault, and else is the given one
+        self.cluster: Cluster = marked  # a proxy that records each fault
 
     def _now(self) -> int:
         return int(self._wall_ms + time.monotonic() * 1000)
 
     def _mark(self, method: str, call: Callable[..., Any], *places: Any, **more: Any) -> Any:
-        """Note a fault. The history is read before, because frontends may be what is killed."""
+        """Call a fault method and record it. The frontends' history is fetched first, because the
+        fault may kill them."""
         self.look()
         at, found = self._now(), call(*places, **more)
         names, *rest = places or ("",)
@@ -85,7 +87,8 @@ class RunTimeline:
                 return
 
     def _shown(self) -> list[dict[str, Any]]:
-        """The events of the run, after those that say who led and who was silent at its start."""
+        """The events of the run, preceded by the earlier events that give each group's leader and
+        each process's health at the start."""
         events = sorted(self._events.values(), key=lambda event: int(event["at"]))
         known = {
             event["process"].partition("-")[0]
@@ -97,14 +100,14 @@ class RunTimeline:
         return [*known.values(), *(event for event in events if event["at"] >= self._began)]
 
     def _processes(self) -> list[str]:
-        """The names of all processes; those with an event where the substrate doesn't answer."""
+        """The names of all processes. If the platform is unreachable, take them from the events."""
         with contextlib.suppress(OSError, FaultInjectionError):
             return [replica.name for replica in self._source.replicas()]
         return sorted({name for _, name, _ in self._events if "-" in name})
 
     def to_plain(self, operations: Sequence[Operation]) -> dict[str, Any]:
-        """The timeline as JSON objects, with times in ms since the run began: `events`, purchases
-        in each time of `bar_ms`, and `gaps` of the load."""
+        """The timeline as JSON objects, with times in ms since the run began: `events`, `purchases`
+        per interval of `bar_ms`, and the periods of write downtime (`gaps`)."""
         self.look()
         began, ended = self._began, self._now()
         answers = sorted(
@@ -124,7 +127,7 @@ class RunTimeline:
 
 
 class _MarkedCluster:
-    """A cluster whose faults are noted."""
+    """A proxy for a `Cluster` that routes the methods in `MARKS` through `mark`."""
 
     def __init__(self, cluster: Cluster, mark: Callable[..., Any]) -> None:
         self._cluster = cluster

@@ -38,30 +38,31 @@ from emporium.lab.workload import customers
 
 Progress = Callable[[str], None]
 TRACE_FRAMES = 3
-"""The innermost frames of an error that the report has."""
+"""The number of innermost traceback frames that the report shows for an error."""
 
 
 BOOKSTORE = "bookstore"
 RESTART_GAP_S = 60.0
-"""Where all processes of a role are killed nothing is sold until they are started: six pods on a
-machine with other work took 8.4 s, and as much as that machine likes."""
+"""The write downtime limit for scenarios that kill all processes of a role. Nothing sells until
+they restart. Six pods took 8.4 s on a busy machine, and a busier machine can take much longer."""
 
 
 @dataclass(frozen=True, slots=True)
 class Scenario:
-    """One scenario. `under_load`: with the background load, and its conditions."""
+    """One scenario. With `under_load`, the background load runs and its results are checked."""
 
     number: int
     name: str
     run: Callable[[ScenarioContext], None]
     under_load: bool = False
-    follows_a_crash: bool = False  # and begins with the replica that it killed
-    fresh_store: bool = False  # needs the first stock or empty logs
-    gap_s: float = 0.0  # its own bound for the time without a buy; 0: the run's
+    # May start with the replica that the previous scenario killed still down.
+    follows_a_crash: bool = False
+    fresh_store: bool = False  # needs the initial stock or empty activity logs
+    gap_s: float = 0.0  # overrides the run's write downtime limit, unless 0
     unsupported: Callable[[Cluster], str] = lambda _: ""  # why a store has to skip it
 
     def options(self, run: Options) -> Options:
-        """The run's options, with the scenario's own bound where the run has a bound."""
+        """The run's options, with `gap_s` as the write downtime limit if both limits are set."""
         if not (self.gap_s and run.longest_gap_s):
             return run
         return dataclasses.replace(run, longest_gap_s=self.gap_s)
@@ -119,8 +120,8 @@ ONE_MACHINE = (
     Scenario(41, "partial-partition", lasting_fault_scenarios.partial_partition, under_load=True),
     Scenario(42, "slow-disk", lasting_fault_scenarios.slow_disk, under_load=True),
 )
-"""Those of one machine: in Kubernetes all frontends have one name and one address. The numbers 21
-to 40 are reserved for `KUBERNETES`."""
+"""The scenarios for a local store. Some do not run on Kubernetes, where all frontends share one
+name and address. The numbers 21 to 40 are reserved for `KUBERNETES`."""
 
 KUBERNETES = (
     Scenario(21, "graceful-deletion", pod_deletion_scenarios.graceful_deletion, under_load=True),
@@ -151,7 +152,7 @@ KUBERNETES = (
     Scenario(36, "secrets-rotated", cluster_scenarios.secrets_rotated, under_load=True),
     Scenario(37, "rolling-deletion", pod_deletion_scenarios.rolling_deletion, under_load=True),
 )
-"""Scenarios that need a substrate which restarts processes."""
+"""Scenarios that need a platform that restarts processes by itself."""
 
 
 ONCE = "requires a fresh store and ran in the first round"
@@ -199,12 +200,12 @@ def run(
 
     Scenarios 1-8 compare with golden logs, so they need a fresh store. The report
     (`scenarios.html`, `.md` and `.json`), each scenario's history and the activity logs go to
-    `output_dir`. With `again` the store has run them before: they are left out, as in a store that
-    sells no books, which the report shows. Raises ValueError for an unknown name, and StoreError.
+    `output_dir`. Scenarios 1-8 are reported as skipped if the store is not a bookstore, or if
+    `again` says that it has run them before. Raises ValueError for an unknown name, and StoreError.
     """
     chosen = choose(names, known)
     output_dir.mkdir(parents=True, exist_ok=True)
-    (output_dir / "client_log").unlink(missing_ok=True)  # of an earlier run
+    (output_dir / "client_log").unlink(missing_ok=True)  # left over from an earlier run
     report = Report(f"Emporium scenarios: {modes_of(cluster)}")
     why = ONCE if again else "" if customers.edition_of(cluster.frontends()) == BOOKSTORE else BOOKS
     report.left_out = {s.name: why for s in chosen if why and s.fresh_store}
@@ -244,7 +245,7 @@ def show_kinds(result: ScenarioResult, progress: Progress) -> None:
 
 
 def keep_logs(cluster: Cluster, folder: Path) -> None:
-    """Copy every readable activity log into the folder, under the seeds' names."""
+    """Copy every readable activity log into `folder`, with the course designs' file names."""
     folder.mkdir(parents=True, exist_ok=True)
     for replica in cluster.replicas():
         lines: list[str] = []

@@ -1,7 +1,7 @@
-"""Faults that are repeated and timed: how long is no purchase possible?
+"""Injects faults repeatedly, and measures the write downtime of each.
 
-The gap of a fault is the longest time between two successful buys of any client, from just before
-the fault until the store is healthy again, including a failback.
+A fault's write downtime (`gap` in the code) is the longest time between two successful purchases of
+any client, from just before the fault until the store is healthy again, including a failback.
 """
 
 from __future__ import annotations
@@ -26,15 +26,15 @@ FaultAction = Callable[[str], None]
 Compare = Callable[[MemberStatus, MemberStatus], bool]
 """Whether a fault had its effect, by the status of the replica before and after it."""
 LATENCY_S = 5.0
-"""The bound of a timely purchase."""
+"""The maximum latency at which a purchase counts as timely."""
 SELLS_AGAIN_S = 30.0
-"""From a running majority to a purchase. An idle machine takes about a second, and a slow disk, on
-which six journals open at once, longer."""
+"""The time allowed until the first purchase, once a majority is running again. An idle machine
+needs about a second. A slow disk, on which six journals open at once, needs longer."""
 
 
 @dataclass(frozen=True, slots=True)
 class Threshold:
-    """The longest acceptable gaps: the median over all faults and the maximum, in seconds."""
+    """Limits on the median and the maximum write downtime over all faults, in seconds."""
 
     median_s: float
     most_s: float
@@ -53,8 +53,8 @@ def restart_together(
     context: ScenarioContext, victims: Sequence[MemberStatus], signal: int
 ) -> None:
     """Kill processes at once and start them again. Adds the check that the store sells soon after a
-    majority of each role runs: how long it takes to start processes depends on the machine, and
-    isn't the store's. Raises DeadlinePassedError."""
+    majority of each role is running. Process startup is not counted, because it depends on the
+    machine rather than on the store. Raises DeadlinePassedError."""
     with context.outage(kinds.kill(context.cluster, signal), *victims, wait=False) as outage:
         context.all_gone(victims)
     what = f"a majority of {', '.join(outage.names)} is running"
@@ -96,14 +96,13 @@ def longest_gap_s(operations: Sequence[Operation], since: int, until: int | None
 
 @dataclass(frozen=True, slots=True)
 class Latency:
-    """The duration of purchases that weren't refused."""
+    """Latency statistics of the purchases that were not rejected."""
 
-    share: float  # of them acknowledged within LATENCY_S
+    share: float  # the fraction acknowledged within LATENCY_S
     count: int
-    longest_s: float  # of those acknowledged
+    longest_s: float  # the highest latency of an acknowledged purchase
 
     def __str__(self) -> str:
-        """In one line."""
         return (
             f"{self.share:.2%} of {self.count} purchases within {LATENCY_S:g} s,"
             f" the longest took {self.longest_s:.2f} s"
@@ -136,10 +135,10 @@ def leader_on_another_node(context: ScenarioContext, role: str) -> MemberStatus:
 def inject_timed(
     context: ScenarioContext, role: str, inject: FaultAction, recover: FaultAction | None = None
 ) -> tuple[float, MemberStatus, MemberStatus]:
-    """Inject a fault into the primary of a group, wait for a successor that sells, recover the
-    replica, and wait until the store is healthy. Returns the gap in seconds and the replica before
-    and after. Raises DeadlinePassedError."""
-    # Faults with a recovery are those of nodes.
+    """Inject a fault into the leader of a group, wait for a successor that sells, recover the
+    replica, and wait until the store is healthy. Returns the write downtime in seconds, and the
+    replica's status before and after. Raises DeadlinePassedError."""
+    # Only node faults have a `recover` action, and they must not hit the job's own node.
     before = context.primary(role) if recover is None else leader_on_another_node(context, role)
     injected = now_ns()
     with context.outage(kinds.per_process(inject, recover), before) as outage:
@@ -153,8 +152,8 @@ def inject_timed(
 def _proved(
     context: ScenarioContext, proof: Compare, before: MemberStatus, now: MemberStatus
 ) -> MemberStatus:
-    """The replica once it proves the fault, or as it is at the deadline: a busy substrate may still
-    show the old process when the new one serves."""
+    """Poll the replica until `proof` holds or the deadline passes, and return its last status. A
+    busy platform may still report the old process when the new process is already serving."""
     found = [now]
 
     def proves() -> bool:
@@ -179,9 +178,10 @@ def repeat(
     times: int = 0,
     proof: tuple[str, Compare] | None = None,
 ) -> None:
-    """Inject a fault into the primaries of catalog and order in turn, `times` times (0: as the
-    options have it). The gaps become figures. `proof` is evidence that must hold of each fault. A
-    missed threshold is reported, not failed: it depends on the speed of one machine."""
+    """Inject a fault into the catalog and order leaders in turn, `times` times (0 means
+    `options.repeats`), and report the write downtimes. `proof` is evidence that must hold for each
+    fault. A missed threshold is reported but does not fail the scenario, because it depends on the
+    machine's speed."""
     gaps: list[float] = []
     shown: list[bool] = []
     processes: list[str] = []
