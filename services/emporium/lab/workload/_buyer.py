@@ -1,4 +1,4 @@
-"""One buyer of the background load: the orders that it places, and what it does with them later.
+"""A buyer of the background load, which places orders and later confirms, cancels or retries them.
 
 A buyer follows its plans in turn, so every kind of order occurs early in a run. The later steps of
 an order wait for a random time, so that failovers fall between them.
@@ -42,7 +42,7 @@ class Plan:
 
 PLAIN: Final = Plan()
 PLANS: Final = (
-    Plan(cart=True, hold_s=SHORT_HOLD_S, steps=(CONFIRM,)),  # too late
+    Plan(cart=True, hold_s=SHORT_HOLD_S, steps=(CONFIRM,)),  # confirms after the hold has expired
     Plan(steps=(CANCEL, RETRY)),
     Plan(cart=True, steps=(CANCEL,)),
     Plan(cart=True, hold_s=LONG_HOLD_S, steps=(CANCEL, CONFIRM)),
@@ -58,7 +58,7 @@ PLANS: Final = (
 
 
 class StoreFeatures:
-    """What the store reports that buyers may do. All threads may use it."""
+    """Tracks whether the store supports carts and requires a token for orders. Thread-safe."""
 
     def __init__(self, frontends: Sequence[str]) -> None:
         """Raises StoreError."""
@@ -69,7 +69,8 @@ class StoreFeatures:
         self.needs_token = bool(self._cluster.get("access", {}).get("ordering_needs_token"))
 
     def has_carts(self) -> bool:
-        """An upgrade can enable carts at any time, so one caller at a time asks again."""
+        """Whether carts are enabled. An upgrade can enable them at any time, so until then one
+        caller at a time polls the store."""
         if not self._enabled() and self._lock.acquire(blocking=False):
             try:
                 if time.monotonic() >= self._polled + LEVEL_POLL_S:
@@ -94,18 +95,18 @@ class _OpenOrder:
 
     request: dict[str, Any]
     steps: list[str]
-    key: str = ""  # the client generates it
+    key: str = ""  # the idempotency key, which the client generates
     number: int = 0
     due: float = 0.0
 
 
 @dataclass(frozen=True, slots=True)
 class Shopping:
-    """What all buyers of a load share."""
+    """The settings and callbacks that all buyers of a load share."""
 
-    connect: Callable[[int, str], Client]  # from the first frontend and a token
+    connect: Callable[[int, str], Client]  # takes the index of the first frontend, and a token
     record: Callable[[Operation], None]
-    choose: Callable[[random.Random], str]  # an item
+    choose: Callable[[random.Random], str]  # picks an item
     quantities: tuple[int, int]
     sell_share: float
     operator_token: Callable[[], str]
@@ -113,7 +114,7 @@ class Shopping:
 
 
 class Buyer:
-    """It uses a token only where the store requires one."""
+    """Places and settles orders. It sends a token only with the requests that require it."""
 
     def __init__(self, number: int, chance: random.Random, shopping: Shopping) -> None:
         self._number, self._name = number, f"buyer{number}"

@@ -1,9 +1,9 @@
 """The clients of `emporium bench rush`, on the event loop of the fast load generator.
 
-Each connection serves one buyer at a time, including the buyer's retries. A winner releases the
-connection during the checkout, and then gets the next free connection ahead of new buyers. Once
-every buyer has an answer, rejected buyers come back with new keys for the tickets that are free,
-until none is free or held. Times are seconds since the first request.
+Each connection serves one buyer at a time, including the buyer's retries. A buyer who gets a hold
+releases the connection during the checkout, and then gets the next free connection ahead of new
+buyers. Once every buyer has a response, rejected buyers come back with new keys for the tickets
+that are free, until none is free or held. Times are seconds since the first request.
 """
 
 from __future__ import annotations
@@ -42,18 +42,20 @@ CHECKOUTS: Final = {CONFIRM: 90, CANCEL: 3, LEAVE: 7}  # percent of the buyers
 GREEDY: Final = 0.05  # the fraction of buyers who order again after paying
 CHECKOUT_SHARE: Final = (0.1, 0.4)  # the range of checkout times, as fractions of the hold
 TIMEOUT_S, RETRY_S, POLL_S, THINK_S = 30.0, 0.1, 0.1, 0.25
-STALL_S: Final = 60.0  # without an answer to a new buyer or a sale, the run is abandoned
-DASHBOARD_S: Final = 2.0  # as in the web UI
-LATE_CONNECTIONS: Final = 64  # these poll for checkouts once no new buyer is left
+# The run is abandoned after this long with neither a sale nor a response to a new buyer.
+STALL_S: Final = 60.0
+DASHBOARD_S: Final = 2.0  # the polling interval of the web UI's Sale page
+LATE_CONNECTIONS: Final = 64  # connections that stay to serve checkouts once no new buyer is left
 
 _seen = cache(SeenAvailability)  # a million responses have few distinct values
 
 
 @dataclass(frozen=True, slots=True)
 class Size:
-    """The size of a rush. `browsers` search and read the `items` other items. With several
-    `types` of ticket, each of them uses TICKET, which is then the hall. Staff watch on
-    `dashboards` Sale pages. With `look_first`, a new buyer orders only if enough is available."""
+    """The size of a rush. `browsers` search and read the catalog, which has `items` items besides
+    the tickets. With several `types` of ticket, each of them uses TICKET, which then represents the
+    hall's seats. `dashboards` is the number of Sale pages that staff have open. With `look_first`,
+    a new buyer orders only if enough is available."""
 
     buyers: int
     connections: int
@@ -73,8 +75,8 @@ class Size:
 
 @dataclass(slots=True)
 class Purchase:
-    """One idempotency key. `told` is the last order state that its buyer saw, REJECTED, the text
-    of an unexpected response, or empty while the outcome is unknown."""
+    """A purchase under one idempotency key. `told` is the last order state that its buyer saw,
+    REJECTED, the text of an unexpected response, or empty while the outcome is unknown."""
 
     customer: str
     key: str
@@ -84,8 +86,8 @@ class Purchase:
     greedy: bool = False
     told: str = ""
     number: int = 0
-    reason: str = ""  # of a rejection
-    available: int = 0  # likewise
+    reason: str = ""  # the reason for a rejection
+    available: int = 0  # the available units that a rejection reported
     sent_s: float = math.inf
     answered_s: float = math.inf
     item: str = TICKET
@@ -103,19 +105,21 @@ class Crowd:
     """The buyers and browsers of one rush, and everything that they observed."""
 
     def __init__(self, size: Size, token: str, pages: dict[str, Sequence[str]]) -> None:
-        """`token` may sell. `pages` has the paths that browsers request, by kind."""
+        """`token` must permit placing orders. `pages` has the paths that browsers request, by
+        kind."""
         self.size = size
         self._random = random.Random(SEED)
         self._offered = cycle(size.offered)
         self.buyers = [self._buyer(number) for number in range(size.buyers)]
-        self.purchases = list(self.buyers)  # with second orders and returning buyers
-        self.writes: list[tuple[float, float]] = []  # when each answered write was sent, answered
+        self.purchases = list(self.buyers)  # also gets second orders and returning buyers
+        self.writes: list[tuple[float, float]] = []  # send and response time of each write
         self.stock: list[tuple[float, int, int]] = []  # time, free tickets, held tickets
-        # These have the times of the first attempt and of the answer.
-        self.acknowledged: list[tuple[Purchase, float, float, str, bool]] = []  # state, is checkout
+        # In both lists, the floats are the times of the first attempt and of the response. An
+        # `acknowledged` entry ends with the order's state and whether the request was a checkout.
+        self.acknowledged: list[tuple[Purchase, float, float, str, bool]] = []
         self.told_stock: list[tuple[Purchase, float, float, SeenAvailability]] = []
         self.counts: Counter[str] = Counter()
-        self.answered = self.confirmed = 0  # buyers; tickets
+        self.answered = self.confirmed = 0  # buyers with a response; tickets confirmed
         self.last_sale_s = 0.0
         self._pages = pages
         self._headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
@@ -191,7 +195,7 @@ class Crowd:
                 return
 
     def _look(self, connection: _Connection, purchase: Purchase) -> Steps[None]:
-        """A buyer who sees too few tickets leaves as if rejected."""
+        """Check availability. A buyer who sees too few tickets leaves as if rejected."""
         purchase.sent_s = self.now()
         request = get(f"/v1/availability?items={purchase.item}")
         status, sent_s = yield from self._exchange(connection, request)
@@ -236,7 +240,7 @@ class Crowd:
     def _write(
         self, connection: _Connection, purchase: Purchase, write: LoadRequest
     ) -> Steps[None]:
-        """Record what the buyer was told."""
+        """Send an order or a checkout, and record the response."""
         purchase.told, began_s, is_checkout = "", self.now(), bool(purchase.number)
         status, sent_s = yield from self._exchange(connection, write)
         self._unfinished -= 1
@@ -257,8 +261,8 @@ class Crowd:
             purchase.told = f"status {status} {answer.get('detail', '')}"
 
     def _exchange(self, connection: _Connection, request: LoadRequest) -> Steps[tuple[int, float]]:
-        """Retry a buyer's request until it has an answer. Returns the status, which is 0 if the
-        sale ends first, and the time of the last attempt."""
+        """Retry a buyer's request until it gets a status below 500. Returns the status, which is 0
+        if the sale ends first, and the time of the last attempt."""
         while not self._over:
             sent_s = self.now()
             response = yield from connection.exchange(request)
@@ -280,13 +284,14 @@ class Crowd:
         self._schedule(again, 0)
 
     def _watch(self, connection: _Connection) -> Steps[None]:
-        """Record the stock, bring rejected buyers back for free tickets, and end the sale. A later
-        page bypasses the cache, so these reads contradict a cache that misses an expiry."""
+        """Record the stock, bring rejected buyers back for free tickets, and end the sale. A
+        listing with `after` bypasses the cache, so these reads expose a cache that misses an
+        expiry."""
         request = get(f"/v1/items?after=sku-{self.size.items - 1}&limit=1")  # TICKET is next
         watcher = Purchase("watcher", "", 0)
         rejected = (each for each in self.buyers if each.told == REJECTED)
         while not self._over:
-            idle = not self._unfinished  # then the read reflects every answer
+            idle = not self._unfinished  # if so, the read reflects every buyer's outcome
             sent_s = self.now()
             response = yield from connection.exchange(request)
             if response.status in GOOD:

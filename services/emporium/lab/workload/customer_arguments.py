@@ -1,4 +1,4 @@
-"""The options of customers, for `emporium client` and for the customers in a pod."""
+"""Command-line options for simulated customers, shared by `emporium client` and `customer_job`."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ LARGEST_SEED: Final = 2**31 - 1
 
 
 def probabilities(text: str) -> tuple[float, ...]:
-    """A type for argparse: numbers from 0 to 1 with commas between them, sorted."""
+    """Parse comma-separated numbers from 0 to 1 for argparse, and sort them."""
     return tuple(sorted({share(part) for part in text.split(",")}))
 
 
 def add_customers(parser: argparse.ArgumentParser) -> None:
-    """Add the options of `customers_of`."""
+    """Add the options that `customers_of` reads."""
     add = parser.add_argument
     default = CustomerSettings()
     add(
@@ -75,7 +75,7 @@ def add_customers(parser: argparse.ArgumentParser) -> None:
 
 
 def customers_of(arguments: argparse.Namespace, p: float, edition: str = "") -> CustomerSettings:
-    """The customers that the options describe, with a probability of a trade."""
+    """Build the customer settings from parsed options. `p` is the probability of a trade."""
     return CustomerSettings(
         edition=edition,
         p=p,

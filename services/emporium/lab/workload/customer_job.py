@@ -38,7 +38,7 @@ from emporium.ops.errors import SettingsError
 from emporium.ops.terminal import show_everything
 
 USUAL: Final = {"client": (0.5,), "sweep": (0.0, 0.2, 0.4, 0.6, 0.8)}
-"""The probabilities of a trade, by the program's first word."""
+"""The default trade probabilities for each `kind` argument."""
 MALFORMED: Final = 2
 
 
@@ -79,7 +79,8 @@ def _arguments(arguments: Sequence[str]) -> argparse.Namespace:
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Exit code 0: all answered and verified; 1: not; 2: the environment is invalid."""
+    """Run the job. Returns 0 if every request got a definite response and every order was verified,
+    2 if the environment is invalid, and otherwise 1."""
     show_everything()
     chosen = _arguments(arguments)
     if chosen.endless:  # before any thread is started, so that none gets the signal

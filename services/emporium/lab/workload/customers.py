@@ -1,9 +1,9 @@
-"""The client of the course designs: customers who look up, buy, and check their orders at the end.
+"""Simulates the course designs' customers, who look up items, trade, and verify their orders.
 
-Each customer looks up a random item. While the store has some of it, the customer trades it with
-probability p and remembers the order. At the end it reads each of its orders and compares. A
-purchase keeps its request id over all tries. A try without a definite answer is reported, also when
-the next one succeeds: these are the failures that clients can notice.
+Each customer looks up a random item, trades it with probability p (buying only if it is in stock),
+and remembers the order. At the end, it reads each order back and compares it. A purchase keeps its
+idempotency key across retries. Every attempt without a definite response is reported, even if a
+retry succeeds, because clients can notice these failures.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from emporium.ops.random_ids import new_request_id
 
 GOOD = (200, 201)
 DEFINITE = (*GOOD, 404, 409)
-"""Done, no such thing, or not enough stock."""
+"""The statuses that need no retry: success, not found, and insufficient stock."""
 SELL_SHARE = 0.5
 START_S = 10.0
 PROGRESS_S = 0.2
@@ -39,19 +39,20 @@ PROGRESS_S = 0.2
 class CustomerSettings:
     """The behaviour of the customers. Shares and `p` are from 0 to 1."""
 
-    edition: str = ""  # empty: the store's own
+    edition: str = ""  # if empty, the store is asked for its edition
     p: float = 0.5
     clients: int = 1
     iterations: int = 100  # lookups of each customer
-    sell_share: float | None = None  # of the trades; None: half, where customers may sell
-    quantities: tuple[int, int] = (1, 10)  # the least and the most of one trade
+    # The fraction of trades that sell; None means half, if the edition allows selling.
+    sell_share: float | None = None
+    quantities: tuple[int, int] = (1, 10)  # minimum and maximum units per trade
     pause_s: float = 0.0  # between two iterations
-    tries: int = 5  # of a request
+    tries: int = 5  # maximum attempts per request
     seed: int = 1
 
 
 class _Visit:
-    """What all customers of a run share."""
+    """The state that all customers of a run share."""
 
     def __init__(
         self,
@@ -118,7 +119,7 @@ class _Customer:
         self._settings = visit.settings
         usual = SELL_SHARE if visit.shop.side else 0.0
         self._sell_share = usual if visit.settings.sell_share is None else visit.settings.sell_share
-        self._orders: list[tuple[str, dict[str, Any]]] = []  # the request id and the order
+        self._orders: list[tuple[str, dict[str, Any]]] = []  # the idempotency key and the order
 
     def check_orders(self) -> None:
         """Compare each remembered order with the store's."""
@@ -166,8 +167,8 @@ class _Customer:
         request_id: str = "",
         body: dict[str, Any] | None = None,
     ) -> tuple[int, dict[str, Any]]:
-        """Send a request until its answer is definite or no try is left. Returns the status, 0
-        without a definite answer, and the fields."""
+        """Retry a request until it gets a definite response or runs out of attempts. Returns the
+        status (0 without a definite response) and the response's fields."""
         began = time.monotonic()
         noticed: list[str] = []
         status, found, cached = 0, dict[str, Any](), False
@@ -201,7 +202,7 @@ class _Customer:
 
 
 def _kind_of(reason: str) -> str:
-    """What a customer noticed: a status, a time-out, or a connection that was refused or reset."""
+    """Classify a failed attempt: an HTTP status, a timeout, or a refused or reset connection."""
     status = reason.split(maxsplit=1)[0]
     return status if status.isdigit() else reason.partition(":")[0]
 
@@ -224,10 +225,10 @@ def run(
     checks_when_interrupted: bool = False,
     show: Callable[[str], None] | None = None,
 ) -> CustomerReport:
-    """Send the customers into a store. With `meanwhile` they go on until it has returned, however
-    many iterations that takes. With `checks_when_interrupted` a first KeyboardInterrupt only ends
-    the lookups: the customers check their orders, and there is a report. `show` receives a line for
-    each response or failed attempt. Raises StoreError."""
+    """Run the customers against a store. With `meanwhile`, they continue until that function
+    returns, however many iterations that takes. With `checks_when_interrupted` a first
+    KeyboardInterrupt only ends the lookups: the customers check their orders, and a report is
+    returned. `show` receives a line for each response or failed attempt. Raises StoreError."""
     visit = _Visit(frontends, settings, show)
     iterations = 0 if meanwhile else settings.iterations
     behavior = Behavior(visit.session, settings.pause_s, iterations=iterations)

@@ -62,7 +62,7 @@ class _Loop:
             sock, events, deadline = client.throw(TimeoutError()) if timed_out else next(client)
         except StopIteration:
             sock, events, deadline = None, 0, math.inf
-        # A registration is kept across requests. That of a closed socket is removed here, before
+        # A socket stays registered across requests. A closed socket is unregistered here, before
         # any client can register the same descriptor number again.
         if key is not None and (key.fileobj is not sock or key.events != events):
             self._selector.unregister(key.fd)

@@ -29,7 +29,7 @@ from emporium.ops.random_ids import new_request_id
 
 TIMEOUT_S = 10.0
 BUY_TIMEOUT_S = 6.0  # above the frontends' own limit of 5 s
-PAUSE_S = 0.005  # after a failure, to spare a store without a primary
+PAUSE_S = 0.005  # after a failure, to avoid flooding a store that has no leader
 RECONNECT_S = 0.02
 GOOD = (200, 201)
 
@@ -40,7 +40,7 @@ def get(path: str) -> LoadRequest:
 
 
 def buy(item: str) -> LoadRequest:
-    """A purchase under a new request id."""
+    """A purchase under a new idempotency key."""
     body = json.dumps({"item": item, "quantity": 1}).encode()
     headers = {"Content-Type": "application/json", "Idempotency-Key": new_request_id()}
     return "POST", "/v1/orders", body, headers

@@ -1,4 +1,4 @@
-"""Response times of one type of request: percentiles and a summary. Pure."""
+"""Computes percentiles and summaries of request latencies."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ def percentile(values: Sequence[float], share: float) -> float:
 
 @dataclass(frozen=True, slots=True)
 class LatencySummary:
-    """The answered requests of one type, in ms, and the number of those that failed. All times are
-    0 when none was answered."""
+    """Latency statistics for one type of request, in ms. `count` includes the `failed` requests,
+    but the latencies do not. All latencies are 0 if every request failed."""
 
     count: int
     failed: int

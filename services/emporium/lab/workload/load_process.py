@@ -1,4 +1,4 @@
-"""The load of a running store: `emporium load` as a child process of its supervisor."""
+"""Runs `emporium load` against a local store, as a child process of the store's supervisor."""
 
 from __future__ import annotations
 
@@ -15,10 +15,9 @@ STOP_S: Final = 3.0
 
 
 class LoadProcess:
-    """One process, or none."""
+    """Manages at most one load generator process."""
 
     def __init__(self, launcher: Launcher) -> None:
-        """No load."""
         self._launcher = launcher
         self._lock = threading.Lock()
         self._clients = 0
@@ -31,8 +30,8 @@ class LoadProcess:
         return self._clients if running else 0
 
     def run(self, clients: int) -> None:
-        """Replace the load by one with so many clients, unless they are there; 0: none. Raises
-        LocalError."""
+        """Restart the load with this number of clients, unless the number is unchanged. 0 stops the
+        load. Raises LocalError."""
         if not 0 <= clients <= MOST_CLIENTS:
             raise LocalError(f"clients must be an integer from 0 to {MOST_CLIENTS}, got {clients}")
         with self._lock:

@@ -2,9 +2,10 @@
 
 Buyers order 1 to 10 units of items of the topic `load` (and sometimes of the scarce one), each
 order under its own idempotency key until its outcome is known. `_buyer` has the mix of plain
-purchases, carts, holds and cancellations. Where customers may sell, a share of the plain purchases
-is sales back. Readers read the same items. All operations are recorded. The choice of items, sides
-and quantities is seeded; the answers aren't.
+purchases, carts, holds and cancellations. If the edition allows selling, a fraction of the plain
+orders sell units back to the store. Readers read the same items. All operations are recorded. The
+choice of items, sides and quantities depends on a random seed, but the responses are not
+reproducible.
 """
 
 from __future__ import annotations
@@ -29,7 +30,8 @@ from emporium.lab.workload.store import ClientLog, Store
 
 SCARCE_SHARE = 0.02
 JOIN_S = 45.0
-"""Above the longest purchase: its deadline and one answer, and then the buyer's open holds."""
+"""How long `stop` waits for the clients. It covers a purchase's deadline, one more response, and
+the cancellation of the buyer's open holds."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,9 +43,9 @@ class LoadSettings:
     readers: int = 3
     buy_pause_s: float = 0.02
     read_pause_s: float = 0.02
-    deadline_s: float = 30.0  # of one purchase
-    quantities: tuple[int, int] = (1, 10)  # the least and the most of one purchase
-    sell_share: float = 0.3  # of the purchases, where customers may sell
+    deadline_s: float = 30.0  # for one purchase, including its retries
+    quantities: tuple[int, int] = (1, 10)  # minimum and maximum units per purchase
+    sell_share: float = 0.3  # the fraction of plain orders that sell, if the edition allows it
     seed: int = 1
 
 
@@ -53,8 +55,8 @@ class LoadCounts:
 
     longest_gap_s: float  # between two successful purchases of any client
     acknowledged: int = 0
-    sold_back: int = 0  # of the acknowledged ones: the customer sold
-    repeated: int = 0  # of the acknowledged ones: answered as a repeat
+    sold_back: int = 0  # acknowledged orders in which the customer sold
+    repeated: int = 0  # acknowledged orders that the store recognized as retries
     refused: int = 0
     unknown: int = 0
     reads: int = 0
@@ -115,8 +117,8 @@ class Load:
         self._engine.start(reading, settings.readers, "reader")
 
     def stop(self) -> None:
-        """Let every client finish its call. A client that doesn't end is an error."""
-        self._mark_gap(last=True)  # the duration of the clients' last calls is no gap
+        """Let every client finish its request. Clients that do not stop are added to `errors`."""
+        self._mark_gap(last=True)  # waiting for the last requests is not write downtime
         self._engine.stop()
         stuck = self._engine.wait(JOIN_S)
         self.errors += [f"{name} did not stop within {JOIN_S:g} s" for name in stuck]
@@ -175,7 +177,8 @@ class Load:
             self._engine.record(acknowledged=1, sold_back=sold, repeated=write.repeated)
         elif write.kind in (BUY, SELL):
             self._engine.record(unknown=write.outcome == UNKNOWN, refused=write.outcome == REFUSED)
-        elif not write.reason.startswith("401 "):  # a response, during the rotation of a token
+        # A 401 during a token rotation counts as a response.
+        elif not write.reason.startswith("401 "):
             self._engine.record(unknown=write.outcome == UNKNOWN)
 
     def _read(self, store: Store, chance: random.Random) -> None:
@@ -187,7 +190,8 @@ class Load:
             self._engine.record(reads=1, cached_reads=read.cached)
 
     def _mark_gap(self, *, last: bool = False) -> None:
-        """End the current gap, because a purchase succeeded or (`last`) the load is stopping."""
+        """End the current downtime interval, because a purchase succeeded or (`last`) the load is
+        stopping."""
         with self._gap_lock:
             if self._running:
                 self._downtime.record(time.monotonic())

@@ -1,8 +1,8 @@
 """Clients that buy and read at a steady pace, in any edition, until they are stopped.
 
-Unlike the load of scenarios they record no history; each purchase keeps its request id until its
-outcome is known. With an operator's token they restock what is nearly sold out, so that the store
-can go on selling.
+Unlike the load of scenarios they record no history; each purchase keeps its idempotency key until
+its outcome is known. With an operator's token they restock items that are nearly sold out, so that
+the store can go on selling.
 """
 
 from __future__ import annotations
@@ -20,24 +20,24 @@ from emporium.lab.workload.engine import Behavior, Iteration, LoadEngine
 from emporium.lab.workload.latencies import LatencySummary
 
 LATENCIES: Final = 10_000
-"""The figures are about the newest purchases, at most so many."""
+"""The latency statistics cover at most this number of the most recent purchases."""
 LOW_STOCK: Final = 50
 RESTOCK: Final = 1_000
 PURCHASE_S: Final = 30.0  # for the retries of one purchase
 READ_S: Final = 5.0
 STOP_S: Final = 2.0
-"""For the calls under way when the load stops."""
+"""How long `stop` waits for requests in flight."""
 
 
 @dataclass(frozen=True, slots=True)
 class PaceSettings:
-    """`rate` is that of all clients together, in reads a second; after a share `p` of them the
-    client buys."""
+    """The pace of the load. `rate` is the total number of reads per second, and `p` is the
+    probability that a purchase follows a read."""
 
     clients: int = 4
     rate: float = 40.0
     p: float = 0.5
-    restock_token: str = ""  # an operator's; empty: sold-out items stay so
+    restock_token: str = ""  # an operator token; if empty, items are not restocked
     seed: int = 1
 
 
@@ -45,7 +45,7 @@ class SteadyLoad:
     """Runs the clients, each in a thread of its own."""
 
     def __init__(self, frontends: Sequence[str], settings: PaceSettings) -> None:
-        """Read which items there are. Raises StoreError."""
+        """Fetch the store's list of items. Raises StoreError."""
         self.settings = settings
         self._frontends = list(frontends)
         with Client(frontends) as client:
@@ -83,7 +83,7 @@ class SteadyLoad:
             yield partial(self._visit, reader, buyer, chance)
 
     def _visit(self, reader: Client, buyer: Client, chance: random.Random) -> None:
-        """Read an item, perhaps buy one."""
+        """Read a random item, restock it if needed, and buy one unit with probability `p`."""
         item = chance.choice(self._items)
         try:
             stock = reader.lookup(item).stock
@@ -104,10 +104,10 @@ class SteadyLoad:
             self._engine.record((time.monotonic() - began) * 1000, **{outcome: 1})
 
     def _restock(self, item: str) -> None:
-        """Another client may do the same at the same time; then there is a little more."""
+        """Restock an item. Concurrent restocks by other clients only add some extra stock."""
         token = self.settings.restock_token
         with (
             Client(self._frontends, token=token) as operator,
-            contextlib.suppress(StoreError),  # between two leaderships: the next read tries again
+            contextlib.suppress(StoreError),  # during a leader change; retried after the next read
         ):
             operator.change(item, restock=RESTOCK, deadline_s=0)

@@ -1,7 +1,7 @@
 """A client of the store that keeps a history, for the workload, the scenarios and the checks.
 
 It is a `Client` that records each operation and writes the clients' activity log; it also speaks
-the bookstore's own routes. Make one in each thread; recorder and log may be shared.
+the bookstore's own routes. Create a client for each thread. The recorder and the log may be shared.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ from emporium.lab.checkers.history import OK, Operation, Recorder
 
 
 class ClientLog:
-    """The clients' activity log, in the seeds' format; all threads may write to it."""
+    """The clients' activity log, in the format of the course designs. Thread-safe."""
 
     def __init__(self, path: Path) -> None:
         """Append to the file at `path`."""
@@ -43,7 +43,7 @@ class ClientLog:
         self._path = path
 
     def write(self, line: str) -> None:
-        """One line."""
+        """Append one line."""
         with self._lock, self._path.open("a", encoding="utf-8") as file:
             file.write(line + "\n")
 
@@ -69,12 +69,12 @@ class Store(Client):
         token: str = "",
         retry_s: float = DEADLINE_S,
     ) -> None:
-        """`name` is the client's in the history and the log; the rest is as for `Client`."""
+        """`name` identifies the client in the history and the log. See `Client` for the rest."""
         super().__init__(frontends, first=first, token=token, retry_s=retry_s, direct=True)
         self.name = name
         self._recorder = recorder
         self._log = log
-        self._invoked = 0  # when the newest request left
+        self._invoked = 0  # when the latest request was sent
 
     def buy(
         self,
@@ -84,7 +84,7 @@ class Store(Client):
         request_id: str = "",
         deadline_s: float | None = None,
     ) -> PurchaseOutcome:
-        """As `Client.buy`: one operation, whatever the number of its tries."""
+        """Like `Client.buy`. All attempts are recorded as one operation."""
         invoked = history.now_ns()
         outcome = super().buy(item, quantity, side, request_id, deadline_s)
         self._record_purchase(outcome, invoked, item, quantity, side)
@@ -93,7 +93,7 @@ class Store(Client):
     def buy_book(
         self, item: str, request_id: str = "", deadline_s: float | None = None
     ) -> PurchaseOutcome:
-        """Buy one book through the bookstore's `/buy`, with retries under one request id."""
+        """Buy one book through the bookstore's `/buy`, with retries under one idempotency key."""
 
         def judge(answer: HttpAnswer, request_id: str) -> PurchaseOutcome | None:
             if not responses.settles(answer, path, request_id, {}):
@@ -122,7 +122,7 @@ class Store(Client):
     def lookup(
         self, item: str, read: ReadLevel | float = "linearizable", deadline_s: float | None = None
     ) -> ReadItem:
-        """As `Client.lookup`; the operation is the try that was answered."""
+        """Like `Client.lookup`. Only the successful attempt is recorded."""
         if not isinstance(read, str):  # in release c35b047, the second argument was the deadline
             return self.lookup(item, deadline_s=read)
         found = super().lookup(item, read, deadline_s)
