@@ -1,14 +1,15 @@
-"""The control route of `emporium up`: the frontends' way to the processes and to the load.
+"""The control server of `emporium up`, through which frontends manage processes and the load.
 
-It listens on loopback alone and wants the operator's token, which a frontend has checked before.
+It listens only on loopback, and requires the operator token, which the frontend has already
+checked.
 
 | request | |
 |---|---|
-| `GET /state?after=N` | waits until the state has a number above N, for at most ten seconds |
+| `GET /state?after=N` | waits until the state's version exceeds N, for at most ten seconds |
 | `POST /processes` `{"action", "target"}` | `kill`, `start`, `pause` or `resume` one process |
 | the same with `"when"` | `now`: a frontend is signalled before the response; `never`: a dry run |
-| `POST /load` `{"clients"}` | so many clients buy and read from now on |
-| `POST /scenarios` `{"number", "reading_ms"}` | a scenario is played, step by step |
+| `POST /load` `{"clients"}` | sets the number of clients that buy and read |
+| `POST /scenarios` `{"number", "reading_ms"}` | plays a lesson step by step |
 """
 
 from __future__ import annotations
@@ -35,14 +36,14 @@ STOP_POLL_S: Final = 0.25
 MOST_BYTES: Final = 4_096
 REQUEST_TIMEOUT_S: Final = 15.0
 LATER_S: Final = 0.1
-"""Frontends of earlier releases send no `when`, and need this time to respond before they die."""
+"""The delay before a frontend is killed or paused. Frontends of earlier releases send no `when`,
+and need this time to respond to their own client."""
 
 
 class Control:
-    """The state that frontends see, and what they may do. Safe for several threads."""
+    """The state and the actions that the control server offers to frontends. Thread-safe."""
 
     def __init__(self, launcher: Launcher) -> None:
-        """Nothing is known before the first `update`."""
         self.load = LoadProcess(launcher)
         self.lessons = LessonPlayer(launcher, self.load, self._tell)
         self._launcher = launcher
@@ -53,14 +54,15 @@ class Control:
         self._number = 0
 
     def operator_tokens(self) -> list[str]:
-        """The tokens now in the file, since `up` outlives a rotation; none if it is unreadable."""
+        """Read the token file again, because tokens can be rotated while `up` runs. Returns an
+        empty list if the file is unreadable."""
         try:
             return read_tokens(self._launcher.folder.token_file)
         except (OSError, UnicodeError):
             return []
 
     def update(self, states: Mapping[str, str]) -> None:
-        """Take the states of all processes in, and the new events."""
+        """Record the process states, read new events, and wake waiting requests on any change."""
         with self._changed:
             clients = self.load.clients
             if self._reader.look() or states != self._states or clients != self._clients:
@@ -69,13 +71,13 @@ class Control:
                 self._changed.notify_all()
 
     def _tell(self) -> None:
-        """Something else has changed."""
+        """Advance the state's version and wake waiting requests, after a lesson step changed."""
         with self._changed:
             self._number += 1
             self._changed.notify_all()
 
     def state(self, after: int) -> dict[str, object]:
-        """The state, once its number is above `after` or the time is over."""
+        """Return the state once its version exceeds `after`, or after `WAIT_S` seconds."""
         with self._changed:
             self._changed.wait_for(lambda: self._number > after, WAIT_S)
             return {
@@ -87,7 +89,7 @@ class Control:
             }
 
     def act(self, action: str, target: str, when: str = "") -> None:
-        """Do something to a process. Raises LocalError."""
+        """Kill, start, pause or resume a process. Raises LocalError."""
         actions: dict[str, Callable[[str], object]] = {
             "kill": self._launcher.kill,
             "start": self._launcher.start,
@@ -100,7 +102,8 @@ class Control:
         if when == "never":
             return
         if when != "now" and endpoint.role == "frontend" and action in ("kill", "pause"):
-            self._launcher.key(target)  # raises for a dead one while the caller can be told
+            # Raise now if the process is dead, because the timer cannot report an error.
+            self._launcher.key(target)
             threading.Timer(LATER_S, actions[action], (target,)).start()
         else:
             actions[action](target)
@@ -108,7 +111,7 @@ class Control:
 
 
 class _ControlHandler(BaseHTTPRequestHandler):
-    """Answers frontends."""
+    """Handles the requests of frontends."""
 
     server: ControlServer
     timeout = REQUEST_TIMEOUT_S
@@ -116,7 +119,7 @@ class _ControlHandler(BaseHTTPRequestHandler):
     server_version, sys_version = "emporium", ""
 
     def do_GET(self) -> None:
-        """`/state`."""
+        """Serve `/state`."""
         path, _, query = self.path.partition("?after=")
         if path == "/state" and self._may():
             self._write(HTTPStatus.OK, self.server.control.state(int(query or 0)))
@@ -124,7 +127,7 @@ class _ControlHandler(BaseHTTPRequestHandler):
             self._write(HTTPStatus.NOT_FOUND, {"reason": "use GET /state with the operator token"})
 
     def do_POST(self) -> None:
-        """`/processes` and `/load`."""
+        """Serve `/processes`, `/scenarios` and `/load`."""
         control = self.server.control
         try:
             length = min(int(self.headers.get("Content-Length", "0")), MOST_BYTES)
@@ -157,11 +160,11 @@ class _ControlHandler(BaseHTTPRequestHandler):
         self.wfile.write(body)
 
     def log_message(self, format: str, *values: object) -> None:  # noqa: A002 as in the base
-        """Say nothing: the console is for people."""
+        """Suppress the access log, which would clutter the user's console."""
 
 
 class ControlServer(ThreadingHTTPServer):
-    """Runs from `start` to `stop`, in the process of `emporium up`."""
+    """The HTTP server for `Control`. It runs in a thread of the `emporium up` process."""
 
     daemon_threads = True
 
@@ -176,15 +179,15 @@ class ControlServer(ThreadingHTTPServer):
 
     @property
     def address(self) -> str:
-        """Where it listens, as the frontends' setting has it."""
+        """The listening address as `host:port`, for the frontends' settings."""
         return f"{HOST}:{self.server_address[1]}"
 
     def start(self) -> None:
-        """Begin to answer."""
+        """Start serving in a background thread."""
         self._thread.start()
 
     def stop(self) -> None:
-        """End the load and close the port."""
+        """Stop any lesson and the load, and close the port."""
         self.control.lessons.stop()
         self.control.load.run(0)
         if self._thread.is_alive():
@@ -197,4 +200,4 @@ class ControlServer(ThreadingHTTPServer):
         self.server_name, self.server_port = "emporium", int(self.server_address[1])
 
     def handle_error(self, request: Any, client_address: Any) -> None:
-        """Say nothing of a frontend that was killed while it waited."""
+        """Ignore request errors, which occur when a frontend is killed during a long poll."""
