@@ -1,4 +1,4 @@
-"""The ASGI protocol and application of release 0.2.0, over today's connections."""
+"""The ASGI protocol and application of release 0.2.0, implemented on the current HTTP server."""
 
 from __future__ import annotations
 
@@ -32,7 +32,8 @@ class Application(Responder):
     async def __call__(self, scope: Message, receive: Receive, send: Send) -> None:
         """Serve one request."""
         reply = await self.respond(environ_of(scope, (await receive()).get("body", b"")))
-        scope[CONNECTION].reply = replace(reply)  # for its viewer and its callback
+        # ASGI messages cannot carry its viewer or callback.
+        scope[CONNECTION].reply = replace(reply)
         headers = [(name.encode(), value.encode("latin-1")) for name, value in reply.headers]
         await send({"type": "http.response.start", "status": reply.status, "headers": headers})
         await send({"type": "http.response.body", "body": reply.body})
@@ -60,7 +61,7 @@ class GuardedProtocol(ClientConnection):
         problem: Callable[[str, RequestRefused], Reply],
         **uvicorn_arguments: Any,
     ) -> None:
-        """`problem` makes the response to a rejected request for a path."""
+        """`problem` builds the error response from the path and the rejection of a request."""
         self._app = uvicorn_arguments["config"].app
         loop = uvicorn_arguments.get("_loop") or asyncio.get_event_loop()
         responder = Responder.__new__(Responder)

@@ -39,7 +39,7 @@ class ClientTransport(asyncio.Transport):
         self._head, self._chunks_allowed, self._unchunk = b"", chunks_allowed, False
 
     def end_response(self) -> None:
-        """Send headers that no body has followed."""
+        """Send the held-back headers of a response without a body."""
         if self._head:
             self.write(b"")
 
@@ -48,7 +48,7 @@ class ClientTransport(asyncio.Transport):
         self._set_buffer(STREAM_BUFFER_BYTES)
 
     def write(self, data: Any) -> None:
-        """Send the data, or keep it if it is the headers."""
+        """Send the data. Headers are held back so that they are sent together with the body."""
         if self._head == b"":
             if data.startswith(_CONTINUE):
                 self.send(data)
@@ -79,7 +79,7 @@ class ClientTransport(asyncio.Transport):
         return self._closed or self._transport.is_closing()
 
     def get_extra_info(self, name: str, default: Any = None) -> Any:
-        """That of the underlying transport."""
+        """Delegate to the underlying transport."""
         return self._transport.get_extra_info(name, default)
 
     def pause_reading(self) -> None:

@@ -1,4 +1,7 @@
-"""The table of plain purchases of release 0.2.0. Deprecated: `Submissions` serves all orders."""
+"""The table of in-flight plain purchases from release 0.2.0.
+
+Deprecated: `Submissions` now tracks all orders.
+"""
 
 from __future__ import annotations
 
@@ -10,58 +13,60 @@ from emporium.contracts._messages.order_requests import Purchase
 from emporium.node.pending_requests import CorrelationId
 
 IN_FLIGHT_LIMIT = 1_024
-WAITERS_LIMIT = 64  # concurrent requests with one id
+WAITERS_LIMIT = 64  # concurrent requests with the same idempotency key
 
 
 @dataclass(slots=True, eq=False)
 class InFlightPurchase:
-    """The purchase of one request id, for all requests that wait for it. One take at a time."""
+    """A purchase in progress, shared by all requests with its idempotency key. It has at most one
+    stock deduction request outstanding at the catalog."""
 
     purchase: Purchase
-    deadline: float  # of the request that waits longest
+    deadline: float  # the latest deadline of the waiting requests
     waiters: list[CorrelationId] = field(default_factory=list)
-    attempts: int = 0  # takes sent
-    first: float = inf  # the number of the first take; infinity before it
-    newest: int = 0  # and of the newest
-    tried: int = 0  # the leader of the catalog that it went to, as `CatalogWatch` numbers them
-    repeat_at: float = inf  # when the take is to be sent again
-    taken: bool = False  # the sale is here and waits for its order
+    attempts: int = 0  # stock deductions sent so far
+    first: float = inf  # sequence number of the first deduction; infinity until it is sent
+    newest: int = 0  # sequence number of the latest deduction
+    tried: int = 0  # the catalog leader that it was sent to, as numbered by `CatalogWatch`
+    repeat_at: float = inf  # when to retry the deduction
+    taken: bool = False  # the catalog's sale has arrived, but the order is not recorded yet
     called_at: float = 0.0
     catalog_ms: float = 0.0
-    numbers: list[int] = field(default_factory=list)  # of all its takes
-    rivals: int = 0  # different purchases with this id that wait for its end
+    numbers: list[int] = field(default_factory=list)  # sequence numbers of all its deductions
+    rivals: int = 0  # conflicting purchases with the same key that wait for this purchase to end
 
 
 @dataclass(slots=True)
 class InFlightPurchases:
-    """All of them by request id, and the takes that are to be repeated."""
+    """The in-flight purchases by idempotency key, and the retry schedule of their deductions."""
 
     by_id: dict[str, InFlightPurchase] = field(default_factory=dict)
-    # Heap of (when, order, purchase). An entry counts while the purchase has this time.
+    # Heap of (time, insertion order, purchase). An entry is stale unless its time equals the
+    # purchase's `repeat_at`.
     _repeats: list[tuple[float, int, InFlightPurchase]] = field(default_factory=list)
     _order: int = 0
 
     def open(self, purchase: Purchase, deadline: float) -> InFlightPurchase:
-        """Begin a purchase in flight for a request id that has none."""
+        """Start tracking a purchase whose idempotency key is not in flight yet."""
         in_flight = self.by_id[purchase.request_id] = InFlightPurchase(purchase, deadline)
         return in_flight
 
     def close(self, in_flight: InFlightPurchase) -> None:
-        """End a purchase in flight. A later one under the same id is another one."""
+        """Stop tracking a purchase. A newer purchase with the same key is not affected."""
         request_id = in_flight.purchase.request_id
         if self.by_id.get(request_id) is in_flight:
             del self.by_id[request_id]
         in_flight.repeat_at = inf
 
     def repeat(self, in_flight: InFlightPurchase, when: float) -> None:
-        """Send the take again at `when` (ms of now), and not before; infinity: not at all."""
+        """Reschedule the retry of the deduction for `when` (ms). Infinity cancels the retry."""
         in_flight.repeat_at = when
         if when < inf:
             self._order += 1
             heapq.heappush(self._repeats, (when, self._order, in_flight))
 
     def due(self, now: float) -> list[InFlightPurchase]:
-        """Take out the purchases whose take is to be sent again now."""
+        """Remove the retries that are due from the schedule, and return their purchases."""
         due = []
         while self.wake_at() <= now:
             in_flight = heapq.heappop(self._repeats)[2]
@@ -70,7 +75,7 @@ class InFlightPurchases:
         return due
 
     def wake_at(self) -> float:
-        """Return the time of the next repeat."""
+        """The time of the next retry, or infinity if there is none."""
         repeats = self._repeats
         while repeats and repeats[0][0] != repeats[0][2].repeat_at:
             heapq.heappop(repeats)

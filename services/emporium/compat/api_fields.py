@@ -1,4 +1,7 @@
-"""Released field checks and schema helpers of the frontend, over `frontend.api.fields`."""
+"""The frontend's field validators and schema helpers from earlier releases.
+
+The validators delegate to `frontend.api._bodies.fields`.
+"""
 
 from __future__ import annotations
 
@@ -9,22 +12,22 @@ from emporium.frontend.api._bodies import fields
 
 
 def topic(value: object) -> str:
-    """A topic's name. Raises BadRequest."""
+    """Validate a topic name. Raises BadRequest."""
     return fields.TOPIC.parse(value)
 
 
 def read_level(value: object) -> str:
-    """A read level; None means linearizable. Raises BadRequest."""
+    """Validate a read level; None means linearizable. Raises BadRequest."""
     return LINEARIZABLE if value is None else fields.READ.parse(value)
 
 
 def limit(text: str) -> int:
-    """The maximum number of items in a page. Raises BadRequest."""
+    """Parse the maximum number of items in a page. Raises BadRequest."""
     return fields.ITEM_LIMIT.parse(text)
 
 
 def order_number(text: str) -> int:
-    """An order's number. Raises BadRequest."""
+    """Parse an order number. Raises BadRequest."""
     return fields.ORDER_NUMBER.parse(text)
 
 

@@ -1,4 +1,4 @@
-"""Released constants of `bench.failover`, whose polling the fault runner took over."""
+"""Constants that `bench.failover` exported before its polling moved into the fault runner."""
 
 __all__ = ["CHECK_S", "STATUS_S"]
 

@@ -1,7 +1,8 @@
 """An import hook that serves the module paths in `aliases.py` and the names in `renames.py`.
 
-An alias is the same module object as its target, so classes, exceptions and module state are
-shared. Targets are imported on demand, because each image contains only some of the packages.
+A "released" path or name is one that an earlier release exposed. An alias is the same module object
+as its target, so classes, exceptions and module state are shared. Targets are imported on demand,
+because each image contains only some of the packages.
 """
 
 from __future__ import annotations
@@ -135,6 +136,6 @@ class _MovedNames:
 
 
 def install() -> None:
-    """Put the hook first, ahead of directories that an earlier checkout left behind."""
+    """Install the hook first, so that it wins over stale directories of an earlier checkout."""
     if AliasFinder not in sys.meta_path:
         sys.meta_path.insert(0, AliasFinder)

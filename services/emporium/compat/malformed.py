@@ -29,7 +29,8 @@ class Sink(Protocol):
 
 
 def parse_head(cfg: Any, client: Any, head: bytes) -> Head:
-    """Parse a whole head. Raises RequestRefused, also for bytes after it."""
+    """Parse a complete request line and headers. Raises RequestRefused if they are malformed or
+    followed by extra bytes."""
     unreader = IterUnreader([head])
     try:
         request: Head = Request(cfg, unreader, client)
@@ -51,7 +52,7 @@ def write_problem(
     retry_after_ms: float = RETRY_AFTER_MS,
     form: Form | None = None,
 ) -> None:
-    """Send a problem document, or what `form` makes of it. A closed connection is ignored."""
+    """Send a problem document, converted by `form` if given. Socket errors are ignored."""
     parts = problem_parts(
         status, detail, definite=definite, retry_after_ms=retry_after_ms, form=form
     )

@@ -1,4 +1,4 @@
-"""The released `emporium.bench.many_clients`: the fast load generator in its `overload` mode."""
+"""Keeps `emporium.bench.many_clients` working: runs the load generator in `overload` mode."""
 
 from __future__ import annotations
 

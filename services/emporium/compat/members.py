@@ -1,4 +1,4 @@
-"""Adds released member names and keyword arguments to current classes and functions."""
+"""Adds the member names and keyword arguments of earlier releases to the current code."""
 
 from __future__ import annotations
 
@@ -78,7 +78,7 @@ def _accepting(function: Callable[..., Any], renames: Mapping[str, str]) -> Call
 
 
 def with_default_edition(build: Callable[..., Any]) -> Callable[..., Any]:
-    """A role's `build` that finds the edition in the settings if it gets no other argument."""
+    """Wrap a role's `build` so that a call with only the settings looks up the edition in them."""
 
     @functools.wraps(build)
     def build_role(settings: object, *arguments: Any, **keywords: Any) -> Any:

@@ -19,13 +19,14 @@ _UNUSUAL: Final = ("HTTP_CONTENT_ENCODING", "HTTP_TRANSFER_ENCODING")
 
 
 class PlainPurchases:
-    """A `ReadyAnswers`."""
+    """A `ReadyAnswers` callback that serves plain purchases without going through Flask."""
 
     def __init__(self, dependencies: FrontendDependencies) -> None:
         self._dependencies = dependencies
 
     def __call__(self, environ: WSGIEnvironment) -> ReadyAnswer | None:
-        """Place the order. Raises as the route does."""
+        """Place the order, or return None to leave the request to Flask. Raises the same errors as
+        the route."""
         limits = self._dependencies.limits
         if (
             (environ["REQUEST_METHOD"], environ["PATH_INFO"]) != ("POST", ROUTE)

@@ -1,4 +1,4 @@
-"""A constant of the released `emporium.local.ports`."""
+"""A constant that `emporium.local.ports` exported in earlier releases."""
 
 __all__ = ["LISTENING"]
 

@@ -1,4 +1,4 @@
-"""Released Markdown helpers and constants. Reports use `lab.report.writer` instead."""
+"""Report helpers and constants of earlier releases. Current reports use `lab.report.writer`."""
 
 from __future__ import annotations
 

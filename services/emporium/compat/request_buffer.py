@@ -1,12 +1,12 @@
 """Request buffering of the deprecated threaded worker.
 
-Only one parser reads heads: gunicorn's, which gets a head as soon as it is complete, and nothing
-else. This module reads the body's length from the parsed head, and accepts only the plain forms:
-one `Content-Length` of digits, a lone `chunked`, or no body. Any other form, and a request that is
-too long, is refused at once without reading on, because the beginning of the next request isn't
-known.
+Only gunicorn's parser interprets the request line and headers (`Head`). It receives them as soon as
+they are complete, without any later bytes. This module takes the body length from the parsed
+headers, and accepts only unambiguous framing: one numeric `Content-Length`, a lone `chunked`, or no
+body. Any other framing, or an oversized request, is rejected at once without further reading,
+because the start of the next request is then unknown.
 
-Each byte is read a bounded number of times, however the network cuts the request into pieces.
+Each byte is scanned a bounded number of times, however the network fragments the request.
 """
 
 from __future__ import annotations
@@ -44,13 +44,13 @@ _NO_TRAILERS: Final = frozenset(
 class BufferState(Enum):
     """How much of a request has arrived."""
 
-    PART = "part"  # more has to come
-    ASKS = "asks"  # the head is there, and the client waits for 100 Continue
+    PART = "part"  # the request is incomplete
+    ASKS = "asks"  # the headers are complete, and the client waits for 100 Continue
     WHOLE = "whole"
 
 
 class Head(Protocol):
-    """The used part of a parsed head: names in capitals, values without blanks around."""
+    """A parsed request line and headers. Header names are uppercase, and values are stripped."""
 
     method: str
     uri: str
@@ -59,34 +59,33 @@ class Head(Protocol):
     headers: list[tuple[str, str]]
 
     def should_close(self) -> bool:
-        """Whether the client expects the connection to end after the answer."""
+        """Whether the client expects the connection to end after the response."""
 
 
 Parse = Callable[[bytes], Head]
-"""Parses a whole head, with its empty line. Raises RequestRefused."""
+"""Parses a request line and headers, including the final empty line. Raises RequestRefused."""
 
 
 class RequestBuffer:
-    """The requests of one connection, one after the other. Add bytes with `data +=`, then call
-    `look`."""
+    """Buffers a connection's requests one at a time. Append bytes to `data`, then call `look`."""
 
     def __init__(self, parse: Parse, longest_body: int) -> None:
-        """`parse` reads a head; a body has at most `longest_body` bytes, except on the routes of
-        `batch_bodies`."""
+        """`parse` parses the headers. `longest_body` is the body limit in bytes, except on the
+        routes in `batch_bodies.ROUTES`."""
         self.data = bytearray()
         self.head: Head | None = None
         self.body = bytearray()
         self._parse = parse
         self._longest = self._usual_limit = longest_body
-        self._borrowed = 0  # bytes of the process's budget
+        self._borrowed = 0  # bytes reserved from the process-wide buffer budget
         self._begin()
 
     def _begin(self) -> None:
         self._line = 0  # where the current line begins
-        self._seen = 0  # no line ends before it
-        self._lines = 0  # whole lines of the head
-        self._length: int | None = None  # of the body; None: in chunks
-        self._wanted = 0  # bytes that are needed before the next look
+        self._seen = 0  # offset at which the search for a line ending resumes
+        self._lines = 0  # complete lines so far, including the request line
+        self._length: int | None = None  # body length; None for chunked encoding
+        self._wanted = 0  # bytes needed to complete the current chunk
         self._raw = 0  # bytes of chunks and their framing
         self._trailers = False
 
@@ -97,7 +96,7 @@ class RequestBuffer:
 
     @property
     def path(self) -> str:
-        """The path of the request, also of one that is refused; empty where none can be read."""
+        """The request's path, even if the request is rejected. Empty if it cannot be read."""
         if self.head is not None:
             return self.head.path
         target = bytes(self.data[:REQUEST_LINE_BYTES]).split(maxsplit=2)[1:2]
@@ -124,7 +123,7 @@ class RequestBuffer:
         self._borrowed = size
 
     def look(self) -> BufferState:
-        """How much of the request has arrived. Raises RequestRefused."""
+        """Parse the buffered bytes, and return the request's state. Raises RequestRefused."""
         if self.head is None and not self._read_head():
             return BufferState.PART
         whole = self._read_chunks() if self._length is None else self._read_counted(self._length)
@@ -136,7 +135,7 @@ class RequestBuffer:
             return BufferState.WHOLE
         return BufferState.ASKS if self._expects() else BufferState.PART
 
-    # --- the head ---
+    # --- the request line and headers ---
 
     def _read_head(self) -> bool:
         data = self.data
@@ -253,7 +252,7 @@ def _values(head: Head, name: str) -> list[str]:
 
 
 def _length_of(head: Head, longest_body: int) -> int | None:
-    """The length of the body, None when it comes in chunks. Raises RequestRefused."""
+    """The body length, or None for chunked encoding. Raises RequestRefused."""
     lengths, codings = _values(head, "CONTENT-LENGTH"), _values(head, "TRANSFER-ENCODING")
     if codings:
         if lengths or len(codings) > 1 or codings[0].lower() != "chunked":

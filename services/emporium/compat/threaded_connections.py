@@ -1,10 +1,9 @@
-"""A client's connection in the deprecated threaded worker, written to without waiting.
+"""Client connections of the deprecated threaded worker, with non-blocking writes.
 
-A thread that waits until a client takes its answer is a thread that an unknown client can hold. So
-the bytes that a client doesn't take at once are kept here, and the worker's polling thread sends
-them when the client is ready; meanwhile no further request of this client begins. A client that
-doesn't take its answer in time loses its connection, and so does one whose bytes would take too
-much memory in all.
+If a thread blocked until a client had read its response, any client could tie up threads. Unsent
+bytes are therefore buffered here, and the worker's polling thread sends them when the socket is
+writable. The connection's next request does not start until then. A connection is closed if its
+client reads too slowly, or if its unsent bytes would exceed the limit shared by all connections.
 """
 
 from __future__ import annotations
@@ -24,18 +23,19 @@ from emporium.ops.clock import SYSTEM
 
 READ_BYTES: Final = 16 * 1024
 SEND_BUFFER_BYTES: Final = 128 * 1024
-"""Of the system, per connection: the default grows to megabytes for a client that doesn't read."""
+"""The kernel send buffer per connection. By default, it grows to megabytes for a stalled client."""
 VIEWER_BUFFER_BYTES: Final = 32 * 1024
-"""Of the system, for a viewer: a slow one gets the newest state rather than old ones from here."""
+"""The kernel send buffer of an event stream. It is small, so that a slow viewer receives the latest
+state instead of a backlog of old states."""
 UNSENT_BYTES: Final = 64 * 1024 * 1024
-"""Of all connections together."""
+"""The limit on buffered response bytes across all connections."""
 
 
 class ClientSocket:
-    """The socket as gunicorn writes to it. One thread at a time has it."""
+    """The non-blocking socket that gunicorn writes to. Only one thread uses it at a time."""
 
     taking_ms: ClassVar[float] = 15_000.0
-    """How long a client may take for an answer, or fall behind a stream of events."""
+    """How long a client may take to read a response, or may lag behind an event stream."""
     _all: ClassVar[int] = 0
     _lock: ClassVar[threading.Lock] = threading.Lock()
 
@@ -46,15 +46,15 @@ class ClientSocket:
         self._sock = sock
         self.buffer(SEND_BUFFER_BYTES)
         self._unsent: deque[memoryview] = deque()
-        self._head: bytes | None = None  # of an answer whose body is still to come
+        self._head: bytes | None = None  # response headers, held back until the body is written
 
     @property
     def behind(self) -> bool:
-        """Whether bytes wait for the client."""
+        """Whether there are buffered bytes that have not been sent yet."""
         return bool(self._unsent)
 
     def buffer(self, size: int) -> None:
-        """Set how many bytes the system keeps for the client."""
+        """Set the size of the kernel send buffer, in bytes."""
         with contextlib.suppress(OSError):
             self._sock.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, size)
 
@@ -67,12 +67,12 @@ class ClientSocket:
         return self._sock.recv(most)
 
     def begin_answer(self) -> None:
-        """Keep what is sent next: gunicorn sends head and body one after the other, and a client
-        that gets both at once wakes up once."""
+        """Hold back the next write, which contains the headers. gunicorn writes headers and body
+        separately, and sending them together wakes the client only once."""
         self._head = b""
 
     def end_answer(self) -> bool:
-        """Send a head that no body has followed. False when the client can't get it."""
+        """Send the held-back headers of a response without a body. Returns False if that fails."""
         head, self._head = self._head, None
         try:
             if head:
@@ -82,7 +82,8 @@ class ClientSocket:
         return True
 
     def sendall(self, data: bytes) -> None:
-        """Send the data, or keep it. Raises OSError when the client is gone or takes nothing."""
+        """Send the data, and buffer any remainder. Raises OSError if the client has disconnected or
+        reads too slowly, or if the buffer limit is reached."""
         if self._head == b"":
             self._head = data
             return
@@ -101,7 +102,7 @@ class ClientSocket:
         self._unsent.append(rest)
 
     def flush(self) -> None:
-        """Send as much of the kept bytes as the system takes. Raises OSError."""
+        """Send as many buffered bytes as the kernel accepts. Raises OSError."""
         while self._unsent:
             data = self._unsent[0]
             sent = self._send(data)
@@ -133,10 +134,10 @@ class ClientSocket:
         self._sock.shutdown(how)
 
     def settimeout(self, _seconds: float | None) -> None:
-        """Do nothing: this socket never waits."""
+        """Do nothing: this socket never blocks."""
 
     def close(self) -> None:
-        """Close the socket; the kept bytes are lost."""
+        """Close the socket, and discard the unsent bytes."""
         self._count(-sum(map(len, self._unsent)))
         self._unsent.clear()
         with contextlib.suppress(OSError):
@@ -144,9 +145,9 @@ class ClientSocket:
 
 
 class Connection:
-    """One client's connection. It is in one state at a time: receiving a request, queued for a
-    permit, in a thread, sending an answer, a viewer of events, kept alive, or closing. `until` is
-    when that state is given up (ms; the worker's clock)."""
+    """A client connection. It is in one state at a time: receiving a request, queued for a
+    concurrency permit, being handled in a thread, sending a response, streaming events to a viewer,
+    kept alive, or closing. `until` is the deadline of that state, in ms on the worker's clock."""
 
     def __init__(
         self, sock: socket.socket, client: Any, server: Any, parse: Parse, longest_body: int
@@ -158,13 +159,13 @@ class Connection:
         self.buffered = RequestBuffer(parse, longest_body)
         self.until = 0.0
         self.told = False  # 100 Continue was sent
-        self.keep = False  # once its answer is taken
+        self.keep = False  # whether to keep the connection alive after the response
         self.polled: tuple[int, Callable[[Connection], None]] | None = None  # events, callback
-        self.handed_over = 0.0  # ms
+        self.handed_over = 0.0  # when the request was submitted to the thread pool (ms)
         self.request: QueuedRequest | None = None
-        self.drained = 0  # bytes read and ignored, of a viewer or while closing
+        self.drained = 0  # input bytes discarded while streaming events or closing
         self.viewer: Viewer | None = None
-        self._chunked = False  # the viewer's answer
+        self._chunked = False  # whether the event stream uses chunked encoding
 
     @property
     def request_line(self) -> str:
@@ -173,13 +174,13 @@ class Connection:
         return f"{head.method} {head.uri}" if head is not None else ""
 
     def follow(self, viewer: Viewer, *, chunked: bool) -> None:
-        """Continue the answer with the viewer's events."""
+        """Turn the response into an event stream for `viewer`."""
         self.viewer, self._chunked = viewer, chunked
         self.sock.buffer(VIEWER_BUFFER_BYTES)
 
     def show(self, viewer: Viewer) -> bool:
-        """Send the viewer the new events, if it has taken all before; return whether that was the
-        end. Raises OSError."""
+        """Send the viewer's new events, unless earlier events are still unsent. Returns whether the
+        stream has ended. Raises OSError."""
         self.sock.flush()
         if self.sock.behind:
             return False
@@ -198,7 +199,7 @@ class Connection:
         self.sock.close()
 
     def end_viewer(self) -> None:
-        """End the events: the viewer's place is free."""
+        """End the event stream, and release the viewer's slot."""
         if self.viewer is not None:
             self.viewer.leave()
             self.viewer = None

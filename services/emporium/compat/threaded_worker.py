@@ -1,16 +1,16 @@
 """The threaded gunicorn worker of release b93e8d8. Deprecated: roles use `AsgiWorker`.
 
-gunicorn closes its listener first when it stops; a replica has to transfer its leadership while it
-still answers, and a frontend stays open for a drain period, unready and answering, until the load
-balancer knows (PROTOCOL 5.3). So SIGTERM here first shuts down gracefully in a thread, then starts
-gunicorn's own stop.
+gunicorn closes its listener first when it stops. But a replica must keep serving while it transfers
+its leadership, and a frontend must keep serving, while reporting that it is not ready, until the
+load balancer has noticed (PROTOCOL 5.3). SIGTERM therefore first runs the graceful shutdown in a
+thread, and then starts gunicorn's own shutdown.
 
-The worker also keeps clients from holding threads. gunicorn takes a thread for a connection and
-waits in it for the request, for the client to take the answer, and for the client's end. Here the
-worker's one polling thread does all of that without waiting: it buffers a request, gives it to a
-thread when it is complete, and sends the part of the answer that the client didn't take at once;
-only then does the next request of the same connection begin. It also writes the answers to viewers
-of events (`feeds.py`). Connections that take too long are closed.
+The worker also keeps slow clients from tying up threads. gunicorn blocks a thread while a client
+sends its request, reads the response and closes the connection. Here, one polling thread does all
+of that without blocking. It buffers a request, submits it to the thread pool once it is complete,
+and sends any part of the response that could not be sent at once. Only then does the connection's
+next request start. The polling thread also writes the event streams (`http/_web/feeds.py`), whose
+clients are called viewers. Connections that exceed their deadlines are closed.
 """
 
 from __future__ import annotations
@@ -48,16 +48,17 @@ from emporium.ops.telemetry.request_load import REQUEST_LOAD
 ARRIVAL_MS = 10_000.0
 """How long a request may take to arrive, from the connection or its first byte."""
 STOPPING_MS = 2_000.0
-"""How long a worker that stops waits for requests that its clients may be sending already."""
+"""How long a stopping worker waits for requests that may already be in transit."""
 CLOSING_MS = 2_000.0
-"""How long a closing connection is still read, so that its client gets the last answer."""
+"""How long a closing connection is still read, so that its client gets the last response."""
 CLOSING_BYTES = 32 * 1024 * 1024
-"""Many clients send all of an oversized batch before they read the 413."""
+"""How much input a closing connection reads and discards. Many clients send all of an oversized
+batch before they read the 413."""
 LOOK_MS = 250.0
-"""Between two checks for connections that take too long."""
+"""The interval between checks for timed-out connections."""
 LONGEST_POLL_S = 0.25
 MOST_KNOWN = 256
-"""Request lines that are known to need a permit."""
+"""How many request lines the worker remembers as needing a concurrency permit."""
 _CONTINUE = b"HTTP/1.1 100 Continue\r\n\r\n"
 DRAIN_MS = 3_000.0
 """How long a frontend stays open after SIGTERM (PROTOCOL 5.3)."""
@@ -71,27 +72,28 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
     drain_ms: ClassVar[float] = 0.0
 
     def __init__(self, *arguments: Any, **named: Any) -> None:
-        """Made by the master, before the fork."""
+        """Runs in the gunicorn master, before the fork."""
         super().__init__(*arguments, **named)
         self._shutdown_thread: threading.Thread | None = None
         self._longest_body = 0
         self._patience_ms = 0.0
-        # Connections by state, each with an `until`, in the order in which they entered it.
+        # Connections by state, in the order in which they entered it. `until` is their deadline.
         self._coming: dict[Connection, None] = {}  # receiving a request
-        self._going: dict[Connection, None] = {}  # sending an answer, or closing
-        self._queued: dict[Connection, None] = {}  # a whole request waits for a permit
-        self._viewers: dict[Connection, None] = {}  # viewers of events; no `until`
-        self._lines: dict[str, Line] = {}  # where requests waited, by their request line
-        self._resting_until = 0.0  # no connection is accepted before (ms)
+        self._going: dict[Connection, None] = {}  # sending a response, or closing
+        self._queued: dict[Connection, None] = {}  # a complete request waits for a permit
+        self._viewers: dict[Connection, None] = {}  # streaming events; no deadline
+        self._lines: dict[str, Line] = {}  # by request line: the queue in which it last waited
+        self._resting_until = 0.0  # accepting is suspended until this time (ms)
         self._looked = 0.0
         self._stop_by = 0.0
 
     def init_process(self) -> None:
-        """In the new process: die with the master, then load the role and serve."""
+        """In the forked worker: arrange to exit with the master, then load the role and serve."""
         die_with_parent()
         self._longest_body = self.app.found.max_body_bytes
         self._patience_ms = self.app.found.patience_ms
-        # As plain attributes: each request reads twenty settings, and gunicorn searches for each.
+        # Cache the settings as plain attributes: each request reads twenty of them, and gunicorn
+        # would look each one up.
         self.cfg.__dict__.update((name, each.get()) for name, each in self.cfg.settings.items())
         super().init_process()
 
@@ -110,7 +112,7 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
             PROCESS.stop()
 
     def get_thread_pool(self) -> Any:
-        """Start the threads that answer requests."""
+        """Start the threads that handle requests."""
         try:
             return RequestThreads(self.cfg.threads, self._work)
         except RuntimeError as error:
@@ -119,14 +121,14 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
     # --- the graceful shutdown ---
 
     def handle_exit(self, sig: int, frame: Any) -> None:
-        """SIGTERM: shut down gracefully while still answering; gunicorn's stop follows."""
+        """On SIGTERM, run the graceful shutdown while still serving, then let gunicorn stop."""
         if self._shutdown_thread is None:
             self._shutdown_thread = threading.Thread(
                 target=self._leave, args=(sig, frame), name="leave", daemon=True
             )
             try:
                 self._shutdown_thread.start()
-            except RuntimeError:  # the system has no thread: only gunicorn's own stop
+            except RuntimeError:  # no thread can be started, so skip the graceful shutdown
                 super().handle_exit(sig, frame)
 
     def _leave(self, sig: int, frame: Any) -> None:
@@ -155,9 +157,9 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
         self._safely(self._receive, conn)
 
     def _make_room(self) -> bool:
-        """End the connection that is least likely in use: the one that has been receiving a request
-        for the longest; else one that is closing; else the one that hasn't taken its answer for the
-        longest. False when all are in use."""
+        """Close the connection that is least likely to be in use. The first choice is the oldest
+        connection that waits for a request, then a closing connection, then the connection with the
+        oldest unread response. Returns False if all are in use."""
         closing = (conn for conn in self._going if not conn.sock.behind)
         conn = next(itertools.chain(self._coming, closing, self._going), None)
         if conn is not None:
@@ -165,23 +167,23 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
         return conn is not None
 
     def _rest(self, error: OSError) -> None:
-        """The system has no descriptor or no memory for a connection: accept none for a moment."""
+        """Briefly stop accepting connections, because descriptors or memory have run out."""
         _log.warning("temporarily unable to accept connections", extra=logs.fields(error=error))
         self._resting_until = SYSTEM.now_ms() + descriptors.REST_MS
         self.set_accept_enabled(False)
 
     def set_accept_enabled(self, enabled: bool) -> None:  # noqa: FBT001 (the base's)
-        """gunicorn calls this in each iteration of the loop."""
+        """Keep accepting disabled until `_resting_until`. gunicorn calls this in each iteration."""
         super().set_accept_enabled(enabled and SYSTEM.now_ms() >= self._resting_until)
 
     def wait_for_and_dispatch_events(self, timeout: float) -> None:
-        """One iteration of the loop. An error ends neither the loop nor the process; the remaining
-        events are found again at once."""
+        """Run one iteration of the loop. An error is only logged, and the next poll returns the
+        unhandled events again."""
         try:
             super().wait_for_and_dispatch_events(min(timeout, LONGEST_POLL_S))
         except Exception:  # noqa: BLE001 (logged)
             _log.exception("an iteration of the loop failed")
-        if self.alive and self.nr_conns >= self.worker_connections:  # nobody else is accepted
+        if self.alive and self.nr_conns >= self.worker_connections:  # no free connection slot
             self._make_room()
 
     def _await(self, conn: Connection, within_ms: float) -> None:
@@ -207,7 +209,7 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
         self._dispatch(conn)
 
     def _dispatch(self, conn: Connection) -> None:
-        """Give a complete request to a thread; refuse one that can't become valid."""
+        """Submit or queue a complete request, reject an invalid request, or wait for more bytes."""
         try:
             state = conn.buffered.look()
         except RequestRefused as refused:
@@ -234,8 +236,9 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
     # --- overload ---
 
     def _joins(self, conn: Connection, request: QueuedRequest) -> bool:
-        """Whether the request joins others that wait for a permit, or is refused because there are
-        too many. No thread begins it for that: one like it has waited before."""
+        """Try to queue the request without using a thread, which is possible if the same request
+        line has had to wait for a permit before. Returns True if the request was queued, or was
+        rejected because the queue is full."""
         line = self._lines.get(conn.request_line)
         reason = None if line is None else line.join(request)
         if reason is None:
@@ -247,7 +250,7 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
         return True
 
     def _queue(self, conn: Connection, request: QueuedRequest) -> None:
-        """The request waits for a permit."""
+        """Park the connection until its request gets a permit, and remember which queue it uses."""
         if request.line is not None:
             if len(self._lines) >= MOST_KNOWN:
                 self._lines.clear()
@@ -256,35 +259,35 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
         self._queued[conn] = None
 
     def _refuse(self, conn: Connection, reason: str) -> None:
-        """Answer a request that has done nothing that there is too much to do. The connection
-        stays: to make a new one would cost more than the answer."""
+        """Reject a request with 503 before it has had any effect. The connection stays open,
+        because a reconnect would cost more than the response."""
         REQUEST_LOAD.refuse(reason)
         close = conn.buffered.head is None or conn.buffered.head.should_close()
-        line = self._lines.get(conn.request_line)  # a retry before its end would be refused, too
+        line = self._lines.get(conn.request_line)  # a retry is futile until this queue has drained
         how = {"close": close, "retry_after_ms": line.wait_ms if line is not None else 0.0}
         status = HTTPStatus.SERVICE_UNAVAILABLE
         self._write_problem(conn, status, "the request queue is full", **how)
         conn.buffered.next()
         self._answered(conn, keep=not close)
 
-    # --- answering ---
+    # --- handling requests ---
 
     def _submit(self, conn: Connection) -> None:
-        """A thread of the pool answers the request."""
+        """Submit the request to the thread pool."""
         conn.handed_over = SYSTEM.now_ms()
         REQUEST_LOAD.handed_over()
         self.tpool.submit(conn)
 
     def _work(self, conn: Connection) -> None:
-        """Answer one request, in a thread of the pool; the polling thread continues."""
+        """Handle one request in a pool thread, then return the connection to the polling thread."""
         conn.sock.begin_answer()
         keep = self.handle(conn)
         keep = keep if conn.sock.end_answer() else False
         self.method_queue.defer(self._safely, partial(self._finish, keep), conn)
 
     def handle(self, conn: Any) -> Any:
-        """One request, in a thread of the pool: whether the connection may be kept; None when the
-        request waits for a permit."""
+        """Run the application in a pool thread. Returns whether to keep the connection alive, or
+        None if the request has to wait for a permit."""
         REQUEST_LOAD.begun()
         if SYSTEM.now_ms() - conn.handed_over > self._patience_ms:
             REQUEST_LOAD.refuse("no-thread")
@@ -294,7 +297,7 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
             return False
         request = conn.buffered.head
         request.body = io.BytesIO(conn.buffered.body)
-        request._expected_100_continue = False  # noqa: SLF001 - the client was told, if it asked
+        request._expected_100_continue = False  # noqa: SLF001 - 100 Continue was already handled
         try:
             with serving(conn.request):
                 return bool(self.handle_request(request, conn))
@@ -313,14 +316,14 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
             return False
 
     def _write_problem(self, conn: Connection, status: HTTPStatus, detail: str, **how: Any) -> None:
-        """Send an error, in the app's form where it has one."""
+        """Send an error response, in the application's own error format if it has one."""
         form = getattr(self.wsgi, "extensions", {}).get(ERROR_FORM)
         if form is not None:
             how["form"] = partial(form, conn.buffered.path)
         write_problem(conn.sock, status, detail, **how)
 
     def _finish(self, keep: bool | None, conn: Connection) -> None:  # noqa: FBT001 (a result)
-        """A thread has answered the request, or has left it until it has a permit."""
+        """Continue after a pool thread has handled the request, or has queued it for a permit."""
         request = conn.request
         if request is None:
             return
@@ -339,8 +342,8 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
             self._submit(conn)
 
     def _resume(self, conn: Connection, request: QueuedRequest) -> None:
-        """A queued request has its permit. If its thread isn't back yet, `_finish`
-        continues."""
+        """Resubmit a queued request that has received its permit. If its pool thread has not
+        returned yet, `_finish` does that instead."""
         if conn in self._queued and conn.request is request:
             self._forget(conn)
             self._submit(conn)
@@ -348,7 +351,7 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
     # --- sending ---
 
     def _answered(self, conn: Connection, *, keep: bool) -> None:
-        """Send the answer. The next request begins when the client has taken it."""
+        """Send the rest of the response. The next request starts only once all of it is sent."""
         conn.keep = keep
         self._forget(conn)
         self._write_on(conn)
@@ -375,8 +378,8 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
             self._poll(conn, selectors.EVENT_READ, self._receive)
 
     def _close_gently(self, conn: Connection) -> None:
-        """End the sending side, and read for a while: after an immediate close with unread bytes,
-        the system would discard the answer (RFC 9112, 9.6)."""
+        """Shut down the sending side, and read for a while: after an immediate close with unread
+        bytes, the kernel would discard the response (RFC 9112, 9.6)."""
         try:
             conn.sock.shutdown(socket.SHUT_WR)
         except OSError:
@@ -400,7 +403,7 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
     # --- viewers ---
 
     def _news(self) -> None:
-        """There are new events; called in any thread."""
+        """Schedule the delivery of new events. Any thread may call this."""
         if self.alive:
             self.method_queue.defer(self._show_all)
 
@@ -444,8 +447,8 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
             self._safely(conn.polled[1], conn)
 
     def _safely(self, what: Callable[[Connection], None], conn: Connection) -> None:
-        """A connection that can't be handled (no memory, no thread) is ended: its socket would
-        wake the loop again and again."""
+        """Call `what`, and close the connection if that fails, for example for lack of memory or
+        threads. Otherwise its socket would keep waking the loop."""
         try:
             what(conn)
         except Exception:  # noqa: BLE001 (logged)
@@ -462,14 +465,13 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
                 self.poller.unregister(conn.sock)
 
     def _drop(self, conn: Connection) -> None:
-        """End the connection."""
         self._forget(conn)
         self.nr_conns -= 1
         conn.close()
 
     def murder_keepalived(self, force: bool = False) -> None:  # noqa: FBT001, FBT002 (the base's)
-        """gunicorn calls this in each iteration: now and then, end the connections that take too
-        long."""
+        """Close timed-out connections. gunicorn calls this in each iteration, but the check runs
+        only every `LOOK_MS`."""
         now = SYSTEM.now_ms()
         if now - self._looked < LOOK_MS and not force:
             return
@@ -500,6 +502,6 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
 
 
 class FrontendWorker(EmporiumWorker):
-    """A frontend stays open for a while after SIGTERM."""
+    """The frontend's worker, which keeps serving for `DRAIN_MS` after SIGTERM."""
 
     drain_ms = DRAIN_MS
