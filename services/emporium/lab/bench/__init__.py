@@ -1,1 +1,1 @@
-"""Measurements: throughput, latency per tier and fail-over times, each beside a bare endpoint."""
+"""Benchmarks of throughput, latency, failover and scale, and their baseline systems."""

@@ -31,14 +31,15 @@ from emporium.local.errors import LocalError
 from emporium.local.readiness import status_of
 
 FULL, QUICK = (64, (100_000, 1_000_000)), (2, (10_000,))
-"""The pairs of rounds, and the orders of the stores that are restored."""
+"""The number of round pairs (archiver off and on), and the order counts of the restored stores."""
 CLIENTS, SECONDS = 256, 3
 POLL_S, TIMEOUT_S = 0.2, 600.0
 EMPORIUM: Final = (sys.executable, "-m", "emporium")
 
 
 def measure(progress: Progress, *, quick: bool, target: str = "") -> Iterator[ScaleFigure]:
-    """Writes below `target`, or else to a temporary directory. Raises LocalError."""
+    """Run the benchmark, archiving under `target` or in a temporary directory.
+    Raises LocalError."""
     wrk.require()
     pairs, sizes = QUICK if quick else FULL
     with tempfile.TemporaryDirectory(prefix="emporium-") as scratch:
@@ -85,7 +86,7 @@ def _leader(cluster: LocalCluster) -> dict[str, Any]:
 
 
 def _catch_up(cluster: LocalCluster, archiver: psutil.Popen, *, verified: bool = False) -> float:
-    """Returns the archiver's highest memory meanwhile, in MiB."""
+    """Wait until the archive is current, or `verified`. Returns the archiver's peak RSS in MiB."""
     sizes = []
 
     def done() -> bool:
@@ -100,7 +101,8 @@ def _catch_up(cluster: LocalCluster, archiver: psutil.Popen, *, verified: bool =
 
 
 def _cost(url: str, pairs: int, progress: Progress) -> Iterator[ScaleFigure]:
-    """The archiver is suspended in one round of each pair, and catches up between rounds."""
+    """Measure throughput with and without archiving. The archiver is suspended in one round of each
+    pair, and catches up between rounds."""
     progress("Archive: starting a store")
     rates: dict[bool, list[float]] = {False: [], True: []}
     lag_s = cpu_ms = 0.0

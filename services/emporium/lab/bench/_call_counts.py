@@ -1,4 +1,4 @@
-"""Python calls per order, by role and function. They show changes that are too small to time."""
+"""Counts Python calls per order by role and function, to show changes too small to time."""
 
 from __future__ import annotations
 
@@ -37,12 +37,12 @@ WORKING_TREE: Final = "working tree"
 WARM_S: Final = 2
 SHOWN: Final = 25
 Calls = dict[tuple[str, str], float]
-"""By role and function."""
+"""Calls per operation, by (role, function)."""
 
 
 @dataclass(frozen=True, slots=True)
 class Load:
-    """What a store does while it is profiled. Without clients, it is idle."""
+    """The load on a store while it is profiled. With no clients, the store is idle."""
 
     workload: wrk_workloads.Workload
     clients: int
@@ -61,7 +61,7 @@ class Load:
         self.run(cluster, seconds)
 
     def run(self, cluster: LocalCluster, seconds: int) -> wrk.WrkResult:
-        """For an idle store, a second counts as an operation. Raises LocalError."""
+        """Apply the load. For an idle store, a second counts as an operation. Raises LocalError."""
         if not self.clients:
             time.sleep(seconds)
             return wrk.WrkResult(seconds, seconds, 0, 0)
@@ -130,7 +130,7 @@ def _source(version: str, directory: Path) -> Path:
 
 @contextmanager
 def _store(source: Path, directory: Path, cache_mode: str) -> Iterator[LocalCluster]:
-    """Run a version's own `emporium up`, which knows the settings of its processes."""
+    """Start a store with the version's own `emporium up`, which knows that version's settings."""
     plan = temporary_plan({"frontend": 1, "catalog": 3, "order": 3}, cache_mode=cache_mode)
     config = "".join(f"{each.role},{each.address}\n" for each in plan.endpoints)
     (directory / "config").write_text(config, "utf-8")

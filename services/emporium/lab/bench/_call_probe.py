@@ -1,7 +1,7 @@
 """Counts the Python calls of a process.
 
-A copy named `sitecustomize` runs in every process of a store. That store may be of any commit, so
-this module imports nothing from the package.
+A copy of this file named `sitecustomize` runs in every process of a store. That store may run any
+commit, so this module imports nothing from the package.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from types import CodeType, FrameType
 from typing import Final
 
 REPORT: Final = signal.SIGPROF
-"""Makes a process write its counts so far to PID.json, beside the copy."""
+"""The signal that makes a process write its counts to PID.json, next to `sitecustomize.py`."""
 
 _counts: defaultdict[tuple[str, str], int] = defaultdict(int)
 

@@ -29,7 +29,7 @@ def require_load() -> None:
 
 
 def measure(progress: Progress, *, quick: bool) -> Iterator[ScaleFigure]:
-    """Raises LocalError."""
+    """Measure plain purchases and holds at each connection count. Raises LocalError."""
     require_load()
     rounds = 1 if quick else ROUNDS
     progress("Connections: plain purchases")
@@ -44,7 +44,7 @@ def _measure(
 ) -> Iterator[ScaleFigure]:
     runs: dict[int, list[wrk.WrkResult]] = {count: [] for count in counts}
     peak, elections = 0.0, 0
-    for _ in range(rounds):  # one store would reach the limit of open holds
+    for _ in range(rounds):  # a store reused across rounds would reach the limit of open holds
         with systems_under_test.store(3, "server", items=wrk_workloads.ITEMS_FILE) as cluster:
             wait_for_failback(cluster)
             address, epochs = systems_under_test.frontends_of(cluster)[0], epoch_sum(cluster)

@@ -1,4 +1,4 @@
-"""Compares HTTPS with plain HTTP on one frontend, and measures its memory at the HTTPS limit."""
+"""Compares HTTPS with HTTP on one frontend, and measures its memory at the connection limit."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ from emporium.ops.descriptors import MOST_PUBLIC
 from emporium.ops.telemetry.scrape import read_metrics
 
 CLIENTS, ROUNDS, SECONDS, LIMIT_SECONDS = 64, 8, 4, 30
-OFFSET: Final = 50  # within the store's block of ports
+OFFSET: Final = 50  # keeps the HTTPS ports within the store's block of ports
 _REQUEST: Final = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=a"
 
 
 def measure(progress: Progress, *, quick: bool) -> Iterator[ScaleFigure]:
-    """Raises LocalError."""
+    """Run the comparison on a fresh store. Raises LocalError."""
     require_load()
     progress("HTTPS: starting a store")
     with (

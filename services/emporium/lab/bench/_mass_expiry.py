@@ -21,7 +21,7 @@ from emporium.ops.telemetry.scrape import read_metrics
 
 ITEMS: Final = tuple(InitialItem(str(n), 9_000_000, 100, "tickets", "A ticket") for n in range(100))
 FULL, QUICK = (100_000, 45), (10_000, 20)
-"""The number of holds and their duration in seconds, within which the store must be running."""
+"""The number of holds, and their lifetime in seconds. The store must start before they expire."""
 HOLDS_PER_CUSTOMER: Final = (1, 2, 3, 10)
 CLIENTS: Final = 4
 BEFORE_S: Final = 3.0
@@ -29,7 +29,7 @@ TIMEOUT_S: Final = 300.0
 
 
 def measure(progress: Progress, *, quick: bool) -> Iterator[ScaleFigure]:
-    """Raises LocalError and DeadlinePassedError."""
+    """Measure each value of `HOLDS_PER_CUSTOMER`. Raises LocalError and DeadlinePassedError."""
     for per_customer in HOLDS_PER_CUSTOMER:
         for figure in _expire(progress, *(QUICK if quick else FULL), per_customer):
             yield replace(figure, name=f"{per_customer} per customer: {figure.name}")

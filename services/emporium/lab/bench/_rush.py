@@ -1,4 +1,4 @@
-"""The rush: a crowd competes for few tickets in a fresh shop, whose catalog leader is killed."""
+"""The rush benchmark: many buyers compete for few tickets while the catalog leader is killed."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from emporium.ops.telemetry.scrape import read_metrics
 
 FULL: Final = Size(buyers=100_000, connections=2_000, tickets=2_000, items=5_000, browsers=20)
 QUICK: Final = Size(buyers=10_000, connections=200, tickets=200, items=500, browsers=2)
-LOOK_FIRST_FACTOR: Final = 10  # for the number of buyers
+LOOK_FIRST_FACTOR: Final = 10  # multiplies the number of buyers if they check availability first
 TOPICS: Final = 100
 FIGURES: Final = {  # JSON field: label, unit, decimal places
     "sold_out_s": ("time until the first sold-out answer", "s", 2),
@@ -76,7 +76,7 @@ class Result:
         ]
 
     def to_json(self) -> dict[str, Any]:
-        """The result for programs."""
+        """The result as JSON."""
         return asdict(self)
 
 
@@ -136,7 +136,7 @@ def _measure(shop: LocalCluster, client: Client, size: Size, progress: Progress)
 
 
 def _raise_peaks(shop: LocalCluster, peaks: dict[str, float | None], role: str = "") -> None:
-    """Include the peak memory of the running workers, or of those of one role."""
+    """Update `peaks` with the peak memory of the running workers, or only of `role` if given."""
     for each in shop.members():
         metrics = read_metrics(each.health) if each.running and role in ("", each.role) else {}
         if peak := metrics.get("emporium_peak_memory_bytes"):
@@ -173,14 +173,14 @@ def _figures(crowd: Crowd, kill: tuple[float, float] | None) -> dict[str, float 
 
 
 def _downtime_s(crowd: Crowd, killed_s: float, dead_s: float) -> float:
-    """The longest time without an answered write, from the kill until the first answer that the
-    dead leader cannot have given."""
+    """The write downtime between the kill and the first response that cannot have come from the
+    dead leader."""
     resumed_s = next((at for sent, at in crowd.writes if sent > dead_s), crowd.now())
     return longest_gap((at for _, at in crowd.writes), killed_s, resumed_s)
 
 
 def _answers(crowd: Crowd) -> list[tuple[float, int, float, float]]:
-    """One row for each interval in which buyers were answered."""
+    """A row of `Result.answers` for each interval in which buyers received responses."""
     waits = defaultdict(list)
     for each in crowd.buyers:
         if each.answered_s < math.inf:

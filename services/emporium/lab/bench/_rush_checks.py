@@ -1,4 +1,4 @@
-"""The checks of `emporium bench rush`: what buyers were told, against what the store has. Pure."""
+"""The checks of `emporium bench rush`, which compare buyers' responses with the store's state."""
 
 from __future__ import annotations
 
@@ -36,7 +36,8 @@ def check(tickets: int, purchases: Sequence[Purchase], stored: Stored) -> list[F
 
 
 def check_sale(tickets: int, stored: Stored, wrong: Sequence[str], asked: str) -> list[Finding]:
-    """The findings for any kind of buyer, given the `wrong` outcomes of what was `asked`."""
+    """The checks shared by the API rush and the page rush. `wrong` describes the incorrect
+    outcomes, and `asked` summarizes the requests, for example "100 visitors"."""
     bought: Counter[str] = Counter()
     for order in stored.orders:
         if order.state == CONFIRMED:
@@ -64,7 +65,7 @@ def check_sale(tickets: int, stored: Stored, wrong: Sequence[str], asked: str) -
 
 
 def check_memory(figures: Mapping[str, float | None]) -> Finding:
-    """Compare each role's peak with the chart's default limit."""
+    """Compare each role's peak memory with the Helm chart's default limit."""
     problems, fullest = [], 0.0
     for role, limit in CHART_LIMITS_MIB.items():
         peak_mib = (figures[f"{role}_peak_mb"] or 0) * 1e6 / 2**20
@@ -81,7 +82,7 @@ def check_memory(figures: Mapping[str, float | None]) -> Finding:
 def _wrong_outcomes(purchases: Sequence[Purchase], orders: Sequence[Order]) -> Iterator[str]:
     unclaimed = {order.number: order for order in orders}
     by_key = {order.request_id: order for order in orders}
-    ordered: Counter[str] = Counter()  # so far, in any state
+    ordered: Counter[str] = Counter()  # units ordered so far by each customer, in any state
     for each in purchases:
         who = f"{each.customer} (key {each.key})"
         found = None
@@ -107,6 +108,6 @@ def _wrong_outcomes(purchases: Sequence[Purchase], orders: Sequence[Order]) -> I
 
 
 def finding(name: str, violations: Sequence[str], summary: str) -> Finding:
-    """Passed with the summary, or failed with the first violations."""
+    """A finding that passes with `summary`, or fails and lists the first violations."""
     failure = f"{len(violations):,} wrong: {'; '.join(violations[:SHOWN])}"
     return Finding(name, not violations, failure if violations else summary)

@@ -1,4 +1,4 @@
-"""Gives the shop checker the rush's history, to verify every stock figure that a buyer was told."""
+"""Runs the shop checker on a rush's history, to verify every stock level reported to a buyer."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ NAME = "every stock figure was true during its request"
 
 
 def check(crowd: Crowd, events: Sequence[Event]) -> Finding:
-    """`events` is the whole feed."""
+    """Check the stock levels that buyers saw against `events`, the complete event feed."""
     if not crowd.told_stock:
         return Finding(NAME, passed=False, detail="no response had a stock figure")
     start = next((n for n, e in enumerate(events) if isinstance(e.subject, SeenOrder)), len(events))

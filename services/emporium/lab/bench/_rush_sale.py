@@ -1,7 +1,7 @@
-"""The store's side of a rush: the kill of the catalog leader, and the state after the sale.
+"""Kills the catalog leader during a ticket rush, and reads the store's state after the sale.
 
-The leader is killed once a quarter of the tickets is confirmed. It stays down until the
-elections are counted, because failback would be a second one. It then returns for the audit, which
+The leader is killed once a quarter of the tickets is confirmed. It stays down until the elections
+are counted, because failback would be a second election. It is then restarted for the audit, which
 is inconclusive without every replica.
 
 The failover counts as one election, although it can take three epochs: if the preferred survivor
@@ -28,12 +28,12 @@ from emporium.ops import descriptors
 Progress = Callable[[str], None]
 Action = Callable[[], None]
 
-KILL_AT: Final = 0.25  # of the tickets
+KILL_AT: Final = 0.25  # the fraction of the tickets that is confirmed before the kill
 PROGRESS_S, INTERVAL_S, READ_S = 2.0, 0.25, 30.0
 
 
 class Buyers(Protocol):
-    """The progress of a crowd."""
+    """The progress counters of the simulated buyers."""
 
     size: Size
     answered: int
@@ -54,7 +54,7 @@ def require_open_files(connections: int) -> None:
 
 
 class Sale:
-    """One sale. `kill` has the times just before and after the kill, if it came to that."""
+    """Supervises one sale. `kill` has the times just before and after the leader kill, if any."""
 
     def __init__(self, shop: LocalCluster, crowd: Buyers, progress: Progress) -> None:
         self.kill: tuple[float, float] | None = None
@@ -62,7 +62,7 @@ class Sale:
         self._epochs, self._leader = _epochs(shop), primary(shop, "catalog")
 
     def run(self, buy: Callable[[Action], None], before_kill: Action = lambda: None) -> None:
-        """`buy` runs the crowd, and calls its argument often."""
+        """Run the sale. `buy` runs the buyers, and must call the callback it receives often."""
         crowd, shown_s = self._crowd, 0.0
         killing: list[Future[None]] = []
 
@@ -78,7 +78,7 @@ class Sale:
                     f" {crowd.confirmed:,} tickets confirmed"
                 )
 
-        gc.disable()  # a pass over a million buyers frees nothing, and stalls them for up to 1 s
+        gc.disable()  # collecting with a million buyers frees nothing, and stalls for up to 1 s
         try:
             with ThreadPoolExecutor(1) as pool:
                 buy(tick)
@@ -100,7 +100,8 @@ class Sale:
             DEADLINES.takeover_s,
             f"{successor} is the leader",
         )
-        self._epochs["catalog"] += max(_epochs(shop)["catalog"] - epoch - 1, 0)  # it counts once
+        # Count the failover as one election, however many epochs it took.
+        self._epochs["catalog"] += max(_epochs(shop)["catalog"] - epoch - 1, 0)
 
     def finish(self, client: Client) -> Stored:
         """Read the outcome, and restart the killed replica."""

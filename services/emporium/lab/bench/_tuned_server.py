@@ -20,7 +20,7 @@ def serve(database: str, **environment: str) -> Iterator[tuple[str, int]]:
         *(sys.executable, "-m", "uvicorn", "--factory", factory),
         *("--host", HOST, "--port", str(port), "--loop", "uvloop", "--http", "httptools"),
         *("--lifespan", "on", "--no-access-log", "--log-level", "warning"),
-        *("--timeout-keep-alive", "75"),  # as in the store
+        *("--timeout-keep-alive", "75"),  # the same keep-alive as the store
     )
     with rivals.background(*command, **environment, **{tuned_app.DATABASE: database}) as pid:
         rivals.wait_until_serving(port)

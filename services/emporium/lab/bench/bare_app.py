@@ -1,9 +1,9 @@
-"""The reference of every ratio: the simplest endpoint that Flask and gunicorn can serve.
+"""The "bare endpoint": a minimal Flask and gunicorn server that benchmarks use as a baseline.
 
-`python -m emporium.lab.bench.bare_app` answers with one constant JSON document of a book. It runs
-under gunicorn's own threaded worker, otherwise with the options of every role: one worker, the same
-number of threads and the same keep-alive. Its response time is the cost of Flask and gunicorn on
-this machine.
+`python -m emporium.lab.bench.bare_app` responds with one constant JSON document of a book. It runs
+under gunicorn's own threaded worker, but otherwise with the same options as the store's roles: one
+worker, the same number of threads and the same keep-alive. Its response time is the cost of Flask
+and gunicorn on this machine.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ BOOK = (
 
 
 def create_app() -> Flask:
-    """An app with one route and a constant answer."""
+    """An app with one route and a constant response."""
     app = Flask(__name__, static_folder=None)
 
     @app.get("/lookup")
@@ -39,10 +39,10 @@ def create_app() -> Flask:
 
 
 class BareServer(BaseApplication):  # type: ignore[misc]
-    """gunicorn with the options of a role and its own worker class."""
+    """Runs gunicorn with the options of the store's roles, but with the stock `gthread` worker."""
 
     def __init__(self, found: settings.Settings) -> None:
-        """`found` are the settings of a client; host, port and threads are used."""
+        """`found` holds the settings of the `client` role. Its host, port and threads are used."""
         self.found = found
         super().__init__(prog="bare")
 
@@ -54,7 +54,7 @@ class BareServer(BaseApplication):  # type: ignore[misc]
         self.cfg.set("worker_class", "gthread")
 
     def load(self) -> Any:
-        """Make the app, in the worker."""
+        """Create the app, in the worker."""
         return create_app()
 
 

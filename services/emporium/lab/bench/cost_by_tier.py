@@ -1,9 +1,9 @@
-"""The seeds' questions as measurements: response times per tier, with and without a cache, and the
-lifetime of a copy whose book is bought.
+"""Measures latency per tier with and without a cache, and the cost of cache invalidation.
 
-Three stores that differ only in the cache mode run at the same time, beside a bare endpoint. Each
-is measured in turn, in several portions, so that a slow moment of the machine affects all of them.
-The requests are the bookstore's; the tiers come from the `Server-Timing` of the answers.
+The course designs ask for these measurements. Three stores that differ only in their cache mode run
+at the same time as a bare endpoint. They are measured alternately, in several batches, so that
+background noise affects all of them. The requests use the bookstore's routes, and the time per tier
+comes from the `Server-Timing` response header.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ BARE = "bare"
 PORTIONS = 4
 WARM = 10
 LEAST_ROUNDS = 10
-ROUNDS_SHARE = 5  # requests for each measured lifetime of a copy
+ROUNDS_SHARE = 5  # one invalidation cycle is measured per this many requests
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,8 +51,9 @@ class Cell:
 
 @dataclass(frozen=True, slots=True)
 class CopyLifetime:
-    """Medians in ms: a lookup that a copy can answer, the buy that invalidates the copy, the lookup
-    after it. The shares are those of lookups that a copy answered."""
+    """The median latencies of an invalidation cycle, in ms: a cached lookup, the purchase that
+    invalidates the entry, and the next lookup. `before_copies` and `after_copies` are the cache hit
+    rates of the two lookups."""
 
     mode: str
     before_ms: float
@@ -76,18 +77,18 @@ class Evaluation:
 
     @property
     def unit_ms(self) -> float:
-        """The unit of all ratios: the bare endpoint with the fewest clients."""
+        """The unit of all ratios: the bare endpoint's latency with the fewest clients."""
         return self.bare_ms[min(self.clients)]
 
     def cell(self, operation: str, mode: str, clients: int) -> Cell:
-        """One cell. Raises KeyError."""
+        """The result for an operation, cache mode and client count. Raises KeyError."""
         for cell in self.cells:
             if (cell.operation, cell.mode, cell.clients) == (operation, mode, clients):
                 return cell
         raise KeyError((operation, mode, clients))
 
     def lifetime(self, mode: str) -> CopyLifetime:
-        """The lifetime of a copy in one mode. Raises KeyError."""
+        """The invalidation cycle's result for a cache mode. Raises KeyError."""
         return {lifetime.mode: lifetime for lifetime in self.lifetimes}[mode]
 
 

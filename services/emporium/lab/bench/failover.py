@@ -1,9 +1,10 @@
-"""The time without a successful buy when a primary is killed, stopped or paused.
+"""Measures write downtime when a leader is killed, stopped or paused.
 
-A generator with four clients buys all the time through two frontends, each purchase under one
-request id until its outcome is known. Faults hit the primaries of catalog and order in turn. The
-gap is the longest time between two successful buys of any client, from just before the fault until
-the store sells again under another leader. Before the next fault all replicas are healthy again.
+Four clients buy continuously through two frontends, and retry each purchase with the same
+idempotency key until its outcome is known. Faults alternate between the catalog leader and the
+order leader. The write downtime (`gap`) is the longest interval in which no client completes a
+purchase, from just before the fault until the store sells again under a new leader. All replicas
+recover before the next fault.
 """
 
 from __future__ import annotations
@@ -34,11 +35,11 @@ Progress = Callable[[str], None]
 
 CLIENTS, PAUSE_S = 4, 0.01
 FRONTENDS = 2
-BEFORE_S = 0.6  # of buying before the fault
-AFTER_S = 0.4  # and after the store sells again
+BEFORE_S = 0.6  # how long clients buy before the fault
+AFTER_S = 0.4  # how long they continue once the store sells again
 TAKEOVER_S = 30.0
 HEALTHY_S = 60.0
-CALM_S = 0.5  # of a healthy store, before the next fault
+CALM_S = 0.5  # how long the store must be healthy before the next fault
 DEADLINES = Deadlines(TAKEOVER_S, HEALTHY_S)
 BUY_S = 2.0
 TIMES, QUICK_TIMES = 20, 3
@@ -47,7 +48,8 @@ DEFAULT_HEARTBEAT_MS = 250
 
 @dataclass(frozen=True, slots=True)
 class Fault:
-    """One kind of fault. `aims` are for the median and for the maximum gap, in seconds."""
+    """One kind of fault. `median_aim` and `most_aim` are the targets for the median and the maximum
+    write downtime, in seconds."""
 
     number: signal.Signals
     heartbeat_ms: int
@@ -97,7 +99,7 @@ FAULTS = (
 
 @dataclass(frozen=True, slots=True)
 class Injection:
-    """One fault: the name of the process, the gap in seconds, and the failed tries of clients."""
+    """One injected fault: the process, the write downtime in seconds, and the failed attempts."""
 
     name: str
     gap_s: float
@@ -113,17 +115,17 @@ class FailoverResult:
 
     @property
     def gap(self) -> Spread:
-        """The time without a successful buy, in seconds."""
+        """The write downtime, in seconds."""
         return spread(each.gap_s for each in self.injections)
 
     def by_role(self, role: str) -> Spread | None:
-        """The gap for the primaries of one role; None without an injection."""
+        """The write downtime after faults of one role's leader, or None if there were none."""
         gaps = [each.gap_s for each in self.injections if each.name.startswith(f"{role}-")]
         return spread(gaps) if gaps else None
 
     @property
     def verdicts(self) -> list[str]:
-        """The aims, each with whether it is met."""
+        """Each target, and whether it is met."""
         fault, gap = self.fault, self.gap
         found = []
         if fault.median_aim is not None:
@@ -133,7 +135,7 @@ class FailoverResult:
         return found
 
     def to_json(self) -> dict[str, Any]:
-        """The result for programs."""
+        """The result as JSON."""
         return {
             "fault": self.fault.name,
             "gap_s": self.gap.to_json(),
@@ -162,8 +164,8 @@ def run(faults: Sequence[Fault], times: int, progress: Progress) -> Iterator[Fai
 def _repeat(
     cluster: LocalCluster, fault: Fault, times: int, progress: Progress
 ) -> FailoverResult | None:
-    """The result of one kind of fault; None when the store never became healthy. A store that
-    doesn't recover ends the repetitions, which is reported; the injections before it count."""
+    """Inject one kind of fault repeatedly. If the store does not recover, report that and return
+    the results so far, or None if there are none."""
     injections = []
     for number in range(times):
         try:
@@ -188,7 +190,7 @@ def _inject(cluster: LocalCluster, fault: Fault, role: str) -> Injection:
         time.sleep(BEFORE_S)
         leader = _leader(cluster, role)
         with runner.outage(_kind(cluster, fault.number), leader, wait=False) as outage:
-            with contextlib.suppress(DeadlinePassedError):  # then the gap is that long
+            with contextlib.suppress(DeadlinePassedError):  # the whole wait counts as downtime
                 runner.wait_failover(outage)
                 wait_until(lambda: _sells(cluster), TAKEOVER_S, "a purchase succeeds")
             time.sleep(AFTER_S)
@@ -220,7 +222,7 @@ def _leader(cluster: LocalCluster, role: str) -> MemberStatus:
 
 
 def _sells(cluster: LocalCluster) -> bool:
-    """Whether a buy succeeds now: the buyers must not stop in the middle of a gap."""
+    """Whether a purchase succeeds now. The buyers must not stop before the downtime has ended."""
     for address in systems_under_test.frontends_of(cluster):
         connection = LoadConnection(address, BUY_S)
         status, _ = connection.send(buy(systems_under_test.BOOKS[0]))
@@ -241,5 +243,6 @@ def bring_back(cluster: LocalCluster, victim: str) -> None:
 
 
 def wait_healthy(cluster: LocalCluster) -> None:
-    """Wait until every replica is a voter that serves, for `CALM_S`. Raises DeadlinePassedError."""
+    """Wait until every replica has been a serving voter for `CALM_S`.
+    Raises DeadlinePassedError."""
     FaultRunner(cluster, DEADLINES).wait_stable(CALM_S)

@@ -131,7 +131,7 @@ def _audit(cluster: LocalCluster, query: str = "") -> bool:
 
 
 def _largest_carts(cluster: LocalCluster, items: Sequence[InitialItem]) -> ScaleFigure:
-    """One customer holds and cancels carts with the maximum number of lines."""
+    """Measure the longest step while a customer holds and cancels carts of the maximum size."""
     before, stride = _steps(cluster), len(items) // MAX_LINES
     with Client(cluster.frontends(), token=cluster.operator_token(), direct=True) as store:
         for first in range(LARGEST_CARTS):
@@ -145,7 +145,8 @@ def _largest_carts(cluster: LocalCluster, items: Sequence[InitialItem]) -> Scale
 
 
 def _idle(cluster: LocalCluster, seconds: float) -> ScaleFigure:
-    """The median round, because one round may include the CSV update for the last orders."""
+    """The idle CPU usage of the busiest replica. It is the median of several rounds, because one
+    round may include the CSV update for the last orders."""
     replicas = [each.name for each in cluster.replicas()]
     rounds = [
         process_costs.during(cluster, lambda: time.sleep(seconds)) for _ in range(IDLE_ROUNDS)

@@ -1,4 +1,4 @@
-"""Throughput and elections while a fault stays in place, and elections on a busy machine."""
+"""Measures throughput and elections under persistent faults, and on an overloaded machine."""
 
 from __future__ import annotations
 
@@ -38,7 +38,8 @@ MOST_THROUGHPUT: Final = Aim(0.8, ">= 0.8")
 
 @dataclass(frozen=True, slots=True)
 class Durations:
-    """In seconds. Each throughput window of `window_s` follows a warm-up of `settle_s`."""
+    """Phase durations in seconds. Each throughput window of `window_s` follows a warm-up of
+    `settle_s`."""
 
     settle_s: float
     window_s: float
@@ -61,7 +62,7 @@ def _delay_leader(cluster: LocalCluster) -> None:
 
 
 def _slow_disks(cluster: LocalCluster) -> None:
-    """The leader is killed too, so that the election happens on slow disks."""
+    """Slow down every disk, and kill the catalog leader to force an election on slow disks."""
     for number in range(3):
         for role in GROUPS:
             cluster.slow_disk(f"{role}-{number}", 550.0)
@@ -125,7 +126,7 @@ def _store() -> Iterator[LocalCluster]:
 
 
 def wait_for_failback(cluster: LocalCluster) -> None:
-    """Wait for the failback that follows a start in which another replica was faster."""
+    """Wait until the preferred replicas lead. Another replica may have won the first election."""
     for role in GROUPS:
         FaultRunner(cluster, DEADLINES).settled_primary(role)
     wait_healthy(cluster)

@@ -1,7 +1,7 @@
-"""The arithmetic of measurements: medians with ranges, ratios, and the `Server-Timing` header.
+"""Statistics for benchmarks: medians with ranges, ratios, targets, and `Server-Timing` parsing.
 
-Pure. Two systems are compared round by round (A B A B ...), so that a slow moment of the machine
-affects both. A ratio is the median over the rounds.
+Two systems are compared in alternating rounds (A B A B ...), so that background noise affects both.
+A ratio is the median over the rounds. This module does no I/O.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ class Spread:
         return f"{form.format(self.median)} ({low}-{high})"
 
     def to_json(self) -> dict[str, float]:
-        """The spread for programs."""
+        """The median and range as JSON."""
         return {"median": self.median, "low": self.low, "high": self.high}
 
 
@@ -38,8 +38,8 @@ def spread(values: Iterable[float]) -> Spread:
 
 
 def ratios(numerators: Sequence[float], denominators: Sequence[float]) -> Spread:
-    """The ratio of each round to the same round of the other system. Raises ValueError for rounds
-    that don't pair, and where the other system answered nothing."""
+    """The median and range of two systems' ratios, round by round. Raises ValueError if the numbers
+    of rounds differ, or if a denominator is zero."""
     if len(numerators) != len(denominators) or not all(denominators):
         raise ValueError("each round needs a result from both systems")
     return spread(a / b for a, b in zip(numerators, denominators, strict=True))
@@ -49,8 +49,7 @@ def ratios(numerators: Sequence[float], denominators: Sequence[float]) -> Spread
 
 
 def server_timing(header: str) -> dict[str, float]:
-    """Milliseconds by tier of a `Server-Timing` header (W3C), without entries that have no
-    duration."""
+    """Parse a W3C `Server-Timing` header into ms by tier, skipping entries without a duration."""
     found: dict[str, float] = {}
     for part in header.split(","):
         name, *parameters = (each.strip() for each in part.split(";"))
@@ -71,7 +70,7 @@ def _number(text: str) -> float | None:
 
 
 def mean_by_tier(headers: Iterable[str]) -> dict[str, float]:
-    """The mean of each tier over the answers that name it."""
+    """The mean duration of each tier in ms, over the `Server-Timing` headers that include it."""
     found: dict[str, list[float]] = {}
     for header in headers:
         for tier, duration in server_timing(header).items():
@@ -79,22 +78,21 @@ def mean_by_tier(headers: Iterable[str]) -> dict[str, float]:
     return {tier: statistics.fmean(durations) for tier, durations in found.items()}
 
 
-# --- aims ---
+# --- targets ---
 
 
 @dataclass(frozen=True, slots=True)
 class Aim:
-    """The bound that a figure should reach. `most`: it should be at most `bound`, otherwise at
-    least."""
+    """The target for a measured figure. `bound` is a maximum if `most` is set, else a minimum."""
 
     bound: float
     text: str
     most: bool = False
 
     def met(self, value: float) -> bool:
-        """Whether `value` reaches it."""
+        """Whether `value` meets the target."""
         return value <= self.bound if self.most else value >= self.bound
 
     def verdict(self, value: float) -> str:
-        """The aim with `met` or `not met`."""
+        """The target's text, followed by `met` or `not met`."""
         return f"{self.text}: {'met' if self.met(value) else 'not met'}"

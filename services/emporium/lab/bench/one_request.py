@@ -1,7 +1,7 @@
-"""What metrics, and traces that are off, cost a request.
+"""Measures the CPU overhead per request of metrics and of disabled tracing.
 
-The request goes to the bare endpoint, in this process and without a socket. A real one does more,
-so that the shares are smaller there. Rounds with and without each part take turns.
+Requests go to the bare endpoint, in this process and without a socket. A real request does more
+work, so its relative overhead is smaller. Rounds with and without each feature alternate.
 """
 
 from __future__ import annotations
@@ -27,10 +27,10 @@ SHARE: Final = Aim(3.0, "<= 3 %", most=True)
 
 
 class Untraced(Traced):
-    """Without the code for traces."""
+    """The `Traced` middleware without its handling of the `traceparent` header."""
 
     def identify(self, environ: WSGIEnvironment) -> tuple[str, str]:
-        """Every request begins its own trace."""
+        """Use the request's `X-Request-Id` or a new id as both trace id and trace context."""
         trace_id = environ.get("HTTP_X_REQUEST_ID", "")
         if not trace_id or not TRACE_FORM.fullmatch(trace_id):
             trace_id = f"{self._prefix}-{next(self._numbers)}"
@@ -38,7 +38,7 @@ class Untraced(Traced):
 
 
 def measure() -> list[ScaleFigure]:
-    """The processor time of a request, and the parts of it."""
+    """Measure a request's CPU time, and how much of it is spent on metrics and tracing."""
     app, metrics = create_app().wsgi_app, FrontendMetrics(0)
     systems: dict[str, WSGIApplication] = {
         WHOLE: Traced(app, metrics, lambda _: None),
@@ -59,11 +59,11 @@ def measure() -> list[ScaleFigure]:
 
 
 def _start_response(_status: str, _headers: list[tuple[str, str]], _error: Any = None) -> Any:
-    """Nobody waits for the answer."""
+    """Discard the status and headers."""
 
 
 def _took_us(app: WSGIApplication) -> float:
-    """The processor time of one request, in µs: the mean of a round."""
+    """Run one round, and return the mean CPU time per request in µs."""
     environ = create_environ("/lookup")
     began = time.thread_time()
     for _ in range(REQUESTS):

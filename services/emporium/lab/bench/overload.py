@@ -1,8 +1,7 @@
-"""The overload curve: how many purchases a second a store sells to 1 to 512 clients, how many
-requests it refuses, and how long the slowest wait.
+"""Measures the overload curve: throughput, rejections and latency with 1 to 512 clients.
 
-All points are measured in turn on one store, round by round, so that a slow moment of the machine
-affects all. The goodput of each point is compared with that of the best one.
+Each round measures every client count on the same store, so that background noise affects all of
+them. The goodput (successful purchases per second) of each point is compared with the peak.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ from emporium.local.errors import LocalError
 from emporium.ops.terminal import plural
 
 CLIENTS = (1, 4, 9, 32, 128, 512)
-WARM_S, POINT_S = 3.0, 4.0  # longer than a request may wait, so that each point is a steady state
+WARM_S, POINT_S = 3.0, 4.0  # longer than the queue timeout, so that each point is a steady state
 ROUNDS, QUICK_ROUNDS = 5, 2
 PLOT = "overload.svg"
 AIM = Aim(0.9, ">= 0.9x of the peak")
@@ -31,9 +30,12 @@ REFUSED = "503"
 
 @dataclass(frozen=True, slots=True)
 class LoadPoint:
-    """The store under `clients` clients. `goodput`: purchases a second; `ratio`: the same over that
-    of the best point; `refused`: the share of all answers; `generator`: the part of a core that the
-    load generator took. Near 1 it would be what limits."""
+    """The results for one client count.
+
+    `goodput` is in purchases per second, and `ratio` is relative to the peak goodput. `refused` is
+    the fraction of responses with status 503. `generator` is the fraction of a core that the load
+    generator used: a value near 1 means that the generator was the bottleneck.
+    """
 
     clients: int
     goodput: float
@@ -46,17 +48,17 @@ class LoadPoint:
 
     @property
     def verdict(self) -> str:
-        """The aim of the last point."""
+        """The target and whether it is met. Empty except at the highest client count."""
         return AIM.verdict(self.ratio) if self.clients == CLIENTS[-1] else ""
 
     def to_json(self) -> dict[str, Any]:
-        """The point for programs."""
+        """The point as JSON."""
         return asdict(self) | {"aim": self.verdict}
 
 
 def measure(rounds: int, progress: Callable[[str], None]) -> list[LoadPoint]:
-    """The curve of a fresh store of 3 replicas with one frontend: 45 s for each round. Raises
-    LocalError."""
+    """Measure the curve on a fresh store with 3 replicas per group and one frontend. A round takes
+    about 45 s. Raises LocalError."""
     progress("Overload: starting a store")
     answers: dict[int, list[dict[str, Any]]] = {clients: [] for clients in CLIENTS}
     with systems_under_test.store(3, "off") as cluster:
@@ -82,8 +84,8 @@ def measure(rounds: int, progress: Callable[[str], None]) -> list[LoadPoint]:
 
 
 def curve(answers: dict[int, list[dict[str, Any]]]) -> list[LoadPoint]:
-    """The points of what the generator has counted in each round, by number of clients. Raises
-    LocalError when a point has no purchase at all."""
+    """Combine the load generator's results of all rounds into one point per client count.
+    Raises LocalError if a point has no successful purchase."""
     goodput = {
         clients: statistics.median(len(one["latencies_ms"]) / one["seconds"] for one in found)
         for clients, found in answers.items()

@@ -1,9 +1,9 @@
-"""Response times over the probability of a trade, with and without a cache, and during failures.
+"""Measures latency by trade probability, with and without a cache, and during replica failures.
 
-These are the experiments of the course designs 002 to 004. The stores run side by side, and the
-customers visit them in turns (A B A B), so that a slow moment of the machine affects all. Then
-order replicas of the first store are killed and started again while customers buy. With one try for
-each request, the customers notice every failure that the store doesn't hide.
+These are the experiments of the course designs 002 to 004. The stores run at the same time, and
+simulated customers alternate between them (A B A B), so that background noise affects all stores.
+Then the first store's order replicas are killed and restarted while customers buy. With one attempt
+per request, the customers notice every failure that the store does not mask.
 """
 
 from __future__ import annotations
@@ -35,37 +35,37 @@ NONE, RANDOM, LEADER = "none", "random", "leader"
 KILLS = (NONE, RANDOM, LEADER)
 COUNTS = {"frontend": 1, "catalog": 3, "order": 3}
 RUNNING = "as it runs"
-"""The name of the cache setting of a store that isn't the experiment's own."""
+"""The cache mode label for an already running store, which the sweep did not configure."""
 TURNS = 4
-SHORTEST_S, LONGEST_S = 0.5, 2.0  # of a replica's absence
+SHORTEST_S, LONGEST_S = 0.5, 2.0  # the range of a killed replica's downtime
 EQUAL_S = 30.0
-KILL_PAUSE_S = 0.01  # of each customer, while replicas are killed
+KILL_PAUSE_S = 0.01  # each customer's think time while replicas are killed
 KILL_P = 0.5
 SPARE_THREADS, MAX_THREADS = 16, 512
 
 
 @dataclass(frozen=True, slots=True)
 class ParameterSweep:
-    """What to measure. `items` is the text of an items file with enough of each. `visits` has what
-    is the same for all customers."""
+    """The parameters of a sweep. `items` is the content of an items file with ample stock, and
+    `visits` holds the settings that all customers share."""
 
     edition: str
     items: str
     visits: CustomerSettings
     probabilities: Sequence[float] = (0.0, 0.2, 0.4, 0.6, 0.8)
     caches: Sequence[str] = ("frontend", "off")
-    frontends: Sequence[str] = ()  # of a running store; none: fresh stores
+    frontends: Sequence[str] = ()  # URLs of a running store; if empty, fresh stores are started
     kill: str = RANDOM
     kills: int = 3
-    cache_items: int = 0  # copies that a cache may hold; 0: as the setting has it
-    orders_file: str = "orders.csv"  # that each order replica writes
-    modes: tuple[tuple[str, str], ...] = ()  # settings of the groups' modes
-    store_delay_ms: int = 0  # that each answer of a replica takes longer
+    cache_items: int = 0  # maximum entries per cache; 0 keeps the default
+    orders_file: str = "orders.csv"  # the file that each order replica writes
+    modes: tuple[tuple[str, str], ...] = ()  # settings that select the groups' election modes
+    store_delay_ms: int = 0  # simulated storage latency, added to each response from a replica
 
 
 @dataclass(frozen=True, slots=True)
 class MeasuredPoint:
-    """All customers of one probability and one cache setting."""
+    """The customers' results for one trade probability and one cache mode."""
 
     cache: str
     p: float
@@ -79,12 +79,12 @@ class ReplicaKill:
     name: str
     led: bool
     killed_s: float
-    healthy_s: float  # a voter again, and caught up
+    healthy_s: float  # when it was a voter again and had caught up
 
 
 @dataclass(slots=True)
 class ParameterSweepResult:
-    """All results. `replicas` says by cache setting whether the order replicas ended equal."""
+    """All results. `replicas` records, by cache mode, whether the order replicas converged."""
 
     asked: ParameterSweep
     machine: Mapping[str, str] = field(default_factory=machine)
@@ -95,19 +95,19 @@ class ParameterSweepResult:
 
     @property
     def reports(self) -> list[CustomerReport]:
-        """What all customers found, those during the kills last."""
+        """All customer reports. The report of the kill phase is last."""
         found = [point.report for point in self.points]
         return [*found, self.during_kills] if self.during_kills else found
 
     @property
     def good(self) -> bool:
-        """Whether all requests were answered, all orders verified, and the replicas equal."""
+        """Whether all requests completed, all orders were verified, and the replicas converged."""
         equal = all(finding.passed for finding in self.replicas.values())
         return equal and all(report.good for report in self.reports)
 
 
 def measure(asked: ParameterSweep, progress: Progress) -> ParameterSweepResult:
-    """Do all experiments. Raises LocalError, StoreError and DeadlinePassedError."""
+    """Run all experiments. Raises LocalError, StoreError and DeadlinePassedError."""
     result = ParameterSweepResult(asked)
     with ExitStack() as stack:
         clusters: dict[str, LocalCluster] = {}
@@ -131,7 +131,7 @@ def measure(asked: ParameterSweep, progress: Progress) -> ParameterSweepResult:
 def _measure_in_turns(
     asked: ParameterSweep, p: float, frontends: Mapping[str, Sequence[str]]
 ) -> list[MeasuredPoint]:
-    """The customers of one probability, divided into up to `TURNS` visits to each store."""
+    """Measure one trade probability, alternating between the stores in up to `TURNS` rounds."""
     reports: dict[str, list[CustomerReport]] = {cache: [] for cache in frontends}
     turns = min(TURNS, asked.visits.iterations)
     for turn in range(turns):
@@ -186,9 +186,9 @@ def _measure_kills(
 def kill_replicas(
     cluster: LocalCluster, asked: ParameterSweep, progress: Progress
 ) -> Iterator[ReplicaKill]:
-    """Kill order replicas, one at a time, and start each again. Random ones come in rounds, so that
-    each is killed once, the leader too, before any is killed twice. Times are those of the
-    monotonic clock. Raises DeadlinePassedError and LocalError."""
+    """Kill and restart order replicas, one at a time. With `RANDOM`, every replica, including the
+    leader, is killed once before any is killed twice. Times are on the monotonic clock.
+    Raises DeadlinePassedError and LocalError."""
     chance = random.Random(asked.visits.seed)
     names = [replica.name for replica in cluster.replicas("order")]
     runner = FaultRunner(cluster, failover.DEADLINES)
@@ -210,8 +210,7 @@ def kill_replicas(
 
 
 def _compare_replicas(cluster: LocalCluster, file: str) -> Finding:
-    """Whether all order replicas have the same orders in memory and in their files, once they had
-    time to become equal."""
+    """Wait for the order replicas to converge, and compare their orders in memory and on disk."""
     found: list[Digest] = []
     names = [replica.name for replica in cluster.replicas("order")]
 

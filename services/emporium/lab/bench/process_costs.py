@@ -1,8 +1,9 @@
-"""What a purchase costs in each process: CPU time, steps, events, syncs, and waits of threads.
+"""Measures a purchase's cost in each process: CPU time, steps, events, syncs and context switches.
 
-CPU time is measured rather than seconds, because it depends far less on what else the machine does.
-What the store does without a purchase (heartbeats) is measured first and taken off. The steps come
-from the processes' own metrics, the rest from Linux's /proc.
+CPU time is used instead of elapsed time, because it depends far less on other load on the machine.
+The idle cost (heartbeats) is measured first and subtracted. A step is one batch of events handled
+by a process's main loop. Steps, events and syncs come from the processes' metrics, and the rest
+from Linux's /proc.
 """
 
 from __future__ import annotations
@@ -40,33 +41,33 @@ _METRICS = (
 
 @dataclass(frozen=True, slots=True)
 class Usage:
-    """What a process has used since its start, or for one purchase."""
+    """A process's resource usage, either cumulative or per purchase."""
 
     cpu_ms: float = 0.0
-    waits: float = 0.0  # how often one of its threads has waited
+    waits: float = 0.0  # voluntary context switches of all its threads
     steps: float = 0.0
-    events: float = 0.0  # messages, requests and answers that the steps took
+    events: float = 0.0  # messages, requests and responses that the steps handled
     syncs: float = 0.0
 
     def less(self, other: Usage, times: float = 1.0) -> Usage:
-        """The difference to `times` the other."""
+        """Subtract `times * other` from this usage."""
         return Usage(*(a - times * b for a, b in zip(astuple(self), astuple(other), strict=True)))
 
     def over(self, count: float) -> Usage:
-        """The share of one out of `count`."""
+        """Divide this usage by `count`."""
         return Usage(*(each / count for each in astuple(self)))
 
 
 @dataclass(frozen=True, slots=True)
 class ProcessCost:
-    """The cost of one purchase in `process`, with so many clients at a time."""
+    """The cost of one purchase in `process`, with `clients` concurrent clients."""
 
     process: str
     clients: int
     usage: Usage
 
     def to_json(self) -> dict[str, Any]:
-        """The cost for programs."""
+        """The cost as JSON."""
         used = {name: round(value, 3) for name, value in asdict(self.usage).items()}
         return {"process": self.process, "clients": self.clients, **used}
 
@@ -94,13 +95,13 @@ def measure(buys: int, progress: Callable[[str], None]) -> list[ProcessCost]:
 
 
 def total(costs: list[ProcessCost], clients: int) -> ProcessCost:
-    """All processes together."""
+    """The sum over all processes, for one client count."""
     rows = [astuple(cost.usage) for cost in costs if cost.clients == clients]
     return ProcessCost(TOTAL, clients, Usage(*map(sum, zip(*rows, strict=True))))
 
 
 def during(cluster: LocalCluster, work: Callable[[], object]) -> tuple[dict[str, Usage], float]:
-    """What each process uses while `work` is done, and the seconds that it takes."""
+    """Run `work`. Returns each process's usage during the run, and the elapsed seconds."""
     members = [(each.name, each.pid, each.health) for each in cluster.members()]
     before, began = {name: _usage(pid, health) for name, pid, health in members}, time.monotonic()
     work()
@@ -109,7 +110,7 @@ def during(cluster: LocalCluster, work: Callable[[], object]) -> tuple[dict[str,
 
 
 def _usage(leader: int, health: str) -> Usage:
-    """Of the process group of `leader`: gunicorn's master and its worker."""
+    """The cumulative usage of a gunicorn master, whose pid is `leader`, and of its worker."""
     cpu_ns = waits = 0
     for task in _tasks(leader):
         try:

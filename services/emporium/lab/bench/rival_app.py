@@ -1,8 +1,8 @@
-"""What a shop would be without Emporium: Flask over PostgreSQL and Redis.
+"""A conventional shop as a benchmark baseline: Flask with PostgreSQL and Redis.
 
-`python -m emporium.lab.bench.rival_app` serves the two calls that are compared, with the options of
-every role: an item, from Redis or else from the database, and a purchase, which is one transaction
-with the client's request id as a unique key.
+`python -m emporium.lab.bench.rival_app` serves two routes, with the same gunicorn options as the
+store's roles. An item lookup reads from Redis, and from the database on a miss. A purchase is one
+transaction, with a unique constraint on the client's idempotency key.
 """
 
 from __future__ import annotations
@@ -21,14 +21,14 @@ from emporium.lab.bench.bare_app import BareServer
 from emporium.ops.config import settings
 
 CONNECTIONS = 32
-DATABASE, CACHE = "RIVAL_DATABASE", "RIVAL_CACHE"  # the environment: a DSN, and a port
+DATABASE, CACHE = "RIVAL_DATABASE", "RIVAL_CACHE"  # environment variables: a DSN and a Redis port
 TAKE = "UPDATE items SET stock = stock - %s WHERE item = %s AND stock >= %s"
 RECORD = """INSERT INTO orders (item, quantity, request_id) VALUES (%s, %s, %s)
     ON CONFLICT (request_id) DO NOTHING RETURNING number"""
 
 
 def create_app() -> Flask:
-    """The app over the database and the cache that the environment names."""
+    """Create the app, connected to the database and the cache given in the environment."""
     pool = importlib.import_module("psycopg2.pool")
     # psycopg2 closes every returned connection above the minimum, so the pool has a fixed size.
     connections = pool.ThreadedConnectionPool(CONNECTIONS, CONNECTIONS, os.environ[DATABASE])
@@ -75,10 +75,10 @@ def create_app() -> Flask:
 
 
 class RivalServer(BareServer):
-    """The server of the bare endpoint, with this app."""
+    """Serves this app with the bare endpoint's gunicorn configuration."""
 
     def load(self) -> Any:
-        """Make the app, in the worker."""
+        """Create the app, in the worker."""
         return create_app()
 
 

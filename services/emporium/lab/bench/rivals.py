@@ -1,8 +1,8 @@
-"""A purchase here and in a shop of PostgreSQL and Redis, side by side in one run.
+"""Compares the store's purchase throughput with a PostgreSQL and Redis baseline in the same run.
 
-The rival has what this store promises: three PostgreSQL nodes, of which the primary answers when
-one standby has the purchase on its disk as well, and a Redis with copies of the items. Both are the
-system's programs; `emporium bench rivals` says what to install.
+The baseline matches the store's durability guarantee: it has three PostgreSQL nodes, and the
+primary responds once a standby also has the purchase on disk. Redis caches the items. Both must be
+installed on the machine, and `emporium bench rivals` names any missing packages.
 """
 
 from __future__ import annotations
@@ -31,10 +31,10 @@ from emporium.local.ports import free_base
 from emporium.local.readiness import POLL_S, get_json
 
 AIMS = {1: Aim(0.7, ">= 0.7x"), 9: Aim(1.0, ">= 1x"), 32: Aim(1.0, ">= 1x")}
-"""By number of clients."""
+"""The target throughput relative to the baseline, by number of clients."""
 OURS, THEIRS, ONE = "store, 3 replicas", "PostgreSQL x3 + Redis", "PostgreSQL x1 + Redis"
 START_S = 30.0
-WARM_BUYS = 600  # until then files grow, and a sync takes longer
+WARM_BUYS = 600  # during the first purchases, files still grow and syncs are slower
 SCHEMA = """
 CREATE TABLE items (item text PRIMARY KEY, title text, stock int);
 CREATE TABLE orders (number bigserial PRIMARY KEY, item text, quantity int,
@@ -45,7 +45,7 @@ STANDBYS = ("s1", "s2")
 
 
 def programs(others: Sequence[str] = ("redis-server", wrk.PROGRAM)) -> Path:
-    """The folder of PostgreSQL's programs. Raises LocalError that says what is missing."""
+    """The directory of PostgreSQL's binaries. Raises LocalError if a dependency is missing."""
     found = sorted(Path("/usr/lib/postgresql").glob("*/bin/initdb"), key=_version)
     initdb = found[-1] if found else Path(shutil.which("initdb") or "")
     missing = [] if initdb.name else ["postgresql"]
@@ -68,8 +68,8 @@ def _version(program: Path) -> float:
 
 
 class Nodes:
-    """PostgreSQL nodes in a temporary folder, on loopback. PostgreSQL refuses to run as root: there
-    its own user runs it."""
+    """PostgreSQL nodes in a temporary directory, on loopback. PostgreSQL refuses to run as root, so
+    if the caller is root, the nodes run as the user `postgres`."""
 
     def __init__(
         self, folder: Path, bin_dir: Path, prefix: Sequence[str] = (), settings: Sequence[str] = ()
@@ -82,11 +82,11 @@ class Nodes:
             shutil.chown(folder, self._user)
 
     def run(self, program: str, *words: str) -> str:
-        """Run one of PostgreSQL's programs to its end. Returns its output. Raises LocalError."""
+        """Run one of PostgreSQL's programs to completion. Returns its output. Raises LocalError."""
         prefix, user = self._prefix, self._user
         if prefix and user:
             prefix, user = (*prefix, "setpriv", f"--reuid={user}"), None
-        with tempfile.TemporaryFile("w+") as output:  # no pipe: a started server would keep it
+        with tempfile.TemporaryFile("w+") as output:  # a started server would keep a pipe open
             done = subprocess.run(
                 [*prefix, self._bin / program, *words],
                 user=user,
@@ -188,7 +188,7 @@ def wait_until_serving(port: int) -> None:
 
 @contextmanager
 def _shop(database: str, cache: int) -> Iterator[str]:
-    """Run the rival's app. Yields its address."""
+    """Run the baseline's app. Yields its address."""
     port = free_base(HOST, (0,))
     served = {"EMPORIUM_ROLE": "client", "EMPORIUM_HOST": HOST, "EMPORIUM_PORT": str(port)}
     command = (sys.executable, "-m", "emporium.lab.bench.rival_app")
@@ -198,7 +198,7 @@ def _shop(database: str, cache: int) -> Iterator[str]:
 
 
 def compare(effort: Effort, progress: Callable[[str], None]) -> Iterator[Figure]:
-    """Purchases here over those of the rivals, by number of clients. Raises LocalError."""
+    """The store's throughput relative to the baselines, by number of clients. Raises LocalError."""
     bin_dir = programs()
     progress("Baselines: starting PostgreSQL, Redis, a bare endpoint and a store")
     cache = free_base(HOST, (0,))

@@ -1,7 +1,7 @@
-"""Writes the data folder of a store that has sold a lot, without selling it.
+"""Generates the data directory of a store with many past sales, without running the store.
 
-The folder is that of a restored store: new groups begin at the first start. The sales are real:
-each has its hash, and both groups hold the same ones. So the table of all sales is made once, and
+The directory looks like a restored store, so new groups form at the first start. The sales have a
+valid hash chain, and are the same in both groups. The table of sales is therefore written once, and
 copied for each replica.
 """
 
@@ -30,7 +30,7 @@ Progress = Callable[[str], None]
 REPLICAS: Final = 3
 ITEM: Final = "1"
 PRICE: Final = 1_000
-LEFT: Final = 9_000_000  # pieces of each item
+LEFT: Final = 9_000_000  # the remaining stock of each item
 STAMP: Final = 1_700_000_000_000
 SHOWN: Final = 100_000
 SPREAD: Final = 2_654_435_761
@@ -39,8 +39,8 @@ SPREAD: Final = 2_654_435_761
 def write_sold_store(
     folder: StoreFolder, sales: int, progress: Progress, items: Sequence[InitialItem] = ()
 ) -> None:
-    """Make the folder of a bookstore with `sales` sales of one piece each. `items` are left
-    afterwards; without them, very many of each book. Raises OSError."""
+    """Write a bookstore with `sales` sales of one unit each. `items` gives the stock that remains
+    after those sales (default: `LEFT` units of each book). Raises OSError."""
     folder.make()
     items = items or [replace(each, stock=LEFT) for each in find_edition("bookstore").items]
     data = data_set(
@@ -80,7 +80,7 @@ def place_replicas(
 
 
 def _changed(head: str, **fields: Any) -> str:
-    """A head with other fields."""
+    """The snapshot `head` with its timestamp and the given fields replaced."""
     return dump(json.loads(head) | {"stamp": STAMP} | fields)
 
 
@@ -94,11 +94,11 @@ def _catalog_head(data: str, ledger: list[Any]) -> str:
 
 
 def _rows(sales: int, base: str, progress: Progress) -> Iterator[str]:
-    """The row of each sale, as `contracts.ledger.row_of` writes it."""
+    """The row of each sale, as `ledger.sales.row_of` writes it."""
     chain = base
     for number in range(1, sales + 1):
         random = f"{number * SPREAD % 2**72:018x}"
-        request_id = f"{STAMP + number:012x}7{random[:3]}8{random[3:]}"  # as clients make them
+        request_id = f"{STAMP + number:012x}7{random[:3]}8{random[3:]}"  # a UUIDv7, as clients send
         row = f'[{number},"{request_id}","{ITEM}",1,"buy",{PRICE},{STAMP}'
         chain = first_chain(f"{chain}{row}]")
         yield f'{row},"{chain}",0]'
@@ -107,5 +107,5 @@ def _rows(sales: int, base: str, progress: Progress) -> Iterator[str]:
 
 
 def _keys(_previous: str, texts: Sequence[str]) -> list[str]:
-    """The request ids, without the check of the hashes that were just made."""
+    """Extract the rows' idempotency keys, without verifying the hashes that were just computed."""
     return [text.split('"', 2)[1] for text in texts]

@@ -1,6 +1,7 @@
-"""The systems to be measured: a bare endpoint, stores, and the load generator that sends requests.
+"""Starts the processes of a benchmark: the bare endpoint, stores and the load generator.
 
-All of them are processes of their own on free ports of loopback, and are stopped afterwards.
+Each runs separately from the benchmark's own process, and is stopped afterwards. The servers listen
+on free loopback ports.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ GENERATOR = "emporium.lab.workload.generator"
 BARE = "emporium.lab.bench.bare_app"
 START_S = 15.0
 STOP_S = 10.0
-TASK_S = 300.0  # for the longest task of the generator
+TASK_S = 300.0  # the timeout of a load generator task
 LOOKUP = "/lookup?item_number=1"
 
 ITEMS = """\
@@ -42,14 +43,14 @@ init,5,9000000,15,graduate school,How to finish Project 3 on time
 init,6,9000000,15,graduate school,Why theory classes are so hard
 init,7,9000000,15,travel,Spring in the Pioneer Valley
 """
-"""The seeds' books, with enough of each."""
+"""The books of the course designs, with ample stock."""
 BOOKS = [str(number) for number in range(1, 8)]
 TOPICS = ["distributed+systems", "graduate+school", "travel"]
 
 
 @dataclass(frozen=True, slots=True)
 class SystemUnderTest:
-    """A system with its address. `requests_of` is as in the generator's tasks."""
+    """A system to measure. `requests_of` tells the load generator which requests to send."""
 
     name: str
     address: str
@@ -58,7 +59,7 @@ class SystemUnderTest:
 
 @dataclass(frozen=True, slots=True)
 class Sample:
-    """The results of the generator. `timings` are the answers' `Server-Timing` headers, where
+    """The result of a load generator run. `timings` has the `Server-Timing` headers, if
     requested."""
 
     seconds: float
@@ -68,13 +69,13 @@ class Sample:
 
     @property
     def rate(self) -> float:
-        """Good answers per second."""
+        """Successful responses per second."""
         return len(self.latencies_ms) / self.seconds if self.seconds else 0.0
 
 
 def environment(**settings: str) -> dict[str, str]:
-    """The environment of a process: this one's without its settings, with the package's path, and
-    `settings`."""
+    """The environment for a child process. It inherits all variables except `EMPORIUM_*`, and gets
+    `settings` and a PYTHONPATH that includes this package."""
     inherited = {k: v for k, v in os.environ.items() if not k.startswith("EMPORIUM_")}
     package = str(Path(emporium.__file__).resolve().parent.parent)
     inherited["PYTHONPATH"] = os.pathsep.join(
@@ -83,11 +84,11 @@ def environment(**settings: str) -> dict[str, str]:
     return inherited | {f"EMPORIUM_{name}": value for name, value in settings.items()}
 
 
-# --- the generator ---
+# --- the load generator ---
 
 
 def generate(task: dict[str, Any], generator: str = GENERATOR) -> dict[str, Any]:
-    """Run a task in a generator. Raises LocalError."""
+    """Run a task in a load generator process. Raises LocalError."""
     try:
         done = subprocess.run(
             [sys.executable, "-m", generator],
@@ -123,7 +124,7 @@ def measure(system: SystemUnderTest, clients: int, **options: Any) -> Sample:
 
 
 class BackgroundBuyers:
-    """A generator whose clients buy all the time, until `end`."""
+    """A load generator process whose clients buy continuously until `end` is called."""
 
     def __init__(self, addresses: list[str], clients: int, pause_s: float) -> None:
         """Start the generator."""
@@ -146,7 +147,7 @@ class BackgroundBuyers:
             self._process.stdin.flush()
 
     def end(self) -> dict[str, Any]:
-        """Stop it. Returns the times of successful buys, and the failures. Raises LocalError."""
+        """Stop buying. Returns the times of the successes, and the failures. Raises LocalError."""
         try:
             output, _ = self._process.communicate("stop\n", timeout=START_S + STOP_S)
         except subprocess.TimeoutExpired:
@@ -158,7 +159,7 @@ class BackgroundBuyers:
         return result
 
     def kill(self) -> None:
-        """Kill it, without a result."""
+        """Kill the load generator, and discard its results."""
         with self._process:  # closes the pipes
             self._process.kill()
 
@@ -235,6 +236,6 @@ def machine() -> dict[str, str]:
 
 
 def machine_line() -> str:
-    """The same properties on one line."""
+    """The properties from `machine` on one line."""
     shape = machine()
     return f"{plural(int(shape['cores']), 'core')}, {shape['system']}, {shape['python']}"

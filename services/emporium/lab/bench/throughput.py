@@ -1,4 +1,4 @@
-"""The cost of a lookup and of a buy, as ratios to a bare endpoint and to each other.
+"""Measures lookup and purchase throughput, relative to a bare endpoint and between configurations.
 
 All systems of a comparison run at the same time and are measured in turn, round by round. Each
 round gives one ratio per system; the figure is their median, with the range.
@@ -19,10 +19,10 @@ from emporium.ops.terminal import plural
 Progress = Callable[[str], None]
 
 CLIENTS = (1, 9)
-WARM = 30  # requests of each client before its first round counts
+WARM = 30  # warm-up requests per client before the first round
 BARE = "bare endpoint"
 LOOKUPS, BUYS = {"get": [LOOKUP]}, {"buy": systems_under_test.BOOKS}
-ONE_EVENT = "1"  # events in a step: no group commit
+ONE_EVENT = "1"  # one event per step disables group commit
 CACHED_AIM = Aim(1.2, ">= 1.2x")
 UNCACHED_AIMS = {1: Aim(0.4, ">= 0.4x"), 9: Aim(0.6, ">= 0.6x")}
 REPLICATED_AIM = Aim(0.5, ">= 0.5x of 1 replica")
@@ -32,7 +32,7 @@ MEDIAN = 0.5
 
 @dataclass(frozen=True, slots=True)
 class Effort:
-    """The amount of measuring: the number of rounds, and the seconds of each."""
+    """How long to measure: the number of rounds, and the seconds per round."""
 
     rounds: int
     seconds: float
@@ -43,8 +43,8 @@ FULL, QUICK = Effort(7, 2.0), Effort(3, 0.6)
 
 @dataclass(frozen=True, slots=True)
 class Figure:
-    """One system of one comparison at one number of clients. `ratio` is its rate over that of
-    `base`. Rates and latencies don't carry over to other machines."""
+    """A system's result at one client count. `ratio` is its throughput divided by the throughput of
+    `base`. Absolute rates and latencies do not carry over to other machines."""
 
     comparison: str
     system: str
@@ -58,11 +58,11 @@ class Figure:
 
     @property
     def verdict(self) -> str:
-        """The aim with whether it is met; empty without an aim."""
+        """The target and whether it is met; empty without a target."""
         return "" if self.aim is None else self.aim.verdict(self.ratio.median)
 
     def to_json(self) -> dict[str, Any]:
-        """The figure for programs."""
+        """The figure as JSON."""
         return {
             "comparison": self.comparison,
             "system": self.system,
@@ -79,7 +79,7 @@ class Figure:
 def in_turn(
     systems: list[SystemUnderTest], clients: int, effort: Effort, progress: Progress
 ) -> dict[str, list[Sample]]:
-    """The samples of each system by its name, measured in the order A B A B."""
+    """Measure the systems alternately (A B A B). Returns the samples by system name."""
     found: dict[str, list[Sample]] = {system.name: [] for system in systems}
     for number in range(effort.rounds):
         for system in systems:
@@ -97,7 +97,7 @@ def figure(
     clients: int,
     aim: Aim | None = None,
 ) -> Figure:
-    """The first of `names` compared with the second."""
+    """Compare two systems' samples. `names` is (system, baseline)."""
     name, base = names
     rates = [sample.rate for sample in samples[name]]
     latencies = [each for sample in samples[name] for each in sample.latencies_ms]
@@ -115,7 +115,7 @@ def figure(
 
 
 def cached_lookups(effort: Effort, progress: Progress) -> Iterator[Figure]:
-    """Lookups of a book that is in the memory of the frontend, or of a cache process."""
+    """Measure lookups of a book that is cached in the frontend, or in a cache process."""
     progress("Cached lookup: starting a bare endpoint and two stores")
     with systems_under_test.all_of(
         systems_under_test.bare_endpoint(),
@@ -135,7 +135,7 @@ def cached_lookups(effort: Effort, progress: Progress) -> Iterator[Figure]:
 
 
 def uncached_lookups(effort: Effort, progress: Progress) -> Iterator[Figure]:
-    """Lookups that are linearizable reads at a catalog replica."""
+    """Measure uncached lookups, which are linearizable reads at a catalog replica."""
     progress("Uncached lookup: starting a bare endpoint and a store")
     with systems_under_test.all_of(
         systems_under_test.bare_endpoint(), systems_under_test.store(3, "off")
@@ -151,8 +151,8 @@ def uncached_lookups(effort: Effort, progress: Progress) -> Iterator[Figure]:
 
 
 def buys(effort: Effort, progress: Progress) -> Iterator[Figure]:
-    """Durable buys: by number of replicas, when the order group has recorded them, too, and without
-    group commit."""
+    """Measure durable purchases in four configurations: 1 replica, 3 replicas, acknowledging only
+    after the order group has recorded the order, and no group commit."""
     progress("Purchases: starting a bare endpoint and four stores")
     one, three = "1 replica", "3 replicas"
     recorded, alone = "3 replicas, recorded", "3 replicas, no group commit"

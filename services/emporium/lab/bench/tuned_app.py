@@ -46,7 +46,8 @@ class TunedApp:
     def __init__(self) -> None:
         self._asyncpg = importlib.import_module("asyncpg")
         self._pool: Any = None
-        # This leaves connections for confirmations. Unlike the pool, it serves waiters in order.
+        # Limiting concurrent holds leaves connections for confirmations. Unlike the pool, the
+        # semaphore serves waiters in order.
         self._holds = asyncio.Semaphore(int(os.environ.get(sale_sql.HOLD_CONNECTIONS, POOL_SIZE)))
 
     async def __call__(self, scope: Json, receive: Receive, send: Send) -> None:

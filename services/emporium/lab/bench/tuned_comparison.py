@@ -1,6 +1,7 @@
-"""Compare the store with three PostgreSQL nodes with quorum commit behind asyncpg and uvicorn.
+"""Compares the store with a tuned PostgreSQL baseline.
 
-The baseline and one store per cache mode run at the same time, and wrk loads them in turns.
+The baseline has three nodes with quorum commit, behind asyncpg and uvicorn. The baseline and one
+store per cache mode run at the same time, and wrk loads them in turns.
 """
 
 from __future__ import annotations

@@ -68,7 +68,7 @@ class Side:
 @dataclass(frozen=True, slots=True)
 class Comparison:
     """The store in one cache mode against the baseline. `ratio` divides their median rates, and its
-    range is that of the single rounds."""
+    range spans the ratios of the individual rounds."""
 
     scenario: Scenario
     cache_mode: str

@@ -1,7 +1,6 @@
-"""What many viewers of the cluster's events cost their frontend, and how soon they see something.
+"""Measures a frontend's CPU time, memory and event delay with many cluster event streams open.
 
-The viewers are sockets that read the stream as the page does. The store has no customers: an
-audience that waits for the next lesson.
+Each viewer is a socket that reads the stream as the web UI does. The store has no other load.
 """
 
 from __future__ import annotations
@@ -37,10 +36,10 @@ class Audience:
     """Viewers of one frontend, read by one thread."""
 
     def __init__(self, address: str, count: int) -> None:
-        """Connect them. Raises OSError."""
+        """Open `count` event streams. Raises OSError."""
         host, _, port = address.rpartition(":")
         self._selector = selectors.DefaultSelector()
-        self._tails: dict[socket.socket, bytes] = {}  # words may come in two parts
+        self._tails: dict[socket.socket, bytes] = {}  # a match may span two reads
         for _ in range(count):
             sock = socket.create_connection((host, int(port)), PATIENCE_S)
             sock.sendall(ASK % address.encode())
@@ -49,8 +48,8 @@ class Audience:
             self._tails[sock] = b""
 
     def read(self, seconds: float, words: bytes = b"") -> list[float]:
-        """Read for so long, or until everybody has seen these words: the times at which they did
-        (s, of the monotonic clock). Raises LocalError when a stream ends."""
+        """Read for `seconds`, or until every viewer has received `words`. Returns the sorted times
+        of receipt, in seconds on the monotonic clock. Raises LocalError if a stream ends."""
         seen: dict[object, float] = {}
         end = time.monotonic() + seconds
         while (now := time.monotonic()) < end and len(seen) < len(self._tails):
@@ -65,7 +64,7 @@ class Audience:
         return sorted(seen.values())
 
     def everybody_sees(self, words: bytes) -> tuple[float, float]:
-        """When the first and the last one saw these words. Raises LocalError."""
+        """The times at which the first and the last viewer receive `words`. Raises LocalError."""
         times = self.read(PATIENCE_S, words)
         if len(times) < len(self._tails):
             raise LocalError(
@@ -74,7 +73,7 @@ class Audience:
         return times[0], times[-1]
 
     def close(self) -> None:
-        """They go."""
+        """Disconnect all viewers."""
         self._selector.close()
         for sock in self._tails:
             sock.close()
@@ -133,12 +132,12 @@ def measure(progress: Callable[[str], None]) -> Iterator[ScaleFigure]:
 
 
 def _cpu_share(cluster: LocalCluster, work: Callable[[], object]) -> float:
-    """The frontend's CPU time while `work` is done, in % of a core."""
+    """The frontend's CPU time while `work` runs, in % of a core."""
     used, seconds = during(cluster, work)
     return used[FRONTEND].cpu_ms / seconds / 10
 
 
 def _memory(cluster: LocalCluster) -> float:
-    """Of the frontend, in bytes."""
+    """The frontend's resident memory, in bytes."""
     health = next(each.health for each in cluster.members() if each.name == FRONTEND)
     return read_metrics(health)["process_resident_memory_bytes"]

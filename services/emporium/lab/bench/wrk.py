@@ -1,4 +1,4 @@
-"""Run wrk and parse its result.
+"""Runs the HTTP load generator wrk, and parses its result.
 
 wrk needs far less CPU time per request than the Python generator, which matters when the load and
 the measured system share a machine.
@@ -47,7 +47,7 @@ function done(summary, latency)
 end
 """
 
-# Each free connection waits for the next start that no other connection has taken.
+# Enforces a fixed rate: each free connection claims the next scheduled start time and waits for it.
 _PACING = """
 local ffi = require("ffi")
 ffi.cdef("int clock_gettime(int clock, long *time);")

@@ -30,7 +30,7 @@ class Cgroup:
         return self._enable("blkio" if self.version == 1 else "io")
 
     def limit_io(self, device: str, direction: str, iops: int, bytes_per_s: int) -> None:
-        """`device` is MAJOR:MINOR, and `direction` is `read` or `write`."""
+        """Throttle a device. `device` is MAJOR:MINOR, and `direction` is `read` or `write`."""
         group = self.enable_io()
         if self.version == 1:
             _write(group / f"blkio.throttle.{direction}_iops_device", f"{device} {iops}")
@@ -48,7 +48,7 @@ class Cgroup:
             _write(group / f"memory.{swap}", "0")
 
     def prefix(self) -> tuple[str, ...]:
-        """The words before a command that runs in the group."""
+        """The command prefix that runs a command in this cgroup."""
         join = ("sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"')
         return tuple(word for each in self.directories for word in (*join, str(each)))
 

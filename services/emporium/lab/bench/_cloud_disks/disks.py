@@ -1,4 +1,4 @@
-"""Volumes in memory, which are as slow as EBS gp3 for the processes started with `prefix`.
+"""Memory-backed volumes, throttled like EBS gp3 for processes that are started with `prefix()`.
 
     with cloud_disks(limit_reads=True, memory_mib=512) as disks:
         volume = disks.mount(disks.root / "journal", size_gib=8)
@@ -50,13 +50,13 @@ int fdatasync(int descriptor) { return delayed(SYS_fdatasync, descriptor); }
 
 @dataclass(frozen=True, slots=True)
 class Volume:
-    """`device` is MAJOR:MINOR, or empty for an ordinary directory."""
+    """A simulated volume. `device` is MAJOR:MINOR, or empty for an ordinary directory."""
 
     path: Path
     device: str = ""
 
     def counters(self) -> dict[str, float]:
-        """The requests and KiB so far; empty for an ordinary directory."""
+        """The cumulative I/O requests and KiB transferred. Empty for an ordinary directory."""
         if not self.device:
             return {}
         stat = Path("/sys/dev/block", self.device, "stat").read_text("ascii").split()
@@ -66,14 +66,14 @@ class Volume:
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """What the probe measured. The simulation is complete if there are no `problems`."""
+    """The measured disk limits. The simulation is complete if there are no `problems`."""
 
     cgroup_version: int | None
     probe: dict[str, float]
     problems: list[str]
 
     def text(self) -> str:
-        """One line for people."""
+        """A one-line summary for the terminal."""
         if self.problems:
             return f"WARNING: the disks are not like gp3: {'; '.join(self.problems)}"
         return (
@@ -91,7 +91,7 @@ class CloudDisks:
         self.volumes: list[Volume] = []
         self._stack, self._memory_mib = stack, memory_mib
         self._directions = ("write", "read") if limit_reads else ("write",)
-        self._problems: dict[str, str] = {}  # the first cause of each
+        self._problems: dict[str, str] = {}  # the first cause of each problem
         self._library = self.root / "sync_delay.so"
         self._cgroup = Cgroup(self.root.name)
         stack.callback(self._cgroup.remove)
@@ -110,7 +110,7 @@ class CloudDisks:
             self._library.chmod(0o755)
 
     def prefix(self) -> tuple[str, ...]:
-        """The words before a command to which the limits apply, as they do to its children."""
+        """The command prefix that applies the limits to a command and its children."""
         preload = ("env", f"LD_PRELOAD={self._library}") if self._library.exists() else ()
         return *self._cgroup.prefix(), *preload
 
@@ -138,7 +138,8 @@ class CloudDisks:
 
     def throttle(self) -> Limits:
         """Flush and limit the volumes, and probe the first one. If reads or memory are limited,
-        their files leave the page cache, where they would count against neither limit."""
+        their files are evicted from the page cache, where they would count against neither
+        limit."""
         probed: dict[str, float] = {}
         if UNLIMITED not in self._problems:
             with self._attempt(UNLIMITED):
@@ -169,7 +170,8 @@ class CloudDisks:
 
 @contextmanager
 def cloud_disks(*, limit_reads: bool = False, memory_mib: int = 0) -> Iterator[CloudDisks]:
-    """Reads get limits of their own, whereas gp3 counts them together with writes."""
+    """Yield a set of simulated disks, and remove it afterwards. With `limit_reads`, reads are
+    limited separately from writes, whereas gp3 counts both together."""
     stack = ExitStack()
     try:
         with shielded():
@@ -181,7 +183,7 @@ def cloud_disks(*, limit_reads: bool = False, memory_mib: int = 0) -> Iterator[C
 
 
 def missed_limits(probed: Mapping[str, float]) -> dict[str, str]:
-    """The problems that a probe's results show, with their evidence."""
+    """The limits that the probe found ineffective, each with the measurement that shows it."""
     found = {}
     if (iops := max(probed["write_iops"], probed.get("read_iops", 0))) > MAX_PROBED_IOPS:
         found[UNLIMITED] = f"the probe made {iops:,.0f} per second"
@@ -196,7 +198,8 @@ def _require_root() -> None:
 
 
 def _run(*command: str | Path, cwd: Path | None = None) -> str:
-    """A command's output. Its own session keeps Ctrl-C from aborting it. Raises OSError."""
+    """Run a command in its own session, so that Ctrl-C does not abort it, and return its output.
+    Raises OSError."""
     try:
         done = subprocess.run(
             command, cwd=cwd, capture_output=True, text=True, check=False, start_new_session=True

@@ -1,4 +1,7 @@
-"""Measures the disk of the current directory. Arguments: a number of requests, and directions."""
+"""Measures the IOPS and sync latency of the current directory's disk.
+
+The arguments are the number of requests, followed by the directions (`write`, `read`).
+"""
 
 from __future__ import annotations
 

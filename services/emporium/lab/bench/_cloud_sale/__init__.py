@@ -1,1 +1,1 @@
-"""A ticket sale on simulated cloud disks, in a large store, an empty store and PostgreSQL."""
+"""Compares a large store, an empty store and PostgreSQL in a sale on simulated cloud disks."""

@@ -1,4 +1,7 @@
-"""The sale's load. A checkout holds tickets for a new customer and confirms them, without retry."""
+"""Generates the load of the sale benchmark.
+
+A checkout holds tickets for a new customer and confirms them, without retries.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,7 @@ class _Order(msgspec.Struct):
 
 @dataclass(slots=True)
 class Checkouts:
-    """The durations of the successful checkouts, and the others by cause."""
+    """The latencies of the successful checkouts, and the number of failures by cause."""
 
     latencies_ms: list[float] = field(default_factory=list)
     failures: Counter[str] = field(default_factory=Counter)
@@ -38,14 +41,14 @@ class Checkouts:
 
 
 def random_key() -> str:
-    """A key or customer id that is scattered over an index, as a UUID of version 4 is."""
+    """A random key or customer id. Like UUIDv4 values, these scatter across an index."""
     return secrets.token_hex(16)
 
 
 def buy(
     address: str, token: str, seconds: float, rate: int, progress: Callable[[str], None]
 ) -> Checkouts:
-    """Start `rate` checkouts a second, or with 0, as many as the clients can. Each is timed from
+    """Start `rate` checkouts per second, or as many as possible if `rate` is 0. Each is timed from
     its planned start, so a stall also counts for the checkouts that it delays."""
     done, began, shown_s = Checkouts(), time.monotonic(), 0.0
     starts = _starts(began, seconds, rate)
@@ -85,7 +88,7 @@ def _starts(began: float, seconds: float, rate: int) -> Iterator[float]:
 
 
 def _check_out(connection: LoadConnection, token: str) -> Steps[str]:
-    """Returns the cause of a failure, or an empty string."""
+    """Hold and confirm tickets. Returns the cause of a failure, or an empty string."""
     key = random_key()
     headers = {
         "Authorization": f"Bearer {token}",

@@ -1,4 +1,4 @@
-"""Runs the sale. The systems take turns, and each exists only for its turn.
+"""Runs the sale benchmark on one system at a time, and recreates the system for each run.
 
 Every run therefore starts with the same number of orders, and no idle system uses CPU time.
 """
@@ -71,7 +71,7 @@ def reporting_errors() -> Iterator[None]:
 
 
 def run_one(start: Start, options: Options, progress: Progress) -> Run:
-    """Start a system on new volumes, apply both loads, and remove it."""
+    """Start a system on new volumes, apply the steady and the peak load, and remove it."""
     with cloud_disks() as disks, start(options, disks) as system:
         first_epochs = {"elections": system.epochs()} if system.epochs else {}
         limits = disks.throttle()

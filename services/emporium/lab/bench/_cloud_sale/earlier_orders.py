@@ -1,4 +1,4 @@
-"""Writes the store of an earlier event: one confirmed order per customer, under random keys.
+"""Generates a store with past sales: one confirmed order per customer, under random keys.
 
 The catalog places the first order, and the others are copies of its row. That is several times as
 fast as placing them all, and needs no memory for them.

@@ -1,6 +1,7 @@
-"""The sale on journals that do not fit into the chart's memory limits, with limited reads too.
+"""Benchmarks the sale on journals that exceed the Helm chart's memory limits.
 
-Each group has one replica, whose page cache is empty at the start.
+Disk reads are throttled as well as writes. Each group has one replica, whose page cache is empty at
+the start.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The figures of the sale's runs, their medians, and the ratios between the systems. Pure."""
+"""The results of the sale benchmark: figures per run, medians, and ratios between the systems."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from emporium.lab.bench.measuring import Spread, ratios
 LARGE, EMPTY, POSTGRES = "large store", "empty store", "PostgreSQL"
 STEADY, PEAK = "steady", "peak"
 SYSTEMS, BASELINES, LOADS = (LARGE, EMPTY, POSTGRES), (POSTGRES, EMPTY), (STEADY, PEAK)
-TOTALS: Final = ("failed", "elections")  # a median would hide a bad run
+TOTALS: Final = ("failed", "elections")  # summed, because a median would hide a bad run
 COMPARED: Final = ("per_s", "p50_ms", "p99_ms", "cpu_ms")
 
 Figures = dict[str, float]
@@ -31,7 +31,8 @@ class Run:
     sold: dict[str, int]
 
     def units_match(self) -> bool:
-        """Whether all items sold the checkouts' units. A failed confirmation may have committed."""
+        """Whether the units sold of each item match the number of checkouts, allowing for failed
+        confirmations that may have committed."""
         unknown = sum(
             count for cause, count in self.failures.items() if cause.startswith("confirm")
         )
@@ -55,7 +56,7 @@ class Result:
         ]
 
     def summary(self, system: str, load: str) -> Figures:
-        """The medians of the runs, but the sums of TOTALS."""
+        """The median of each figure over the runs, or the sum for the figures in `TOTALS`."""
         return {
             name: sum(values) if name in TOTALS else statistics.median(values)
             for name, values in self._series(system, load).items()
@@ -79,7 +80,7 @@ class Result:
         ]
 
     def to_json(self) -> dict[str, Any]:
-        """The result for programs."""
+        """The result as JSON."""
         return asdict(self) | {
             "disks_limited": not any(run.disks.problems for _, run in self.numbered()),
             "units_match": not self.mismatches(),

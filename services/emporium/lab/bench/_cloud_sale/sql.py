@@ -23,7 +23,7 @@ HOLD_CONNECTIONS: Final = "TUNED_HOLD_CONNECTIONS"  # an environment variable of
 SETTINGS: Final = (
     "shared_buffers=512MB",  # holds a million orders with their indexes
     "max_wal_size=4GB",  # only the timer starts a checkpoint
-    "min_wal_size=1GB",  # recycle segments, as a server does that has run for a while
+    "min_wal_size=1GB",  # recycle WAL segments, like a long-running server
     "commit_delay=500",  # microseconds, and only if five other transactions are active
     "wal_sync_method=fdatasync",  # open_datasync would bypass the simulated latency
 )
@@ -40,7 +40,7 @@ WHERE sync_state = 'quorum' AND replay_lsn = pg_current_wal_flush_lsn()
 
 
 def schema(orders: int, stock_rows: int) -> str:
-    """The tables with the earlier orders, and the functions."""
+    """The SQL that creates the tables and functions, and inserts the earlier orders."""
     return f"""
 CREATE TABLE items (id text PRIMARY KEY, title text, stock int, room text);
 INSERT INTO items SELECT n, 'an earlier event', 0 FROM generate_series(1, {EARLIER_ITEMS}) n;

@@ -48,7 +48,7 @@ class System:
     pids: list[int]
     sold: Callable[[], dict[str, int]]
     epochs: Callable[[], int] | None = None
-    health: dict[str, str] = field(default_factory=dict)  # addresses, by process
+    health: dict[str, str] = field(default_factory=dict)  # health port addresses, by process name
 
 
 def ensure_earlier_store(path: Path, orders: int, progress: Callable[[str], None]) -> None:
@@ -65,7 +65,7 @@ def ensure_earlier_store(path: Path, orders: int, progress: Callable[[str], None
 def store(
     source: Path | None, options: Options, disks: CloudDisks
 ) -> AbstractContextManager[System]:
-    """A shop with a copy of the journals in `source`, or an empty shop."""
+    """Run a store on a copy of the journals in `source`, or an empty store if it is None."""
     return store_on(source, options, dict.fromkeys(GROUPS, disks), replicas=3)
 
 
@@ -73,7 +73,7 @@ def store(
 def store_on(
     source: Path | None, options: Options, disks: Mapping[str, CloudDisks], replicas: int
 ) -> Iterator[System]:
-    """Like `store`, with the disks and limits of each group."""
+    """Like `store`, but each group may have its own disks and limits."""
     folder = StoreFolder(disks["catalog"].root / "data")
     plan = temporary_plan(
         {"frontend": 1} | dict.fromkeys(GROUPS, replicas), edition=SHOP, faults=False
@@ -114,7 +114,8 @@ def store_on(
 
 
 def _sold_in_store(shop: LocalCluster, client: Client) -> dict[str, int]:
-    """Raises DeadlinePassedError if a replica lags, as its skipped work would flatter the run."""
+    """The confirmed units of each item. Raises DeadlinePassedError if a replica lags, because the
+    work that it has skipped would inflate the result."""
 
     def caught_up() -> bool:
         replicas = [each for role in GROUPS for each in shop.replicas(role)]
@@ -128,7 +129,7 @@ def _sold_in_store(shop: LocalCluster, client: Client) -> dict[str, int]:
 
 @contextmanager
 def postgres(bin_dir: Path, options: Options, disks: CloudDisks) -> Iterator[System]:
-    """Three nodes with quorum commit and the earlier orders, behind the tuned application."""
+    """Run three nodes with quorum commit and the earlier orders, behind the tuned application."""
     nodes = rivals.Nodes(disks.root, bin_dir, disks.prefix(), sql.SETTINGS)
     for name in NODES:
         path = disks.mount(disks.root / name, options.volume_gib).path

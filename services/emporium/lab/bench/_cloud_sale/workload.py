@@ -1,4 +1,4 @@
-"""What the sale sells, and how long it runs."""
+"""The parameters of the sale benchmark: items, quantities, rates and durations."""
 
 from __future__ import annotations
 
@@ -14,7 +14,8 @@ RATE, CLIENTS = 100, 256
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    """`earlier_store` is a directory that keeps the store with the earlier `orders` for reuse."""
+    """The size and duration of the benchmark. `earlier_store` is a directory in which the generated
+    store, with its `orders` past orders, is kept for reuse."""
 
     orders: int = 1_000_000
     runs: int = 3

@@ -1,1 +1,4 @@
-"""`make bench-shop`: a rush on the example shop's page, compared with the look-first rush."""
+"""`make bench-shop`: benchmarks a ticket rush through the example shop's web page.
+
+The baseline is a rush on the store's API, whose buyers check availability first (`look_first`).
+"""

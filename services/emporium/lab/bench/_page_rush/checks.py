@@ -1,4 +1,4 @@
-"""Compares what the page's buyers saw and paid with the store's orders. Pure."""
+"""Checks what the web page's buyers saw and paid against the store's orders. Does no I/O."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ Objects = Sequence[dict[str, Any]]
 
 
 def wrong_payments(sessions: Objects, refunds: Objects, orders: Sequence[Order]) -> Iterator[str]:
-    """Each order whose payments, less refunds, differ from the worth of its confirmed tickets."""
+    """Describe each order whose payments, less refunds, differ from its confirmed total."""
     refunded: Counter[str] = Counter()
     for each in refunds:
         refunded[each["payment_intent"]] += each["amount"]
@@ -32,7 +32,8 @@ def wrong_payments(sessions: Objects, refunds: Objects, orders: Sequence[Order])
 def wrong_outcomes(
     buyers: Sequence[Buyer], sessions: Objects, orders: Sequence[Order]
 ) -> Iterator[str]:
-    """Whoever has paid must own and see the chosen tickets, and nobody else any."""
+    """Describe each wrong outcome. A buyer who paid must own the chosen tickets, and see them
+    unless they closed the tab. No other buyer may own or see any."""
     tickets = {each.number: each.quantity for each in orders if each.state == CONFIRMED}
     numbers = {each["id"]: _number(each) for each in sessions}
     for buyer in buyers:

@@ -1,4 +1,4 @@
-"""A rush on the example's page, with a private store and the example's fake of Stripe."""
+"""Runs a ticket rush on the example shop's page, with a private store and a fake Stripe server."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ FAKE: Final = ("fake_stripe:app", "--threads", "256", "--worker-connections", "4
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """A finished rush. `seconds` ends when everyone has an answer and every ticket is sold."""
+    """A finished rush. `seconds` is the time taken to serve all visitors and sell all tickets."""
 
     seconds: float
     figures: dict[str, float]

@@ -1,4 +1,4 @@
-"""Runs the example shop behind nginx with the guide's configuration, on loopback."""
+"""Runs the example shop behind nginx with the example's own configuration, on loopback."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ HOST: Final = "127.0.0.1"
 POLL_S, START_S = 0.05, 120.0
 NGINX: Final = shutil.which("nginx") or shutil.which("/usr/sbin/nginx")
 GUNICORN: Final = (sys.executable, "-m", "gunicorn", "--log-level", "warning")
-# Debian's settings, with the connection limits that the guide sets.
+# Debian's default settings, with the connection limits from docs/selling/nginx.md.
 MAIN: Final = """daemon off; pid pid; error_log error.log; worker_processes auto;
 worker_rlimit_nofile 20000;
 events { worker_connections 8192; }

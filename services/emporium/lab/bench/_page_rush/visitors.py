@@ -1,7 +1,7 @@
-"""The visitors of the example's page, on the event loop of the fast load generator.
+"""Simulates the visitors of the example shop's page, on the load generator's event loop.
 
-Each connection serves one visitor at a time. A visitor who is offered enough tickets continues
-like a browser, with cookies and a loopback address of their own, until the purchase has ended.
+Each connection serves one visitor at a time. A visitor who is offered enough tickets continues like
+a browser, with cookies and a loopback address of their own, until the purchase has ended.
 """
 
 from __future__ import annotations
@@ -33,11 +33,11 @@ COOKIE: Final = re.compile(r"(?i)\r\nset-cookie: *([^=]+)=([^;\r]*)")
 BUSY: Final = {0, HTTPStatus.TOO_MANY_REQUESTS, HTTPStatus.SERVICE_UNAVAILABLE}
 CLOSE_TAB: Final = 0.05  # the fraction of payers who do not return
 TIMEOUT_S: Final = 200.0
-RETRY_S: Final = (3.0, 10.0)  # the range in which the busy page reloads itself
+RETRY_S: Final = (3.0, 10.0)  # the range of delays after which the "busy" page reloads itself
 
 
 class Page(HTMLParser):
-    """The fields of each form by its action, the options of each ticket, and the orders' states."""
+    """A parsed HTML page: form fields by action, option counts by ticket, and order states."""
 
     def __init__(self, body: bytes) -> None:
         super().__init__()
@@ -74,7 +74,7 @@ class Buyer:
     quantity: int
     session: str = ""
     has_paid: bool = False
-    states: list[str] = field(default_factory=list)  # of the orders on their last page
+    states: list[str] = field(default_factory=list)  # the order states on their last page
     closes_tab: bool = False  # after paying, so that only the webhook can confirm the order
     cookies: dict[str, str] = field(default_factory=dict)
 
@@ -89,7 +89,7 @@ class Visitors:
         self.checkouts_ms: list[float] = []  # from the form to the payment page or rejection
         self.retries: Counter[int] = Counter()  # by status
         self.wrong: list[str] = []  # responses that no visitor should get
-        self.answered = self.confirmed = 0  # visitors; tickets
+        self.answered = self.confirmed = 0  # visitors served, and tickets confirmed
         self.last_sale_s = 0.0
         self._shop, self._stripe, self._stripe_key = shop_url, stripe_url, stripe_key
         self._random = random.Random(_crowd.SEED)
@@ -123,7 +123,8 @@ class Visitors:
         self._serving -= 1
 
     def _visit(self, connection: LoadConnection, *, stays: bool) -> Steps[None]:
-        """If the last visitor `stays`, they keep reloading for the tickets that others give up."""
+        """Simulate visitors one after another. With `stays`, the last visitor keeps reloading the
+        page for tickets that others release."""
         seen, page = None, _page(b"")
         while (is_new := next(self._arriving, 0)) or (stays and self.confirmed < self.size.tickets):
             began = self.now()
@@ -132,7 +133,7 @@ class Visitors:
             if response is not seen:  # the connection reuses the object for identical bytes
                 seen, page = response, self._public_page(response, connection.body())
             if page.options and page.options[TICKET] > (units := self._random.randint(1, LIMIT)):
-                connection.close()  # nginx would close it meanwhile
+                connection.close()  # nginx would close the idle connection during the checkout
                 self.buyers.append(Buyer(str(FIRST_ADDRESS + len(self.buyers)), units))
                 yield from self._buy(self.buyers[-1], page.forms["/cart"] | {TICKET: str(units)})
             if is_new:
@@ -199,7 +200,7 @@ class Visitors:
             form = form if response.status == HTTPStatus.TEMPORARY_REDIRECT else None
 
     def _exchange(self, connection: LoadConnection, request: LoadRequest) -> Steps[LoadResponse]:
-        """Repeat a request until it has an answer. Raises TimeoutError if the sale stalls."""
+        """Retry a request while its status is in `BUSY`. Raises TimeoutError if the sale stalls."""
         while not self._stalled:
             response = yield from connection.exchange(request)
             if response.status not in BUSY:
