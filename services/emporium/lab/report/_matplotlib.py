@@ -9,7 +9,7 @@ from emporium.local.errors import LocalError
 
 
 def require_matplotlib() -> ModuleType:
-    """Import it. Raises LocalError, so commands call this before they start to measure."""
+    """Import matplotlib. Raises LocalError if it is missing, so call this before measuring."""
     try:
         return importlib.import_module("matplotlib")
     except ImportError:

@@ -30,7 +30,7 @@ def _plot(pyplot: Any, result: Result) -> Any:
         fontsize=13,
         fontweight="bold",
     )
-    # Intervals without an answer stay flat in the total, and are gaps in the latency.
+    # Intervals without a response stay flat in the total, and are gaps in the latency.
     rows = {row[0]: row for row in result.answers}
     answers = [(0.0, 0, math.nan, math.nan)]
     while (at := len(answers) * INTERVAL_S) <= max(rows, default=0):

@@ -1,4 +1,4 @@
-"""What the customers of a run measured and noticed, as records, lines and tables. Pure."""
+"""Summarizes the latencies and errors that simulated customers observed. Does no I/O."""
 
 from __future__ import annotations
 
@@ -23,25 +23,25 @@ LOOKUP, PURCHASE, ORDER = "lookup", "purchase", "order"
 KINDS = (LOOKUP, PURCHASE, ORDER)
 MISMATCH = "mismatch"
 SHOWN = 5
-"""Mismatches that the lines name."""
+"""The maximum number of mismatches that `CustomerReport.lines` lists."""
 
 
 @dataclass(frozen=True, slots=True)
 class CustomerRequest:
-    """One request with all its tries. `noticed` has what went wrong, one text for each such try."""
+    """One request, including its retries. `noticed` has the error of each failed attempt."""
 
     customer: int
     kind: str
     began_s: float  # since the start of the run
     latency_ms: float
-    status: int  # 0 without a definite answer
+    status: int  # HTTP status; 0 if no attempt had a definite outcome
     noticed: tuple[str, ...]
-    cached: bool = False  # a copy answered
+    cached: bool = False  # whether it was a cache hit
 
 
 @dataclass(slots=True)
 class CustomerReport:
-    """What the customers measured and found."""
+    """The customers' requests, and the result of verifying their orders."""
 
     requests: list[CustomerRequest] = field(default_factory=list)
     orders: int = 0
@@ -52,7 +52,7 @@ class CustomerReport:
 
     @classmethod
     def merged(cls, reports: Sequence[CustomerReport], seconds: float) -> CustomerReport:
-        """One report of several."""
+        """Merge several reports."""
         requests = [request for report in reports for request in report.requests]
         return cls(
             sorted(requests, key=lambda request: request.began_s),
@@ -65,28 +65,28 @@ class CustomerReport:
 
     @property
     def failed(self) -> int:
-        """The number of requests without a definite answer."""
+        """The number of requests without a definite outcome."""
         return sum(not request.status for request in self.requests)
 
     @property
     def noticed(self) -> dict[str, int]:
-        """How often the customers noticed something, by its kind."""
+        """The number of errors that the customers observed, by kind."""
         found = Counter(text for request in self.requests for text in request.noticed)
         found[MISMATCH] += len(self.mismatches)
         return dict(+found)
 
     @property
     def good(self) -> bool:
-        """Whether every request was answered and every order is as remembered."""
+        """Whether all requests completed and all orders match the customers' records."""
         return bool(self.requests) and not self.failed and not self.mismatches
 
     @property
     def success_rate(self) -> float:
-        """The share of requests with a definite answer."""
+        """The fraction of requests with a definite outcome."""
         return 1 - self.failed / len(self.requests) if self.requests else 0.0
 
     def cached_share(self, kind: str) -> float:
-        """The share of the requests of one type that a copy answered."""
+        """The cache hit rate of one type of request."""
         found = [request.cached for request in self.requests if request.kind == kind]
         return sum(found) / len(found) if found else 0.0
 
@@ -100,7 +100,7 @@ class CustomerReport:
         return found
 
     def lines(self) -> list[str]:
-        """The result in three lines: success rate, orders, what was noticed."""
+        """Three summary lines (success rate, orders, errors), followed by the first mismatches."""
         count = plural(len(self.requests), "request")
         noticed = ", ".join(f"{times} x {kind}" for kind, times in self.noticed.items())
         purchases = sum(request.kind == PURCHASE for request in self.requests if request.status)
@@ -114,7 +114,7 @@ class CustomerReport:
         ]
 
     def figures(self) -> dict[str, Any]:
-        """The result for programs, without the single requests."""
+        """The result as JSON, without the individual requests."""
         return {
             "latencies": {kind: asdict(found) for kind, found in self.latencies().items()},
             "success_rate": self.success_rate,
@@ -132,7 +132,7 @@ REQUEST_HEAD = ("customer", "request", "began_s", "latency_ms", "status", "notic
 
 
 def latency_rows(latencies: Mapping[str, LatencySummary]) -> list[list[str]]:
-    """The cells of a table under `LATENCY_HEAD`."""
+    """The table rows for the columns in `LATENCY_HEAD`."""
     return [
         [
             kind,
@@ -148,7 +148,7 @@ def latency_rows(latencies: Mapping[str, LatencySummary]) -> list[list[str]]:
 
 
 def request_row(request: CustomerRequest) -> list[str]:
-    """The cells of a CSV line under `REQUEST_HEAD`."""
+    """A CSV row for the columns in `REQUEST_HEAD`."""
     return [
         str(request.customer),
         request.kind,

@@ -103,7 +103,7 @@ Block = (
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """A report. One without a title can be included in another."""
+    """A report. A report without a title can be included in another."""
 
     title: str
     blocks: Sequence[Block]

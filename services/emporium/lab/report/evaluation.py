@@ -66,7 +66,7 @@ LIMITATIONS = (
 
 
 def times(value: float) -> str:
-    """A multiple as it is printed."""
+    """Format a ratio with two decimal places."""
     return f"{value:.2f}"
 
 
@@ -186,8 +186,7 @@ def _tier_tables(found: Evaluation, unit: _Unit) -> Iterator[DataTable]:
 
 
 def tier_rows(operation: str, cells: Sequence[Cell]) -> list[tuple[str, list[float | None]]]:
-    """The times in ms of each tier that any of the cells has, from the outermost to the
-    innermost."""
+    """A row of latencies in ms for each tier that occurs in `cells`, outermost tier first."""
     rows: list[tuple[str, list[float | None]]] = [(CLIENT, [cell.client_ms for cell in cells])]
     for tier in (FRONT, *PATHS[operation]):
         values = [cell.tiers_ms.get(tier) for cell in cells]
@@ -197,7 +196,7 @@ def tier_rows(operation: str, cells: Sequence[Cell]) -> list[tuple[str, list[flo
 
 
 def shares(cell: Cell) -> dict[str, float]:
-    """The own time of each tier in ms, without the tiers behind it."""
+    """The time spent in each tier in ms, excluding the tiers that it calls."""
     front = cell.tiers_ms.get(FRONT, 0.0)
     alone = {"HTTP": max(0.0, cell.client_ms - front)}
     if cell.operation == BUY:

@@ -1,4 +1,4 @@
-"""The results of a parameter sweep: the seeds' questions with their answers, tables and plots."""
+"""The report of a parameter sweep: tables, plots, and answers to the course designs' questions."""
 
 from __future__ import annotations
 
@@ -25,19 +25,19 @@ KIND_COLOURS = dict(zip(KINDS, ("#3cb44b", "#f58231", "#4363d8"), strict=True))
 FASTER, SLOWER = "Caching helps", "Caching adds latency"
 NEGLIGIBLE, INCONCLUSIVE = "The effect is negligible", "The sample is too small"
 HARDLY = 0.05
-"""A smaller difference of two mean times is none."""
+"""Mean latencies that differ by less than this fraction count as equal."""
 WINDOW_S = 0.1
-"""One dot of the plot over time is the slowest request of such a window."""
+"""The plot of latency over time shows the slowest request in each window of this length."""
 CSV_HEAD = ("cache", "p", *LATENCY_HEAD)
 
 
 def mean_ms(report: CustomerReport, kind: str) -> float:
-    """The mean response time of one type of request; 0 without one."""
+    """The mean response time of one type of request; 0 if there were no such requests."""
     return report.latencies()[kind].mean_ms
 
 
 def answers(result: ParameterSweepResult) -> dict[str, str]:
-    """The questions of the course designs that the result answers."""
+    """The answers to the course designs' questions, by question."""
     found = {"How much does caching help?": _caching(result)}
     if result.during_kills:
         found["Can the clients notice the failures?"] = _noticed(result)
@@ -47,7 +47,7 @@ def answers(result: ParameterSweepResult) -> dict[str, str]:
 
 
 def _caching(result: ParameterSweepResult) -> str:
-    """How much of a lookup's time each cache saves, and how often its copies answered."""
+    """Describe how much lookup latency each cache mode saves, and its hit rate."""
     plain = {point.p: point.report for point in result.points if point.cache == OFF}
     found = []
     for cache in dict.fromkeys(point.cache for point in result.points if point.cache != OFF):
@@ -72,7 +72,7 @@ def _caching(result: ParameterSweepResult) -> str:
 
 
 def _lookup_times(reports: Sequence[CustomerReport], *, cached: Sequence[bool]) -> list[float]:
-    """The times of the answered lookups, of those from a copy, of the others, or of both."""
+    """The latencies of completed lookups. `cached` selects hits (True), misses (False) or both."""
     return [
         request.latency_ms
         for report in reports
@@ -82,14 +82,14 @@ def _lookup_times(reports: Sequence[CustomerReport], *, cached: Sequence[bool]) 
 
 
 def _standard_error(reports: Sequence[CustomerReport]) -> float:
-    """That of the mean time of a lookup, in ms."""
+    """The standard error of the mean lookup latency, in ms."""
     times = _lookup_times(reports, cached=(True, False))
     return statistics.stdev(times) / math.sqrt(len(times)) if len(times) > 1 else math.inf
 
 
 def _helps(own: float, without: float, error: float) -> str:
-    """The answer in a few words. `error` is the standard error of the difference, and twice that
-    can be chance."""
+    """A short verdict on the mean latency with a cache (`own`) and `without`. `error` is the
+    standard error of their difference, and a difference below twice that may be chance."""
     small, chance = HARDLY * without, 2 * error
     if abs(own - without) < max(small, chance):
         return NEGLIGIBLE if chance <= small else INCONCLUSIVE
@@ -97,7 +97,7 @@ def _helps(own: float, without: float, error: float) -> str:
 
 
 def _hits_and_misses(reports: Sequence[CustomerReport]) -> str:
-    """What a copy saves where there is one."""
+    """A sentence that compares the latency of cache hits and misses; empty unless both occurred."""
     hits, misses = (_lookup_times(reports, cached=(cached,)) for cached in (True, False))
     if not hits or not misses:
         return ""
@@ -106,7 +106,7 @@ def _hits_and_misses(reports: Sequence[CustomerReport]) -> str:
 
 
 def _saved(own: float, without: float) -> str:
-    """A time compared with that without a cache."""
+    """The latency with a cache relative to the latency without, such as "20% less"."""
     return f"{abs(1 - own / without):.0%} {'less' if own <= without else 'more'}"
 
 
@@ -136,7 +136,7 @@ def _same(result: ParameterSweepResult) -> str:
 
 
 def document(result: ParameterSweepResult, *, plots: bool = True) -> str:
-    """The Markdown text: a section that can stand alone. With `plots` it shows those of `draw`."""
+    """The report as a standalone Markdown section. With `plots`, it embeds the images of `draw`."""
     visits, shape = result.asked.visits, result.machine
 
     def image(text: str, name: str) -> list[Plot]:
@@ -178,7 +178,7 @@ def conclusions(result: ParameterSweepResult) -> list[Section]:
 
 
 def _sizes(result: ParameterSweepResult) -> str:
-    """Sentences about a cache that was given a size, and about a slow store."""
+    """Sentences that state the cache size and the simulated storage latency, if they were set."""
     items, asked = len(result.asked.items.splitlines()), result.asked
     cache = f"The cache holds {asked.cache_items} of {items} items." if asked.cache_items else ""
     delay = f"The simulated storage latency is {asked.store_delay_ms} ms."
@@ -186,7 +186,7 @@ def _sizes(result: ParameterSweepResult) -> str:
 
 
 def figures(result: ParameterSweepResult) -> dict[str, Any]:
-    """The result for programs."""
+    """The result as JSON."""
     killed = result.during_kills
     return {
         "edition": result.asked.edition,
@@ -204,7 +204,7 @@ def figures(result: ParameterSweepResult) -> dict[str, Any]:
 
 
 def csv_rows(result: ParameterSweepResult) -> Iterator[list[str]]:
-    """A line for each setting and type of request, under `CSV_HEAD`."""
+    """A row for each measured point and request type, with the columns in `CSV_HEAD`."""
     for point in result.points:
         for row in latency_rows(point.report.latencies()):
             yield [point.cache, str(point.p), *row]
@@ -234,7 +234,7 @@ def _over_p(pyplot: Any, result: ParameterSweepResult) -> Any:
             axis.plot(shares, values, marker="o", color=colour, label=f"cache {cache}")
         axis.set_title(kind)
         axis.set_xlabel("trade probability (%)")
-        axis.set_ylim(0, 1.1 * axis.get_ylim()[1])  # whole dots
+        axis.set_ylim(0, 1.1 * axis.get_ylim()[1])  # so that the top markers are not clipped
     axes[0].set_ylabel("mean latency (ms)")
     legend_above(figure, axes[0])
     return figure

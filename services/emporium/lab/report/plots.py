@@ -1,4 +1,4 @@
-"""Plots as files that are the same for the same figures."""
+"""Saves matplotlib plots reproducibly: the same data always produces the same file."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ METADATA = {".svg": {"Date": None, "Creator": None}, ".png": {"Software": None}}
 
 
 def save(plots: Mapping[str, Callable[[Any], Any]], folder: Path) -> list[Path]:
-    """Write plots into `folder`. By file name (.svg, .png): a function that makes the figure with
-    pyplot. Raises LocalError without matplotlib."""
+    """Write plots into `folder`. `plots` maps each file name (.svg or .png) to a function that
+    takes pyplot and returns a figure. Raises LocalError without matplotlib."""
     matplotlib = require_matplotlib()
     matplotlib.use("Agg")
     pyplot = importlib.import_module("matplotlib.pyplot")
@@ -39,7 +39,7 @@ def save(plots: Mapping[str, Callable[[Any], Any]], folder: Path) -> list[Path]:
 
 
 def _strip(path: Path) -> None:
-    """Remove the trailing blanks that matplotlib writes."""
+    """Remove the trailing whitespace that matplotlib writes."""
     lines = path.read_text("utf-8").splitlines()
     path.write_text("\n".join(line.rstrip() for line in lines) + "\n", "utf-8")
 

@@ -1,4 +1,4 @@
-"""The results of a run of scenarios or of the kill loop, as JSON, as text and as a page."""
+"""The results of a scenario or kill loop run, and their output as JSON, Markdown and HTML."""
 
 from __future__ import annotations
 
@@ -30,15 +30,15 @@ class ScenarioResult:
     checks: list[Finding] = field(default_factory=list)
     evidence: list[Finding] = field(default_factory=list)
     figures: dict[str, float | int | str] = field(default_factory=dict)
-    error: str = ""  # that ended it early
+    error: str = ""  # the error that aborted the scenario, if any
     seconds: float = 0.0
-    history: str = ""  # file name beside the report
+    history: str = ""  # the name of the history file, in the report's directory
     timeline: dict[str, Any] = field(default_factory=dict)  # see `RunTimeline.to_plain`
 
     @property
     def verdict(self) -> str:
-        """Failed when a check or the run failed; not shown when all checks passed without evidence
-        of the fault."""
+        """`FAILED` if the run or a check failed, or if there were no checks. `NOT_SHOWN` if all
+        checks passed but the evidence of the fault did not. Otherwise `PASSED`."""
         if self.error or not all(check.passed for check in self.checks) or not self.checks:
             return FAILED
         return PASSED if all(found.passed for found in self.evidence) else NOT_SHOWN
@@ -55,7 +55,7 @@ class Report:
     title: str
     results: list[ScenarioResult] = field(default_factory=list)
     started: float = field(default_factory=time.time)
-    left_out: dict[str, str] = field(default_factory=dict)  # by scenario: why it runs only once
+    left_out: dict[str, str] = field(default_factory=dict)  # skipped scenarios, with the reason
 
     @property
     def passed(self) -> bool:
@@ -81,8 +81,8 @@ class Report:
         return scenarios.page(self.to_plain())
 
     def write(self, output: Path, stem: str) -> Path:
-        """Write `stem`.json, `stem`.md and `stem`.html into the folder. Returns the path of the
-        last one, which needs no other file."""
+        """Write `stem`.json, `stem`.md and `stem`.html into `output`. Returns the path of the HTML
+        file, which is self-contained."""
         path = output / f"{stem}.html"
         writer.write_json(output / f"{stem}.json", self.to_plain(), indent=2)
         writer.write_text(output / f"{stem}.md", self.to_text())

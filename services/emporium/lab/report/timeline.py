@@ -1,4 +1,4 @@
-"""The timeline of a scenario: throughput, write downtime, leaders and faults."""
+"""Draws a scenario's timeline as SVG: throughput, write downtime, leaders and faults."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def event_list(timeline: Mapping[str, Any]) -> Bullets:
 
 
 def drawing(timeline: Mapping[str, Any]) -> Drawing:
-    """Purchases on top, then a lane for each process: its leaderships, silence and faults."""
+    """Draw throughput on top, then a lane per process with its leadership, outages and faults."""
     span = max(int(timeline["ms"]), 1)
 
     def x(at: float) -> float:
@@ -73,7 +73,7 @@ def drawing(timeline: Mapping[str, Any]) -> Drawing:
 
 
 def _gaps(gaps: Iterable[Sequence[int]], x: Any, bottom: int) -> list[str]:
-    """The times without a purchase. Where there is no room for all labels, the longest have one."""
+    """Draw the periods of write downtime. If labels would overlap, the longer period is labeled."""
     parts, labels = [], list[float]()
     for since, until in sorted(gaps, key=lambda gap: gap[0] - gap[1]):
         wide = max(x(until) - x(since), 2)
@@ -87,7 +87,7 @@ def _gaps(gaps: Iterable[Sequence[int]], x: Any, bottom: int) -> list[str]:
 
 
 def _place(name: str) -> tuple[int, int]:
-    """Where a process stands among the lanes."""
+    """The sort key of a process's lane: role, then id."""
     role, _, number = name.rpartition("-")
     place = ROLES.index(role) if role in ROLES else len(ROLES)
     return place, int(number) if number.isdecimal() else 0
@@ -98,7 +98,7 @@ def _box(kind: str, x: float, y: float, width: float, height: float) -> str:
 
 
 def _axis(span: int, x: Any, bottom: int) -> list[str]:
-    """A line and a label for each step of time."""
+    """Draw a grid line and a label for each tick of the time axis."""
     step = next((each for each in STEPS_MS if span / each <= MOST_STEPS), STEPS_MS[-1])
     parts = []
     for at in range(0, span, step):
@@ -110,7 +110,7 @@ def _axis(span: int, x: Any, bottom: int) -> list[str]:
 
 
 def _bars(timeline: Mapping[str, Any], x: Any) -> list[str]:
-    """The purchases a second, as an area of bars."""
+    """Draw the purchases per second as a bar chart."""
     each_ms, counts = timeline["bar_ms"], timeline["purchases"]
     most = max(*counts, 1)
     base = TOP + BARS
@@ -127,7 +127,7 @@ def _bars(timeline: Mapping[str, Any], x: Any) -> list[str]:
 
 
 def _lane(name: str, events: Sequence[Mapping[str, Any]], span: int, x: Any, y: float) -> list[str]:
-    """A process: a line while it runs, red where it is silent, a box while it leads."""
+    """Draw a process's lane: a line, red while it is unreachable, and a box while it leads."""
     middle, role = y + LANE / 2, name.rpartition("-")[0]
     parts = [
         element("text", name, x=0, y=middle + 4),
@@ -149,7 +149,7 @@ def _lane(name: str, events: Sequence[Mapping[str, Any]], span: int, x: Any, y: 
 
 
 def _check(check: Mapping[str, Any], x: Any, y: float) -> list[str]:
-    """A lab check: a box while it runs, and a mark at its violation."""
+    """Draw a lab check's lane: a box while it runs, and a marker at the time of any violation."""
     name, left, middle = check["title"], x(check["at"]), y + LANE / 2
     kind = {"passed": "e3", "failed": "silence"}.get(check["verdict"], "e0")
     parts = [
@@ -164,8 +164,8 @@ def _check(check: Mapping[str, Any], x: Any, y: float) -> list[str]:
 def _spells(
     events: Iterable[Mapping[str, Any]], begin: set[str], end: set[str], last: int
 ) -> list[tuple[int, int, Mapping[str, Any]]]:
-    """The times between an event that begins something and the next that ends it or begins it
-    anew, with the first event."""
+    """The intervals from each `begin` event to the next `begin` or `end` event, as (start, end,
+    opening event). An interval that is still open ends at `last`."""
     found = list[tuple[int, int, Mapping[str, Any]]]()
     since: Mapping[str, Any] | None = None
     for event in events:
@@ -181,7 +181,7 @@ def _faults(events: Iterable[Mapping[str, Any]], name: str) -> list[Mapping[str,
 
 
 def _mark(event: Mapping[str, Any], x: Any, y: float) -> str:
-    """A fault, with its words for those who point at it."""
+    """Draw a fault's marker, with its description as a tooltip."""
     what = f"{event['process']} {event['what']} {event.get('detail', '')}".strip()
     return element(
         "g",

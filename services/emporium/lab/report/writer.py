@@ -208,7 +208,7 @@ class _Markup(str):
 
 
 def element(tag: str, *children: str, **attributes: object) -> str:
-    """An HTML or SVG element. Attributes and all children but other elements are escaped.
+    """An HTML or SVG element. Attributes and text children are escaped.
 
     `class_` and `aria_label` stand for `class` and `aria-label`. Empty attributes are omitted.
     """
