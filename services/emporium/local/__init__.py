@@ -1,1 +1,1 @@
-"""This machine as a substrate: every role as a process on loopback."""
+"""Runs a store on the local machine, with every role as a process on loopback."""

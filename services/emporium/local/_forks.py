@@ -1,7 +1,8 @@
 """Starts the processes of a store as forks of `fork_server`, which imports the roles once.
 
-This is only an optimization, for Linux: whenever it fails, the launcher executes the role instead.
-A program keeps its fork server until it ends, so that further stores start without any import.
+This is only an optimization, for Linux: whenever it fails, the launcher starts the role with exec
+instead. A program keeps its fork server until it ends, so that further stores start without any
+import.
 
 A restart executes the installed code, so that an upgrade takes effect. Forks share one hash seed,
 so only restarts and the simulation would expose a dependence on set order. The settings of a fork
@@ -28,16 +29,16 @@ from typing import Final
 from emporium.local import processes
 from emporium.ops.config.setting_kinds import PREFIX
 
-# Longer than the command line of any role, which a fork writes over it.
+# Must be longer than any role's command line, because a fork overwrites it in place with its own.
 COMMAND: Final = (sys.executable, "-P", "-m", "emporium.http._process.fork_server")
 RESPONSE_S: Final = 30.0
 
 
 class Gate:
-    """A fork runs its role after a write, and exits if the gate is closed first."""
+    """Holds a fork back: it runs its role after a write, and exits if the gate is closed first."""
 
     def __init__(self, channel: socket.socket) -> None:
-        """The channel stays open for the exit code."""
+        """The gate never fully closes `channel`, because the exit code arrives on it later."""
         self._channel = channel
 
     def write(self, data: bytes) -> None:
@@ -53,7 +54,7 @@ class Fork:
     """A child of the fork server, with the members of `Popen` that watch and stop a process."""
 
     def __init__(self, channel: socket.socket) -> None:
-        """Takes over the channel of a request. Raises OSError when the server does not fork."""
+        """Take over the socket of a fork request. Raises OSError if the server does not fork."""
         weakref.finalize(self, channel.close)
         channel.settimeout(RESPONSE_S)
         word, _, number = channel.recv(32).partition(b" ")
@@ -98,15 +99,15 @@ class ForkServer:
     """A running fork server."""
 
     def __init__(self, inherited: Mapping[str, str], command: Sequence[str] = ()) -> None:
-        """Start it in this environment. Raises OSError."""
+        """Start the server with the environment `inherited`. Raises OSError."""
         self._requests, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
-        os.register_at_fork(after_in_child=self._requests.close)  # or a child keeps it alive
+        os.register_at_fork(after_in_child=self._requests.close)  # else a child keeps it running
         with theirs:
             self._process = subprocess.Popen(
                 command or COMMAND,
                 stdin=theirs.fileno(),
                 stdout=subprocess.DEVNULL,
-                stderr=subprocess.DEVNULL,  # the executed role will report the same error
+                stderr=subprocess.DEVNULL,  # the exec fallback will report the same error
                 env=inherited,
                 cwd="/",
                 start_new_session=True,
@@ -115,13 +116,13 @@ class ForkServer:
         self._ready = False
 
     def ready(self) -> bool:
-        """Wait for its imports. False if it has ended or does not respond."""
+        """Wait for the server's imports. Returns False if it has exited or does not respond."""
         with contextlib.suppress(OSError):
             self._ready = self._ready or bool(self._requests.recv(32))
         return self._ready and self._process.poll() is None
 
     def fork(self, role: str, directory: Path, environ: Mapping[str, str], log: int) -> Fork | None:
-        """A process of the role behind its gate, or None if the server fails."""
+        """Fork a process for `role`, which waits at its `Gate`. None if the server fails."""
         settings = {name: text for name, text in environ.items() if name.startswith(PREFIX)}
         request = json.dumps([role, str(directory.absolute()), settings]).encode()
         channel, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
@@ -134,7 +135,7 @@ class ForkServer:
             return None
 
     def close(self) -> None:
-        """End the server. Its forks go on."""
+        """Kill the server. The processes that it has forked keep running."""
         self._requests.close()
         self._process.kill()
         self._process.wait()
@@ -145,8 +146,8 @@ _mutex = threading.Lock()
 
 
 def server_for(environ: Mapping[str, str], command: Sequence[str] = ()) -> ForkServer | None:
-    """A ready server for processes whose environment differs from this one only in its settings.
-    None if there can be no such server."""
+    """A ready fork server for `environ`, or None if forking is unavailable. Environments that
+    differ only in their `EMPORIUM_*` settings share a server."""
     if not processes.LINUX:  # the system libraries of macOS do not support a fork without exec
         return None
     inherited = {name: text for name, text in environ.items() if not name.startswith(PREFIX)}

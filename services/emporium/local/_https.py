@@ -1,4 +1,7 @@
-"""HTTPS of a store on this machine. Its plain ports stay open, on loopback, for the commands."""
+"""Finds and validates the HTTPS configuration of a local store.
+
+The plain HTTP ports stay open on loopback, because the CLI uses them.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,8 @@ _FILES = {"HTTPS_CERT_FILE": "https.crt", "HTTPS_KEY_FILE": "https.key"}
 
 
 def files(plan: Plan, folder: StoreFolder) -> dict[str, str]:
-    """The certificate and the key by setting, as far as a process that starts now has them."""
+    """The certificate and key paths that a new process would use, by setting name. Explicit
+    settings override the files in the data directory."""
     paths = {name: str(folder.root / file) for name, file in _FILES.items()}
     given = {name: text for name, text in plan.settings if name in _FILES}
     return {name: path for name, path in paths.items() if os.path.lexists(path)} | given
@@ -29,7 +33,7 @@ def offset(plan: Plan, folder: StoreFolder) -> int:
 
 
 def check(plan: Plan, folder: StoreFolder, environ: Mapping[str, str]) -> None:
-    """Raises CommandLineError unless the store can serve what was asked for."""
+    """Validate the HTTPS settings, certificate and ports. Raises CommandLineError."""
     plain = SETTINGS["plain_http"].variable
     if environ.get(plain, "").strip().lower() not in ("", "true"):
         raise CommandLineError(

@@ -1,4 +1,4 @@
-"""Tells a data directory from its copies, also after a rename or a reboot."""
+"""Detects whether a data directory is the original or a copy, even after a rename or a reboot."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from emporium.local.event_file import EventReader
 from emporium.local.folder import StoreFolder
 
 _MACHINE_ID: Final = Path("/etc/machine-id")
-_APPEND_MS: Final = 2_000  # allowed between an event and its write
+_APPEND_MS: Final = 2_000  # the maximum delay between an event's timestamp and its write
 
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """Where a directory is. Unlike the identity in the run file, it outlives the processes."""
+    """A directory's location. Unlike the identity in run.json, it is kept after the store stops."""
 
     machine: str
     path: str
@@ -26,8 +26,8 @@ class Place:
 
 
 def place_of(folder: StoreFolder) -> Place:
-    """The place of an existing directory."""
-    try:  # the ID itself is confidential
+    """The location of an existing directory."""
+    try:  # hash the machine ID, because it is confidential
         machine = hashlib.sha256(b"emporium" + _MACHINE_ID.read_bytes()).hexdigest()[:16]
     except OSError:
         machine = ""
@@ -36,10 +36,11 @@ def place_of(folder: StoreFolder) -> Place:
 
 
 def may_be_copy(folder: StoreFolder, before: Place | None) -> bool:
-    """Whether this may be another directory than the one that last ran, at `before`.
+    """Whether `folder` may be a copy of the directory in which the store last ran, at `before`.
 
-    A rename changes only the path, and a reboot only the device. A mounted snapshot changes both.
-    A move to another file system cannot be told from a copy whose original is out of sight."""
+    A rename changes only the path, and a reboot only the device. A mounted snapshot changes both. A
+    move to another file system cannot be distinguished from a copy whose original is not visible.
+    """
     if before is None:
         return _events_were_rewritten(folder)
     now = place_of(folder)
@@ -49,14 +50,14 @@ def may_be_copy(folder: StoreFolder, before: Place | None) -> bool:
 
 
 def is_occupied(place: Place) -> bool:
-    """Whether the same directory is still at this place."""
+    """Whether the original directory is still at this location."""
     folder = StoreFolder(Path(place.path))
     return os.path.lexists(folder.store_file) and not may_be_copy(folder, place)
 
 
 def _events_were_rewritten(folder: StoreFolder) -> bool:
-    """Releases before 0.5.0 recorded no place. Their event file last changed at the time of its
-    last event, and no program that copies files can preserve a ctime."""
+    """Detect a copy of a store from before 0.5.0, which recorded no location. In the original, the
+    event file's ctime is the time of its last event, and copying cannot preserve a ctime."""
     reader = EventReader(folder.events_file)
     reader.look()
     if not reader.events:

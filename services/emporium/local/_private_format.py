@@ -1,7 +1,8 @@
-"""Keeps releases that ignore the setting PRIVATE from serving a private store to everyone.
+"""Keeps older releases, which ignore the setting PRIVATE, from serving a private store publicly.
 
-They refuse a settings.json of an unknown format. Their `restore` copies all settings of a backup or
-an archive into that file, including `format`.
+Those releases reject a settings.json with an unknown `format`, so a private store uses a format of
+its own. This also protects backups and archives, because their `restore` copies all saved settings
+into that file, including `format`.
 """
 
 from __future__ import annotations
@@ -24,5 +25,5 @@ def is_private(settings: Mapping[str, object]) -> bool:
 
 
 def fenced(settings: dict[str, str]) -> dict[str, str]:
-    """The remembered settings as they are stored."""
+    """The settings to store: for a private store, with the `format` that older releases reject."""
     return settings | {"format": PRIVATE_FORMAT} if is_private(settings) else settings

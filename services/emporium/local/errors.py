@@ -1,11 +1,11 @@
-"""Errors that the person at the keyboard can act on."""
+"""Errors that the CLI reports to the user, with a hint on how to fix them."""
 
 from __future__ import annotations
 
 
 class LocalError(Exception):
-    """One sentence about what went wrong, and a `hint` that helps. The command line prints both and
-    exits with `exit_code`."""
+    """An error with a one-sentence message and an optional `hint`. The CLI prints both, and exits
+    with `exit_code`."""
 
     exit_code = 1
 

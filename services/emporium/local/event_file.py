@@ -1,7 +1,7 @@
-"""What people have done to the processes of a running store, with the times, in a file.
+"""A log file of the kills, starts, pauses and resumes of a running store's processes.
 
-Every kill, start, pause and resume goes through `Launcher`, in whichever process; it adds a line.
-The supervisor reads the lines and passes them on to the frontends, which have them in the history.
+All of these actions go through `Launcher`, which appends a line, whichever command it runs in. The
+supervisor (`emporium up`) forwards the lines to the frontends for their cluster event history.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ KEPT = 256
 
 @dataclass(frozen=True, slots=True)
 class ProcessEvent:
-    """One action on one process, `at` ms since 1970. `number` counts the lines from 1."""
+    """An action on a process. `at` is the Unix time in ms, and `number` its 1-based line."""
 
     number: int
     at: int
@@ -28,17 +28,16 @@ class ProcessEvent:
 
 
 def add_event(path: Path, what: str, name: str) -> None:
-    """Add a line. On a full disk it is missing from the history, and the action stays done."""
+    """Append an event. A write error (a full disk) loses it, but does not fail the action."""
     line = json.dumps({"at": SYSTEM.stamp_ms(), "what": what, "name": name}) + "\n"
     with contextlib.suppress(OSError), path.open("a", encoding="utf-8") as file:
         file.write(line)
 
 
 class EventReader:
-    """Reads the lines that were added since the last look, and keeps the newest."""
+    """Reads the event file incrementally, and keeps the latest `KEPT` events."""
 
     def __init__(self, path: Path) -> None:
-        """Begin with the first line."""
         self.events: deque[ProcessEvent] = deque(maxlen=KEPT)
         self._path = path
         self._position = 0

@@ -1,10 +1,10 @@
-"""The data folder of a store on this machine: its files, and who may read them.
+"""The data directory of a local store: its layout, permissions and metadata files.
 
     store.json        the store's edition and numbers of replicas; stays after `down`
     formed            the catalog has served, so it must not start from the initial stock again
     restoring         `restore` or `group force-new` has not finished replacing the journals
     archive-target    the target that the archiver has written to
-    archive-result    what the archive had when the store stopped, which `down` prints
+    archive-result    the archive's state when the store stopped, which `down` prints
     settings.json     the options that `up` remembers
     run.json          the run file: settings and processes of the store while it runs
     run.lock          locked while a command changes the run file
@@ -16,13 +16,13 @@
     tokens            hashes of the named tokens
     https.crt, .key   optional certificate and key, which enable HTTPS
     secret            the secret that the roles share on the internal port, mode 0600
-    items             the first stock, where it isn't the edition's own
-    replicas/NAME/    journal and high-water mark of catalog-0, order-2 …; or NOT_PULLED
+    items             the initial items, if they differ from the edition's defaults
+    replicas/NAME/    journal and durability marker of catalog-0, order-2 …; or NOT_PULLED
     logs/NAME.log     standard output and error of a process
     output/           the activity logs
 
-Without `--data` it is `emporium` in `$XDG_STATE_HOME`, or in `~/.local/state` where that isn't set:
-a folder of the user's own that outlives a reboot, on Linux and macOS alike.
+The default for `--data` is `emporium` in `$XDG_STATE_HOME`, or in `~/.local/state` if it is unset.
+That location belongs to the user and survives a reboot, on both Linux and macOS.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ from emporium.ops.files import PATH_BYTES, fits, replace_file
 
 FOLDERS = ("logs", "output", "replicas")
 NOT_PULLED = "NOT_PULLED"
-"""A file in a replica's folder: the journal wasn't copied from its volume, which still exists."""
+"""Marks a replica's directory whose journal was not copied from its volume, which still exists."""
 FORCED_ROLE = "force_new"
 """The key in `restoring` that names the group of an unfinished `group force-new`."""
 FORMAT = 2
@@ -83,11 +83,11 @@ FILES = (
 )
 MARKERS = ("formed", "restoring", "archive-target", "archive-result")
 FOREIGN_SHOWN = 3
-LONGEST_NAME = "catalog-0"  # of a replica
+LONGEST_NAME = "catalog-0"  # the longest replica name, for the path length check
 
 
 def default_root() -> Path:
-    """The data folder without `--data`. Raises LocalError when the user has no home folder."""
+    """The default data directory. Raises LocalError if the user has no home directory."""
     state = Path(os.environ.get("XDG_STATE_HOME", ""))
     base = state if state.is_absolute() else _home() / ".local" / "state"
     return base / "emporium"
@@ -105,13 +105,13 @@ def _home() -> Path:
 
 @dataclass(frozen=True, slots=True)
 class StoreFolder:
-    """The files of one store's data folder."""
+    """A store's data directory and the paths of its files."""
 
     root: Path
 
     @staticmethod
     def at(path: str | os.PathLike[str] | None) -> StoreFolder:
-        """The folder of `--data`, or the default one. Raises LocalError."""
+        """The directory given with `--data`, or the default directory. Raises LocalError."""
         if not path:
             return StoreFolder(default_root())
         try:
@@ -121,7 +121,7 @@ class StoreFolder:
 
     @property
     def store_file(self) -> Path:
-        """The description of the store."""
+        """Records the store's edition and replica counts."""
         return self.root / "store.json"
 
     @property
@@ -146,7 +146,7 @@ class StoreFolder:
 
     @property
     def archive_result_file(self) -> Path:
-        """What the archive had when the store stopped."""
+        """Records the archive's state when the store stopped."""
         return self.root / "archive-result"
 
     @property
@@ -156,7 +156,7 @@ class StoreFolder:
 
     @property
     def events_file(self) -> Path:
-        """What people did to the processes since the start of the store."""
+        """The log of process kills, pauses and starts since the store was started."""
         return self.root / "events"
 
     @property
@@ -191,20 +191,20 @@ class StoreFolder:
 
     @property
     def items_file(self) -> Path:
-        """The first stock, where it isn't the edition's own."""
+        """The initial items, if they differ from the edition's defaults."""
         return self.root / "items"
 
     @property
     def output(self) -> Path:
-        """The folder of the activity logs."""
+        """The directory of the activity logs."""
         return self.root / "output"
 
     def replica(self, name: str) -> Path:
-        """The folder of one replica's journal."""
+        """The directory of one replica's journal."""
         return self.root / "replicas" / name
 
     def removed(self, role: str, replicas: int) -> list[Path]:
-        """The folders that are left of replicas which a group of so many doesn't have."""
+        """The leftover directories of replicas whose ids are outside a group of size `replicas`."""
         folders = [self.replica(f"{role}-{number}") for number in range(replicas, GROUP_SIZES[-1])]
         return [folder for folder in folders if folder.is_dir()]
 
@@ -213,20 +213,20 @@ class StoreFolder:
         return self.root / "logs" / f"{name}.log"
 
     def command(self, words: str) -> str:
-        """`emporium WORDS` for hints, with this folder's --data where it needs one."""
+        """Format `emporium WORDS` for a hint, adding `--data` if this directory requires it."""
         return f"`emporium {words}{self._option()}`"
 
     def _option(self) -> str:
         try:
             if self.root == default_root() and not os.environ.get(STORE_VARIABLE):
                 return ""
-        except LocalError:  # the user has no home folder
+        except LocalError:  # the user has no home directory
             pass
         return f" --data {shlex.quote(str(self.root))}"
 
     def check(self) -> None:
-        """Refuse a path that can't be a data folder: too long, not readable, a file, or with a
-        folder in a file's place. Raises LocalError."""
+        """Raise LocalError if the path cannot be a data directory: it is too long, unreadable or
+        not a directory, or one of its entries has the wrong file type."""
         found = self._mode(self.root, stat.S_ISDIR, "a directory")
         if not fits(self.replica(LONGEST_NAME)):
             raise self._unusable(f"is too long: paths in it are limited to {PATH_BYTES} bytes")
@@ -240,7 +240,8 @@ class StoreFolder:
             self._mode(self.root / name, stat.S_ISDIR, "a directory")
 
     def _mode(self, path: Path, expected: Callable[[int], bool], kind: str) -> int | None:
-        """The mode of a path; None where it doesn't exist. Raises LocalError."""
+        """The path's `st_mode`, or None if it does not exist. Raises LocalError if it is
+        inaccessible or not of the `expected` type."""
         try:
             mode = path.stat().st_mode
         except FileNotFoundError:
@@ -262,8 +263,8 @@ class StoreFolder:
         return "" if owner == os.geteuid() else f"; it belongs to user ID {owner}"
 
     def _check_usable(self) -> None:
-        """Refuse to write into a folder that belongs to another user, is read-only or holds other
-        things than a store. Raises LocalError."""
+        """Raise LocalError if the directory belongs to another user, is read-only, or contains
+        unrelated files instead of a store."""
         self.check()
         if not exists(self.root):
             return
@@ -284,8 +285,8 @@ class StoreFolder:
             raise self._unusable(f"is neither empty nor a store: it contains {some}")
 
     def make(self) -> None:
-        """Make the folder, or take an existing one, readable by its user alone: it holds the token.
-        Raises LocalError."""
+        """Create the directory if necessary, and restrict it to its owner, because it contains the
+        tokens. Raises LocalError."""
         self._check_usable()
         try:
             self.root.mkdir(parents=True, exist_ok=True, mode=0o700)
@@ -298,11 +299,11 @@ class StoreFolder:
             ) from None
 
     def _make_private(self) -> None:
-        """Take all rights from other users. Raises LocalError for a folder that has folders of
-        other programs in it."""
+        """Remove the permissions of other users. Raises LocalError if the directory is accessible
+        to them and contains unrelated subdirectories."""
         if stat.S_IMODE(self.root.stat().st_mode) & 0o077:
             others = [each.name for each in self.root.iterdir() if each.is_dir()]
-            foreign = sorted({*others} - {*FOLDERS, "lost+found"})  # the file system makes this one
+            foreign = sorted({*others} - {*FOLDERS, "lost+found"})  # mkfs creates lost+found
             if foreign:
                 raise LocalError(
                     f"{self.root} is accessible to other users and contains the unrelated"
@@ -316,8 +317,8 @@ class StoreFolder:
 
     @contextmanager
     def removed_on_failure(self, keep: Callable[[], bool]) -> Iterator[None]:
-        """When the block fails, remove what it made: a new folder goes, an empty one is empty
-        again. `keep` says whether there is data to be kept."""
+        """If the block fails, delete the directory if it was new, or empty it if it was empty
+        before. Nothing is removed if `keep()` returns True."""
         missing = [path for path in (self.root, *self.root.parents) if not exists(path)]
         fresh = bool(missing) or not any(self.root.iterdir())
         try:
@@ -328,7 +329,7 @@ class StoreFolder:
             raise
 
     def _remove(self, made: list[Path]) -> None:
-        """Remove all content, and the folders that were made for this one."""
+        """Delete the directory's contents, and then the newly created directories in `made`."""
         for each in self.root.iterdir():
             if each.is_dir() and not each.is_symlink():
                 shutil.rmtree(each)
@@ -339,7 +340,7 @@ class StoreFolder:
                 path.rmdir()
 
     def make_secrets(self) -> None:
-        """Make the tokens and the secret, unless they exist."""
+        """Generate the tokens and the secret, unless they exist."""
         _write_if_missing(self.token_file, secrets.token_urlsafe(32))
         _write_if_missing(self.secret_file, secrets.token_hex(32))
         self.make_scoped_tokens()
@@ -361,7 +362,7 @@ class StoreFolder:
                     raise LocalError(f"{path} must differ from {first.name}", hint)
 
     def token(self) -> str:
-        """The operator token to send, empty before it is made."""
+        """The operator token to send, or an empty string if it is missing or unreadable."""
         try:
             return "".join(read_tokens(self.token_file)[-1:])
         except (OSError, UnicodeError):
@@ -390,8 +391,8 @@ def _write_if_missing(path: Path, text: str) -> None:
 
 
 def write_private(path: Path, text: str) -> None:
-    """Replace `path` in one step, readable by its user alone, so that a reader sees either the old
-    or the new file. Raises LocalError, and then the old file stays."""
+    """Atomically replace `path` with a file that only its owner can read. On failure, raises
+    LocalError and leaves the old file in place."""
     try:
         replace_file(path, text)
     except OSError as error:
@@ -399,12 +400,13 @@ def write_private(path: Path, text: str) -> None:
 
 
 def write_json(path: Path, content: dict[str, Any]) -> None:
-    """Write an object with the format's version, by `write_private`. Raises LocalError."""
+    """Write a JSON object and the format version with `write_private`. Raises LocalError."""
     write_private(path, json.dumps({"format": FORMAT, **content}, indent=1) + "\n")
 
 
 def read_json(path: Path) -> dict[str, Any] | None:
-    """The object in a file; None when the file doesn't exist. Raises LocalError."""
+    """Read a JSON object and check its format version. Returns None if the file does not exist.
+    Raises LocalError."""
     try:
         content = json.loads(path.read_text("utf-8"))
     except FileNotFoundError:
@@ -425,8 +427,8 @@ def read_json(path: Path) -> dict[str, Any] | None:
 
 
 def read_run_file(path: Path) -> dict[str, Any] | None:
-    """The run file with all its parts checked; None when it doesn't exist, or was copied from
-    another directory, whose processes it lists. Raises LocalError."""
+    """Read and validate the run file. Returns None if it does not exist, or if it was copied from
+    another directory and so lists another store's processes. Raises LocalError."""
     content = read_json(path)
     if content is None:
         return None
@@ -445,7 +447,7 @@ def read_run_file(path: Path) -> dict[str, Any] | None:
 
 
 def directory_identity(root: Path) -> dict[str, str]:
-    """What ties a run file to its directory. A copy has neither this path nor this inode."""
+    """The path and inode that tie a run file to its directory. Both differ in a copy."""
     identity = {"path": os.path.realpath(root)}
     with contextlib.suppress(OSError):  # deleted meanwhile
         found = root.stat()
@@ -466,8 +468,8 @@ def _is_copied(content: dict[str, Any], path: Path) -> bool:
 
 
 def _is_key(entry: object) -> bool:
-    """Whether an entry identifies a process. A signal to 0, 1 or a negative pid would reach
-    others."""
+    """Whether an entry is a valid `ProcessKey`. Pids below 2 are invalid, because a signal to them
+    would reach unrelated processes."""
     if not isinstance(entry, dict) or not isinstance(entry.get("started"), str):
         return False
     pid = entry.get("pid")
@@ -476,7 +478,7 @@ def _is_key(entry: object) -> bool:
 
 def _replica_files(folder: StoreFolder) -> set[str]:
     """The file names in the replicas' directories. Raises LocalError if missing permissions hide
-    all of them: the store must not be taken for empty."""
+    all of them: the store must not be mistaken for empty."""
     replicas = folder.root / "replicas"
     try:
         return {each.name for each in replicas.glob("*/*")} or {
@@ -498,8 +500,8 @@ def forced_role(folder: StoreFolder) -> str:
 
 
 def read_store(folder: StoreFolder) -> dict[str, Any] | None:
-    """The store.json of the data in `folder`; None in a fresh folder. Raises LocalError when the
-    data has no description or a broken one, is unreadable, or is partly restored."""
+    """Read store.json, or return None if there is no replica data yet. Raises LocalError if
+    store.json is missing or corrupt, or if the data is unreadable or only partly restored."""
     if role := forced_role(folder):
         raise LocalError(
             f"the replacement of the {role} group in {folder.root} did not finish",

@@ -1,8 +1,8 @@
-"""Ctrl-C, SIGTERM and a closed terminal as one exception that runs through every `finally`.
+"""Turns SIGINT, SIGTERM and SIGHUP into KeyboardInterrupt, so that every `finally` block runs.
 
-So no process is left behind, wherever the program is. A few steps must not be cut in two (a process
-that was started and isn't in the run file yet, a kill of everything): they are shielded, and the
-exception is raised right after them.
+No child process is then left behind, wherever the program is interrupted. A few steps must not be
+interrupted, such as starting a process and recording it in the run file, or killing all processes.
+They run in `shielded`, which defers the exception until they finish.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
 class _Shield:
-    """The depth of shielded steps in the main thread, and whether a signal waits for their end."""
+    """The main thread's nesting depth of `shielded` blocks, and whether a signal is pending."""
 
     def __init__(self) -> None:
         self.depth = 0
@@ -53,7 +53,7 @@ def stop_signals_interrupt() -> Iterator[None]:
 
 @contextmanager
 def shielded() -> Iterator[None]:
-    """Inside this context a stop signal waits until the end. Use it for steps of milliseconds."""
+    """Defer stop signals until the block ends. Use it for steps that take milliseconds."""
     if threading.current_thread() is not threading.main_thread():
         yield
         return

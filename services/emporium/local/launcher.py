@@ -1,10 +1,10 @@
 """Starts, signals and stops the processes of one store, and records them in the run file.
 
-Each role runs as a process in a session and process group of its own, so that a Ctrl-C reaches `up`
-alone, and a kill ends a gunicorn master together with its worker. Its output goes to its log file.
-Later commands (`status`, `kill`, `start`, `down`) read the run file. A process that `start` made is
-no child of `up`, so a process is identified by pid **and** start time (see `processes`), never by
-being a child.
+Each role runs as a process in a session and process group of its own, so that a Ctrl-C reaches only
+`up`, and a kill ends a gunicorn master together with its worker. Its output goes to its log file.
+Later commands (`status`, `kill`, `start`, `down`) read the run file, run.json. A process launched
+by `start` is not a child of `up`, so a process is identified by pid **and** start time (see
+`processes`), never by being a child.
 """
 
 from __future__ import annotations
@@ -38,24 +38,25 @@ from emporium.replication import levels, unsupported
 _SERVE_MODULE = "emporium.http.serve"
 SERVE = (sys.executable, "-m", _SERVE_MODULE)
 GRACE_S = 10.0
-"""For a graceful stop: 3 s of an open frontend, 2 s of a leadership transfer, and some room."""
+"""The graceful stop timeout: 3 s of frontend drain, 2 s of leadership transfer, and a margin."""
 START_GATE = ("/bin/sh", "-c", 'read -r _ && exec "$@" </dev/null', "emporium")
-"""Every process starts behind this gate, which opens once the process is in the run file. When the
-starting program dies or can't write, the gate reads the end of its input and exits."""
+"""A shell wrapper that holds a new process back until it is recorded in the run file. If the
+launcher dies or cannot write that file, the wrapper reads EOF and exits without running the
+role."""
 HARMLESS_SIGNALS = frozenset("HUP USR1 USR2 STOP TSTP CONT WINCH CHLD URG TTIN TTOU".split())
-"""Signals that end no process of a role."""
-KILL_WAIT_S = 5.0  # until a killed process has ended
-LOG_BYTES, LOGS_KEPT = 8 * 1024 * 1024, 2  # of each process: size of a file, number of older ones
-TAIL_LINES = 12  # of a log, when a process dies at its start
+"""Signals that do not terminate a role's process."""
+KILL_WAIT_S = 5.0  # how long to wait for a killed process to exit
+LOG_BYTES, LOGS_KEPT = 8 * 1024 * 1024, 2  # per process: rotation size, and rotated files kept
+TAIL_LINES = 12  # log lines shown when a process dies at startup
 
 _Child = subprocess.Popen[bytes] | _forks.Fork
 
 
 class Launcher:
-    """The processes of the store in `folder`."""
+    """Manages the processes of the store in `folder`."""
 
     def __init__(self, folder: StoreFolder, plan: Plan, command: Sequence[str] = ()) -> None:
-        """`command` gets the role as its last argument (default: SERVE; tests use a stand-in)."""
+        """`command` gets the role as its last argument (default: SERVE; tests use a fake)."""
         self.folder = folder
         self.plan = plan
         self.command = tuple(command or SERVE)
@@ -63,12 +64,12 @@ class Launcher:
         self._prepared = False
         self._started: dict[
             str, ProcessKey
-        ] = {}  # by this launcher, also when the run file is lost
+        ] = {}  # processes that this launcher started, in case the run file is lost
 
     @classmethod
     def running(cls, folder: StoreFolder, *, any_format: bool = False) -> Launcher:
-        """The store that runs in `folder`. Raises LocalError when none runs, or when its run file
-        has an old format: such a store can only be stopped."""
+        """A launcher for the store that runs in `folder`. Raises LocalError when none runs, or when
+        its run file has an old format: such a store can only be stopped."""
         launcher, content = cls.recorded(folder), read_run_file(folder.run_file) or {}
         if launcher is None or not _alive_names(content):
             raise _no_store(folder)
@@ -82,7 +83,7 @@ class Launcher:
 
     @classmethod
     def recorded(cls, folder: StoreFolder) -> Launcher | None:
-        """The store of the run file, dead or alive; None without a run file."""
+        """A launcher for the store in the run file, running or not. None without a run file."""
         content = read_run_file(folder.run_file)
         if content is None:
             return None
@@ -91,15 +92,18 @@ class Launcher:
         return cls(folder, Plan.from_json(content["plan"]), command)
 
     def alive_names(self) -> list[str]:
-        """The names of the store's living processes."""
+        """The names of the store's running processes."""
         return _alive_names(read_run_file(self.folder.run_file))
 
     # --- the run file ---
 
     def prepare(self, *, restart: bool = False) -> None:
-        """Make the folder, its secrets and an empty run file for this process. `restart`: this
-        process restarts crashed ones, so that `kill` has to record whom it killed. Raises
-        LocalError when a store runs in the folder, its catalog is lost, or a port is taken."""
+        """Create the data directory, its secrets, and a run file with this process as supervisor.
+
+        `restart` means that the supervisor restarts crashed processes, so `kill` must record
+        deliberate kills. Raises LocalError if a store is already running in the directory, its
+        catalog data is lost, or a port is in use.
+        """
         self.folder.make()
         with self.folder.locked():
             running = _alive_names(read_run_file(self.folder.run_file))
@@ -131,25 +135,25 @@ class Launcher:
         }
 
     def _write(self, changes: dict[str, Any]) -> None:
-        """Change the run file. Another command may have recorded another plan meanwhile."""
+        """Merge `changes` into the run file, preserving any plan that another command recorded."""
         content = read_run_file(self.folder.run_file) or {}
         write_json(self.folder.run_file, self._own() | content | changes)
 
     def record_plan(self, endpoints: tuple[Endpoint, ...]) -> None:
-        """Record other endpoints of this running store. A process learns of their addresses at its
-        next start. Raises LocalError."""
+        """Replace the running store's endpoints in the run file. Each process learns the new
+        addresses at its next start. Raises LocalError."""
         with self.folder.locked(), shielded():
             self.plan = replace(self.plan, endpoints=endpoints)
             self._write(self._own())
 
     def record_setting(self, name: str, value: str) -> None:
-        """Give every process that starts from now on a further setting. Raises LocalError."""
+        """Add a setting for every process that starts from now on. Raises LocalError."""
         with self.folder.locked(), shielded():
             self.plan = replace(self.plan, settings=(*self.plan.settings, (name, value)))
             self._write(self._own())
 
     def read_plan(self) -> None:
-        """Take over the plan that another command has recorded. Raises LocalError."""
+        """Reload the plan, which another command may have changed. Raises LocalError."""
         content = self._read_run_file()
         if "plan" in content:
             self.plan = Plan.from_json(content["plan"])
@@ -164,8 +168,9 @@ class Launcher:
         return set(self._read_run_file().get("killed", []))
 
     def _read_run_file(self) -> dict[str, Any]:
-        """The run file. A launcher that has started processes goes on without it, since it has to
-        watch and stop them also after a user deleted or overwrote the file. Raises LocalError."""
+        """Read the run file. A launcher that has started processes tolerates an unusable file,
+        because it must still watch and stop them after a user deletes or overwrites it. Otherwise
+        raises LocalError."""
         try:
             return read_run_file(self.folder.run_file) or {}
         except LocalError:
@@ -181,19 +186,20 @@ class Launcher:
                 self._write({"killed": sorted({*content["killed"], name})})
 
     def supervisor(self) -> ProcessKey | None:
-        """The process of `up`, while it lives."""
+        """The `emporium up` process, or None if it is not running."""
         content = read_run_file(self.folder.run_file) or {}
         key = _key_from_json(content["supervisor"]) if content.get("supervisor") else None
         return key if key is not None and processes.runs(key) else None
 
     def restarts_with_other_code(self) -> bool:
-        """Whether an `up` with another newest feature level restarts crashed processes."""
+        """Whether crashed processes are restarted by a running `up` from a release whose highest
+        feature level differs from this release's."""
         content = self._read_run_file()
         other = content.get("level") != levels.NEWEST
         return other and bool(content.get("restart")) and self.supervisor() is not None
 
     def key(self, name: str) -> ProcessKey:
-        """The living process called `name`. Raises LocalError when it is dead or unknown."""
+        """The running process called `name`. Raises LocalError when it is dead or unknown."""
         self.plan.endpoint(name)
         self.reap()
         key = self.keys().get(name)
@@ -205,7 +211,7 @@ class Launcher:
     # --- starting ---
 
     def check_ports(self, endpoints: Iterable[Endpoint]) -> None:
-        """Raise LocalError for a taken port, naming the port and its owner."""
+        """Raise LocalError for a port that is in use, naming the port and its owner."""
         https = _https.offset(self.plan, self.folder)
         for endpoint in endpoints:
             for port in (*endpoint.ports, *([endpoint.port + https] if https else [])):
@@ -216,8 +222,8 @@ class Launcher:
                     )
 
     def environment(self, endpoint: Endpoint) -> dict[str, str]:
-        """The environment of one process: this one's without its EMPORIUM_ settings, and the
-        plan's."""
+        """The environment for an endpoint's process. It inherits all variables except `EMPORIUM_*`,
+        which come from the plan."""
         inherited = {k: v for k, v in os.environ.items() if not k.startswith("EMPORIUM_")}
         package = str(Path(emporium.__file__).resolve().parent.parent)
         paths = [package, *filter(None, inherited.get("PYTHONPATH", "").split(os.pathsep))]
@@ -239,7 +245,8 @@ class Launcher:
             **{
                 f"{rank.upper()}_TOKEN_FILE": str(path)
                 for rank, path in self.folder.token_files.items()
-                # The default finds this file. After a rollback, 0.2.0 would exit on the setting.
+                # The manage token is found at its default path. After a rollback, release 0.2.0
+                # would exit on the unknown setting.
                 if rank != "manage"
             },
             "LOCK_WAIT_MS": "0",  # only a running replica can hold the lock here
@@ -251,8 +258,8 @@ class Launcher:
         return inherited | {f"EMPORIUM_{name}": value for name, value in settings.items()}
 
     def start(self, name: str) -> ProcessKey:
-        """Start one process. Raises LocalError when it runs already, a port is taken, the run file
-        can't be written, or the store was stopped meanwhile; then the process doesn't run."""
+        """Start one process. Raises LocalError, and starts nothing, if it is already running, a
+        port is in use, the run file cannot be written, or the store has been stopped."""
         with self.folder.locked(), shielded():
             return self._start(self.plan.endpoint(name))
 
@@ -276,7 +283,7 @@ class Launcher:
             lost_data.check_catalog(self.folder)
         self.check_ports([endpoint])
         self.folder.make_scoped_tokens()  # an earlier release may have started the store
-        if self.unsupported_data(endpoint.name):  # separates that message from the new run
+        if self.unsupported_data(endpoint.name):  # log a line that supersedes the old exit message
             self.log_event(endpoint.name, "starting again after unsupported data")
         elif self.exit_message(endpoint.name, CANNOT_APPLY):
             self.log_event(endpoint.name, "starting again after a failed log entry")
@@ -302,9 +309,12 @@ class Launcher:
         return key
 
     def start_all(self, *, fork: bool = False, fork_command: Sequence[str] = ()) -> None:
-        """Start every process of the plan, after `prepare`. With `fork`, they share their imports
-        where possible. A process that starts later is executed, so that it runs the code that is
-        installed then. A custom `command` forks only from its own server, `fork_command`."""
+        """Start every process of the plan. Call `prepare` first.
+
+        With `fork`, they are forked from a fork server where possible, and share its imports. Later
+        starts use exec, so that they run the code installed at that time. A custom `command` is
+        forked only if `fork_command` names a fork server for it.
+        """
         forks = None
         can_fork = fork_command or self.command == (sys.executable, "-m", _SERVE_MODULE)
         if fork and can_fork and self.plan.endpoints:
@@ -317,7 +327,7 @@ class Launcher:
                     self._start(endpoint, forks)
 
     def _spawn(self, endpoint: Endpoint, forks: _forks.ForkServer | None) -> _Child:
-        """A process that waits behind its gate. Raises LocalError."""
+        """Spawn a process that waits at its start gate (see `START_GATE`). Raises LocalError."""
         try:
             if endpoint.role in GROUPS:
                 self.folder.replica(endpoint.name).mkdir(parents=True, exist_ok=True, mode=0o700)
@@ -343,7 +353,7 @@ class Launcher:
 
     def reap(self) -> None:
         """Collect the exit codes of child processes, so that none stays a zombie."""
-        for child in tuple(self.children.values()):  # another thread may start one
+        for child in tuple(self.children.values()):  # a copy: another thread may add a child
             child.poll()
 
     def state(self, name: str) -> str:
@@ -372,26 +382,27 @@ class Launcher:
         key = self.keys().get(name)
         if child is None or (key and key.pid != child.pid):
             return None
-        if key and not processes.runs(key):  # the fork server reports it a moment later
+        if key and not processes.runs(key):  # the fork server reports the code a moment later
             with contextlib.suppress(subprocess.TimeoutExpired):
                 child.wait(KILL_WAIT_S)
         return child.returncode
 
     def last_words(self, name: str) -> str:
-        """Why a process ended itself, as its log says; empty when a signal ended it, or when it was
-        no child of this program."""
+        """The logged reason why a process exited with an error. Empty if it exited normally, was
+        killed by a signal, or was not a child of this program."""
         if (self._exit_code(name) or 0) <= 0:
             return ""
         lines = reversed(last_lines(self.folder.log(name), TAIL_LINES))
         return next(filter(None, (logs.message_in(line, "lifecycle") for line in lines)), "")
 
     def unsupported_data(self, name: str) -> str:
-        """The message of a process whose last run stopped at data of a newer release; otherwise
-        empty. Unlike `last_words`, it also covers processes that another command started."""
+        """The message of a process whose last run stopped because it found data from a newer
+        release; otherwise empty. Unlike `last_words`, it also covers processes that another command
+        started."""
         return self.exit_message(name, unsupported.TITLE)
 
     def exit_message(self, name: str, *beginnings: str) -> str:
-        """The message with which a process's last run stopped, if it has such a beginning."""
+        """The exit message of a process's last run, if it starts with one of `beginnings`."""
         for line in reversed(last_lines(self.folder.log(name), TAIL_LINES)):
             if message := logs.message_in(line, "lifecycle") or logs.message_in(line, "up"):
                 return message if message.startswith(beginnings) else ""
@@ -411,7 +422,7 @@ class Launcher:
             log.write(f"{line}\n")
 
     def rotate_logs(self) -> None:
-        """Move the content of every log that is too long into an older file."""
+        """Rotate every log that exceeds `LOG_BYTES`."""
         for endpoint in self.plan.endpoints:
             with contextlib.suppress(OSError):  # the process hasn't written yet
                 files.cut_off(self.folder.log(endpoint.name), LOG_BYTES, LOGS_KEPT)
@@ -419,10 +430,13 @@ class Launcher:
     # --- signalling ---
 
     def kill(self, name: str, number: signal.Signals = signal.SIGKILL) -> ProcessKey:
-        """Signal a process. SIGKILL goes to the whole group, and this method returns when all of it
-        has ended; other signals go to the leading process, as an operator's kill would. A process
-        that is ended so stays dead until `start`, also where `up` restarts crashed ones. Raises
-        LocalError, also when the process was signalled and the run file couldn't be written."""
+        """Send a signal to a process.
+
+        SIGKILL goes to the whole process group, and this method waits until the group has exited.
+        Other signals go only to the gunicorn master, as an operator's `kill` would. A process that
+        is terminated this way stays down until `start`, even if `up` restarts crashed processes.
+        Raises LocalError, including when the signal was sent but the run file could not be written.
+        """
         self.plan.endpoint(name)
         unrecorded = None
         if number.name.removeprefix("SIG") not in HARMLESS_SIGNALS:
@@ -448,14 +462,14 @@ class Launcher:
         return key
 
     def pause(self, name: str) -> ProcessKey:
-        """Send SIGSTOP to the whole group."""
+        """Send SIGSTOP to the whole process group."""
         key = self.key(name)
         add_event(self.folder.events_file, "pause", name)
         processes.signal_group(key, signal.SIGSTOP)
         return key
 
     def resume(self, name: str) -> ProcessKey:
-        """Send SIGCONT to the whole group."""
+        """Send SIGCONT to the whole process group."""
         key = self.key(name)
         add_event(self.folder.events_file, "resume", name)
         processes.signal_group(key, signal.SIGCONT)
@@ -467,7 +481,7 @@ class Launcher:
         with contextlib.ExitStack() as stack:
             with contextlib.suppress(
                 LocalError
-            ):  # without the folder no command can start a process
+            ):  # if the directory is gone, no command can start a process anyway
                 stack.enter_context(self.folder.locked())
             keys = {name: key for name, key in self.keys().items() if processes.alive(key)}
             left = list(keys.values())
@@ -486,7 +500,7 @@ class Launcher:
         return [name for name, key in keys.items() if key in left]
 
     def retire(self, names: Iterable[str]) -> None:
-        """Stop processes for good: they are no part of the store any more. Raises LocalError."""
+        """Stop processes, and permanently remove them from the plan. Raises LocalError."""
         gone = {*names}
         self.record_plan(tuple(each for each in self.plan.endpoints if each.name not in gone))
         with self.folder.locked():
@@ -512,7 +526,7 @@ def _no_store(folder: StoreFolder) -> LocalError:
 
 
 def _alive_names(content: dict[str, Any] | None) -> list[str]:
-    """The living processes of a run file by name, and the `up` that watches them."""
+    """The names of the running processes in a run file, including the supervisor."""
     content = content or {}
     entries = content.get("processes", {})
     names = [name for name, each in entries.items() if processes.alive(_key_from_json(each))]
@@ -543,7 +557,7 @@ def _port_use(endpoint: Endpoint, port: int) -> str:
 
 
 def last_lines(path: Path, count: int) -> list[str]:
-    """The last lines of a text file, of at most 256 kB; none when it doesn't exist."""
+    """Up to `count` final lines from a file's last 256 KiB. Empty if the file cannot be read."""
     try:
         with path.open("rb") as file:
             file.seek(max(0, file.seek(0, os.SEEK_END) - 256 * 1024))

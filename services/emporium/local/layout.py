@@ -1,12 +1,14 @@
-"""The processes of a store on this machine and their ports. Pure: it starts nothing.
+"""Plans the processes of a local store and their ports, without starting anything.
 
 A **plan** is everything that `up` decides before it starts a process. The run file keeps it, so
-that `start` runs a replica again with the same settings. An **endpoint** is one process of it.
+that `start` runs a replica again with the same settings. An **endpoint** is one process in the
+plan.
 
 Ports count from a base (8000, or a free block for a temporary store): frontends 8000, 8010, 8020 …;
 catalog 8001 to 8009; order 8011 to 8019; cache 8031. The internal port is 1000 higher, the health
-port 2000. A config file in the seeds' form (`type,ip:port`) sets the ports instead. A group of two
-has no majority after a crash, so the plan adds a third voter and notes it.
+port 2000 higher. A config file in the course designs' format (`type,ip:port`) sets the ports
+instead. A group of two has no majority after a crash, so the plan adds a third voter and marks it
+with a note.
 """
 
 from __future__ import annotations
@@ -28,14 +30,14 @@ FIRST_OFFSET = {"frontend": 0, "catalog": 1, "order": 11, "cache": 31}
 STEP = {"frontend": 10, "catalog": 1, "order": 1, "cache": 1}
 MOST_FRONTENDS = 9
 GROUP_SIZES = (1, 3, 5)
-PAIR = 2  # a group that gets a third voter
+PAIR = 2  # a group of this size gets a third voter
 LAST_PORT = 65_535 - HEALTH_OFFSET
 CACHE_MODES = ("server", "frontend", "off")
 
 
 @dataclass(frozen=True, slots=True)
 class Endpoint:
-    """One process of a plan: role, id and public address. `note` is shown in the table."""
+    """One process of a plan: role, id and public address. The CLI shows `note` next to it."""
 
     role: str
     replica: int
@@ -76,12 +78,12 @@ class Endpoint:
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """A store on this machine. `settings` has further settings by their short names."""
+    """A local store's configuration. `settings` has extra settings, named without `EMPORIUM_`."""
 
     edition: str
     cache_mode: str
     endpoints: tuple[Endpoint, ...]
-    items_file: str = ""  # absolute; empty: the edition's own items
+    items_file: str = ""  # an absolute path, or empty for the edition's default items
     faults: bool = False
     settings: tuple[tuple[str, str], ...] = ()
 
@@ -102,17 +104,17 @@ class Plan:
         return {role: len(self.of(role)) for role in ROLES}
 
     def modes(self) -> dict[str, str]:
-        """The mode of each group that isn't the default one."""
+        """The election modes that `settings` specifies, by role. Other groups use the default."""
         names = {f"{role.upper()}_MODE": role for role in GROUPS}
         return {names[name]: value for name, value in self.settings if name in names}
 
     def to_json(self) -> dict[str, Any]:
-        """The plan as the run file has it."""
+        """The plan as it is stored in the run file."""
         return asdict(self)
 
     @staticmethod
     def from_json(content: dict[str, Any]) -> Plan:
-        """The plan of a run file. Raises LocalError for anything that `to_json` didn't make."""
+        """Parse the plan in a run file. Raises LocalError if it is invalid."""
         try:
             endpoints = tuple(Endpoint(**endpoint) for endpoint in content["endpoints"])
             settings = tuple((str(name), str(value)) for name, value in content["settings"])
@@ -148,7 +150,7 @@ def _is_address(host: str) -> bool:
 def default_endpoints(
     counts: dict[str, int], host: str = HOST, base: int = BASE_PORT
 ) -> tuple[Endpoint, ...]:
-    """The endpoints of so many processes of each role, on the default ports above `base`."""
+    """Endpoints for `counts[role]` processes of each role, at the default offsets from `base`."""
     return tuple(
         Endpoint(role, replica, host, base + FIRST_OFFSET[role] + STEP[role] * replica)
         for role in ROLES
@@ -157,12 +159,12 @@ def default_endpoints(
 
 
 def port_offsets(counts: dict[str, int]) -> list[int]:
-    """The distances of a store's ports from its base, to find a free block."""
+    """The offsets of all of a store's ports from its base, for finding a free block."""
     return [port for endpoint in default_endpoints(counts, base=0) for port in endpoint.ports]
 
 
 def check_counts(counts: dict[str, int]) -> None:
-    """Refuse impossible numbers of replicas. Raises CommandLineError."""
+    """Raise CommandLineError for an unsupported number of replicas or frontends."""
     for role in GROUPS:
         if counts[role] not in (PAIR, *GROUP_SIZES):
             raise CommandLineError(
@@ -178,7 +180,7 @@ def check_counts(counts: dict[str, int]) -> None:
 def with_third_voters(
     endpoints: Sequence[Endpoint], is_free: Callable[[str, int], bool]
 ) -> tuple[Endpoint, ...]:
-    """Add a third voter to each group of two, on the next port that is free in all three uses."""
+    """Add a third voter to each group of two, on the next set of free ports."""
     result = list(endpoints)
     for role in GROUPS:
         group = [endpoint for endpoint in result if endpoint.role == role]
@@ -190,8 +192,8 @@ def with_third_voters(
 def next_endpoint(
     endpoints: Sequence[Endpoint], role: str, is_free: Callable[[str, int], bool], note: str = ""
 ) -> Endpoint:
-    """A further endpoint of `role`, on the next free port above its group's, or above all others
-    when the role has none."""
+    """A new endpoint for `role`, on the next free port above the role's existing ports, or above
+    all public ports if the role has no endpoint yet."""
     host = endpoints[0].host
     used = {port for endpoint in endpoints for port in endpoint.ports}
     group = [endpoint for endpoint in endpoints if endpoint.role == role]
@@ -204,7 +206,7 @@ def next_endpoint(
 
 
 def in_order(endpoints: Sequence[Endpoint]) -> tuple[Endpoint, ...]:
-    """The endpoints by role, then by id: the order of every table."""
+    """Sort the endpoints by role, then by id, which is how all tables list them."""
     return tuple(
         sorted(endpoints, key=lambda endpoint: (ROLES.index(endpoint.role), endpoint.replica))
     )
@@ -235,7 +237,7 @@ def config_endpoints(lines: Sequence[tuple[str, str, int, str]]) -> tuple[Endpoi
 
 
 def check_config(endpoints: Sequence[Endpoint], name: str) -> None:
-    """Refuse a config file that doesn't describe a whole store. Raises LocalError."""
+    """Raise LocalError unless a config file describes a complete store."""
     for role in ("frontend", *GROUPS):
         if not any(endpoint.role == role for endpoint in endpoints):
             raise LocalError(f"{name}: at least one {role} line is required")
@@ -248,8 +250,7 @@ def check_config(endpoints: Sequence[Endpoint], name: str) -> None:
 
 
 def check_host(host: str, where: str) -> None:
-    """Refuse an address outside of this machine's loopback, where `up` runs everything. Raises
-    LocalError."""
+    """Raise LocalError unless `host` is a loopback address: `up` runs everything on loopback."""
     if host == "localhost":
         return
     try:
@@ -266,7 +267,7 @@ def check_host(host: str, where: str) -> None:
 def with_cache(
     endpoints: Sequence[Endpoint], cache_mode: str, is_free: Callable[[str, int], bool]
 ) -> tuple[Endpoint, ...]:
-    """The endpoints with a cache process in cache mode `server`, without one in the others."""
+    """Add a cache endpoint if cache mode `server` lacks one, and remove it in the other modes."""
     if cache_mode != "server":
         return tuple(endpoint for endpoint in endpoints if endpoint.role != "cache")
     if any(endpoint.role == "cache" for endpoint in endpoints):

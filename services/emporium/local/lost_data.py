@@ -14,7 +14,8 @@ from emporium.ops._paths import exists
 from emporium.ops.files import JOURNAL, REJOIN, RESTORE
 
 TRACKED = "tracks_formed"
-"""In the store.json of a store whose missing marker means that its first start never finished."""
+"""A key in store.json. If it is present, the store writes the `formed` marker, so a missing marker
+means that its first start never finished."""
 
 
 def record_formed(folder: StoreFolder) -> None:
@@ -37,7 +38,8 @@ def check_catalog(folder: StoreFolder, *, stopped: bool = False) -> None:
 
 
 def require_rejoin(folder: StoreFolder, name: str) -> None:
-    """Forbid a catalog replica without data to form a second group. Raises LocalError."""
+    """Make an empty catalog replica rejoin its group instead of forming another.
+    Raises LocalError."""
     if _formed(folder) and not _has_data(folder.replica(name)):
         write_private(folder.replica(name) / REJOIN, "")
 

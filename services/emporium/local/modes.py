@@ -1,7 +1,7 @@
-"""The modes of a store's groups, as the command line names them.
+"""Parses and stores the election modes of a store's groups (the `--mode` option).
 
-`--mode raft` sets both groups, `--mode catalog=primary-backup,order=leader` each. A group keeps the
-mode with which it was formed (PROTOCOL 1.12).
+`--mode raft` sets both groups, and `--mode catalog=primary-backup,order=leader` sets them
+separately. A group keeps the mode with which it was formed (PROTOCOL 1.12).
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ OTHER_MODE: Final = (
 
 
 def modes(text: str) -> dict[str, str]:
-    """A type for argparse: the mode of each group that `text` names."""
+    """Parse the value of `--mode` into modes by role. Used as an argparse type."""
     pairs = [part.partition("=") for part in text.split(",")]
     named = {role: mode for role, equals, mode in pairs if equals}
     if len(pairs) == 1 and not named:
@@ -35,7 +35,7 @@ def modes(text: str) -> dict[str, str]:
 
 
 def add_mode(parser: argparse._ActionsContainer, default: str) -> None:
-    """The argument `--mode`."""
+    """Add the `--mode` option to a parser."""
     parser.add_argument(
         "--mode",
         type=modes,
@@ -46,15 +46,15 @@ def add_mode(parser: argparse._ActionsContainer, default: str) -> None:
 
 
 def settings_of(chosen: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
-    """The settings of these modes, by their short names."""
+    """The settings that select these modes, named without the `EMPORIUM_` prefix."""
     return tuple((f"{role.upper()}_MODE", chosen[role]) for role in GROUPS if role in chosen)
 
 
 def recorded(store: Mapping[str, Any]) -> dict[str, str]:
-    """The modes in a store.json; one of an earlier version has none."""
+    """The modes in a store.json, or the default mode if an earlier release recorded none."""
     return {role: str(store.get(f"{role}_mode", DEFAULT_MODE)) for role in GROUPS}
 
 
 def as_record(chosen: Mapping[str, str]) -> dict[str, str]:
-    """The modes as a store.json has them."""
+    """The modes as fields of store.json."""
     return {f"{role}_mode": chosen.get(role, DEFAULT_MODE) for role in GROUPS}

@@ -1,4 +1,4 @@
-"""Ports of this machine: whether one is free, which process owns it, and free blocks of them."""
+"""Checks whether local ports are free, finds their owners, and allocates blocks of free ports."""
 
 from __future__ import annotations
 
@@ -20,9 +20,10 @@ FIRST, LAST = 11_000, 29_000
 """The ports of temporary stores: above the default ports of a store, and below the ports that
 systems use for outgoing connections (from 32768 on Linux, 49152 on macOS)."""
 USES = 3_000
-"""Public, internal and health ports together: the first thousand of these are public."""
+"""The size of a span of ports: 1,000 public ports, then their internal and health ports."""
 BLOCK, BLOCKS = 100, 5
-"""Ports of one store, and blocks in a range. The last port of the first block locks the range."""
+"""The public ports per block, which serves one store, and the blocks per range. A process locks a
+range by binding the last port of its first block."""
 RANGES = [
     base + beginning
     for base in range(FIRST, LAST, USES)
@@ -31,12 +32,12 @@ RANGES = [
 
 
 def is_free(host: str, port: int) -> bool:
-    """Whether a server could listen there now. Connections in TIME_WAIT don't count."""
+    """Whether a server could listen on the port now. Connections in TIME_WAIT don't count."""
     return _bind_error(host, port) is None
 
 
 def refusal(host: str, port: int) -> str:
-    """The reason why no server can listen there now; empty when one can."""
+    """The reason why a server cannot listen on the port, or an empty string if it can."""
     error = _bind_error(host, port)
     if error is None:
         return ""
@@ -62,22 +63,24 @@ def _bind_error(host: str, port: int) -> OSError | None:
 
 
 class PortBlocks:
-    """Blocks of free ports for one process.
+    """Allocates blocks of free ports to the stores that this process starts.
 
-    A free port may be taken before a server of this store listens there (which takes a second), or
-    while that server is down. So each process locks whole ranges for its lifetime, by a port that
-    it keeps bound, and returns a block again only after all its others.
+    Another process could take a free port before a store's server listens on it (which takes a
+    second), or while that server is down. Each process therefore locks whole ranges for its
+    lifetime, by keeping one port of each range bound. It hands out its blocks round-robin, so a
+    block is reused as late as possible.
     """
 
     def __init__(self, ranges: Sequence[int] = (), size: int = BLOCK, count: int = BLOCKS) -> None:
-        """Each of `ranges` (default: RANGES) is the first port of `count` blocks of `size`."""
+        """`ranges` (default: RANGES) lists the first port of each range. A range has `count` blocks
+        of `size` ports."""
         self._ranges, self._size, self._count = ranges, size, count
         self._locks: list[socket.socket] = []
         self._bases: deque[int] = deque()
         self._mutex = threading.Lock()
 
     def free_base(self, host: str, offsets: Iterable[int]) -> int:
-        """A number N for which every N + offset is free. Raises LocalError when there is none."""
+        """A base port for which every base + offset is free. Raises LocalError if there is none."""
         needed = list(offsets)
         with self._mutex:
             while True:
@@ -113,8 +116,7 @@ atexit.register(_blocks.close)
 
 
 def free_base(host: str, offsets: Iterable[int]) -> int:
-    """A number N for which every N + offset is free, and which no other process gets. Raises
-    LocalError."""
+    """A base port, reserved for this process, with every base + offset free. Raises LocalError."""
     return _blocks.free_base(host, offsets)
 
 
@@ -128,8 +130,9 @@ def owner(port: int) -> str:
 
 
 def _owner_pid(port: int) -> int | None:
-    """The lowest pid that listens. psutil's system-wide list needs root on macOS, and attributes a
-    shared socket to a worker instead of its master."""
+    """The lowest pid that listens on the port. Processes are queried individually, because psutil's
+    system-wide list needs root on macOS, and attributes a shared socket to a worker instead of its
+    master."""
     for process in psutil.process_iter():
         with contextlib.suppress(psutil.Error, OSError):
             for each in process.net_connections("tcp"):

@@ -1,9 +1,9 @@
-"""Processes by identity: a pid is signalled only while it is the process that was started.
+"""Identifies, inspects and signals processes without being misled by pid reuse.
 
-The system reuses pids. So a process is identified by its pid **and** its start time, and by the
-boot where the system shows it; both are compared before every signal. Each role leads a process
-group of its own (the gunicorn master and its worker), so that one kill ends all of it. The system
-doesn't reuse the number of a group that still has members.
+A process is identified by its pid **and** its start time, which includes the boot ID where
+available. Both are compared before every signal. Each role leads a process group of its own (the
+gunicorn master and its worker), so that one kill ends all of it. The kernel does not reuse the id
+of a process group that still has members.
 
 The start time does not come from psutil. Its `create_time()` changes when the wall clock is set,
 and the run file must identify a process to later commands, including those of later releases.
@@ -25,14 +25,13 @@ from pathlib import Path
 import psutil
 
 LINUX = sys.platform.startswith("linux")
-POLL_S = 0.02  # between two checks of a process that is expected to end
+POLL_S = 0.02  # the polling interval while waiting for a process to exit
 _UNAVAILABLE = (psutil.Error, OSError)  # the process has ended, or the system hides it
 
 
 @dataclass(frozen=True, slots=True)
 class ProcessKey:
-    """The identity of a process that leads its group. Two values of `started` can only be
-    compared."""
+    """The identity of a process group leader. `started` is opaque: compare it only for equality."""
 
     pid: int
     started: str
@@ -54,14 +53,14 @@ def _start_time(process: psutil.Process) -> str:
 
 
 def _linux_stat(pid: int) -> tuple[str, str]:
-    """The state's letter, and the start time. Raises OSError."""
+    """The process's state letter and start time from /proc. Raises OSError."""
     with io.FileIO(f"/proc/{pid}/stat") as file:
         # The name, field 2, is in parentheses and may itself contain parentheses and spaces.
         fields = file.read(4096).rpartition(b")")[2].decode().split()
     return fields[0], f"{_boot()}:{fields[19]}"
 
 
-@lru_cache(maxsize=256)  # two psutil processes differ if a pid was reused
+@lru_cache(maxsize=256)  # safe: `psutil.Process` objects are unequal if the pid was reused
 def _ps_start_time(process: psutil.Process, *, local_time: bool = False) -> str:
     """The start time as ps formats it, which depends on the time zone and locale."""
     environ = None if local_time else os.environ | {"TZ": "UTC0", "LC_ALL": "C"}
@@ -73,14 +72,15 @@ def _ps_start_time(process: psutil.Process, *, local_time: bool = False) -> str:
 
 
 def _matches(process: psutil.Process, key: ProcessKey) -> bool:
-    """Whether this is the key's process. An older release's run file has ps's local time."""
+    """Whether `key` identifies `process`. Older releases recorded the ps time in local format."""
     if _start_time(process) == key.started:
         return True
     return not LINUX and _ps_start_time(process, local_time=True) == key.started
 
 
 def _lives(process: psutil.Process) -> bool:
-    """After a kill, the main thread may be a zombie while others still hold sockets and locks."""
+    """Whether any thread is alive. After a kill, the main thread may be a zombie while other
+    threads still hold sockets and locks."""
     return process.status() != psutil.STATUS_ZOMBIE or process.num_threads() > 1
 
 
@@ -100,7 +100,7 @@ def command_of(pid: int) -> str:
 
 
 def working_directory(key: ProcessKey) -> Path | None:
-    """The working directory of the leading process; None if it has ended or is hidden."""
+    """The working directory of the process group leader; None if it has ended or is hidden."""
     with contextlib.suppress(*_UNAVAILABLE):
         if runs(key) and (path := psutil.Process(key.pid).cwd()):
             return Path(path)
@@ -108,8 +108,8 @@ def working_directory(key: ProcessKey) -> Path | None:
 
 
 def group_members(key: ProcessKey) -> list[int]:
-    """The living processes of the group that `key` leads, also after the leader has ended. Empty
-    when the pid belongs to another process by now."""
+    """The live pids in the process group of `key`, even after its leader has exited. Empty if the
+    leader's pid has been reused."""
     with contextlib.suppress(*_UNAVAILABLE):
         if not _matches(psutil.Process(key.pid), key):
             return []
@@ -122,19 +122,19 @@ def group_members(key: ProcessKey) -> list[int]:
     members = []
     for pid in psutil.pids():
         with contextlib.suppress(*_UNAVAILABLE):
-            # pid 0 exists on macOS, and means the caller to getpgid.
+            # pid 0 exists on macOS, but getpgid(0) would return the caller's group.
             if pid and os.getpgid(pid) == key.pid and _lives(psutil.Process(pid)):
                 members.append(pid)
     return members
 
 
 def alive(key: ProcessKey) -> bool:
-    """Whether any process of the group lives."""
+    """Whether any member of the process group is alive."""
     return runs(key) or bool(group_members(key))
 
 
 def runs(key: ProcessKey) -> bool:
-    """Whether the leading process itself lives."""
+    """Whether the process group leader itself is alive."""
     with contextlib.suppress(*_UNAVAILABLE):
         process = psutil.Process(key.pid)
         return _matches(process, key) and _lives(process)
@@ -142,7 +142,7 @@ def runs(key: ProcessKey) -> bool:
 
 
 def paused(key: ProcessKey) -> bool:
-    """Whether the leading process is stopped (SIGSTOP)."""
+    """Whether the process group leader is stopped (SIGSTOP)."""
     with contextlib.suppress(*_UNAVAILABLE):
         process = psutil.Process(key.pid)
         return _matches(process, key) and process.status() == psutil.STATUS_STOPPED
@@ -169,7 +169,7 @@ def signal_group(key: ProcessKey, number: signal.Signals) -> bool:
 
 
 def signal_leader(key: ProcessKey, number: signal.Signals) -> bool:
-    """Signal the leading process alone, which stops its worker. False when it has ended."""
+    """Signal only the gunicorn master, which stops its own worker. False if it has exited."""
     if not runs(key):
         return False
     try:
@@ -180,7 +180,7 @@ def signal_leader(key: ProcessKey, number: signal.Signals) -> bool:
 
 
 def wait_gone(keys: list[ProcessKey], seconds: float) -> list[ProcessKey]:
-    """Wait until none of the groups lives. Returns those that are left after `seconds`."""
+    """Wait up to `seconds` for the process groups to exit. Returns the keys of the survivors."""
     deadline = time.monotonic() + seconds
     left = [key for key in keys if alive(key)]
     while left and time.monotonic() < deadline:

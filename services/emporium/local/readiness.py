@@ -1,13 +1,14 @@
-"""Whether a store answers, by the health ports of its processes and by a client's requests.
+"""Checks and waits for a local store's readiness, using health ports and client requests.
 
-A store is ready when every process reports so at its health port; each group has one leader, and
-all its replicas serve and are voters, as far as their ids are in the voter set; and every frontend
-shows a leader of both groups in `/v1/cluster` and gets an answer from them. What it asks leaves
-neither copies in a cache nor lines in an activity log.
+A store is ready when three conditions hold. Every process reports ready on its health port. Each
+group has one leader, all its replicas are serving, and every replica whose id is in the voter set
+is a voter. Every frontend shows both leaders in `/v1/cluster`, and gets a response from both
+groups. These probes create no cache entries and no activity log lines.
 
-A replica that has lost its disk may need minutes to fetch what a large store has sold. The store
-sells meanwhile, so it is ready without that replica, and a replica that fetches is waited for.
-An existing store also reopens without a minority that has a disk fault or does not become ready.
+A replica that has lost its disk may need minutes to copy a large store's ledger rows. The store can
+sell meanwhile, so it counts as ready without that replica, and a wait does not time out while the
+copy makes progress. An existing store also reopens without a minority of replicas that have a disk
+fault or do not become ready.
 """
 
 from __future__ import annotations
@@ -36,23 +37,24 @@ from emporium.replication._halting import CONFLICTING_HISTORY, UNTRUSTED_JOURNAL
 POLL_S = 0.1
 READ_TIMEOUT_S = 2.0
 FETCHES_S = 5.0
-"""A store that answers waits so long for replicas that fetch their rows: of a small one they are
-there by then."""
+"""How long an otherwise ready store waits for replicas that are copying rows. In a small store,
+they finish within this time."""
 REPORT_S = 10.0
 _STOP_S = 20.0
-"""Time to elect a leader, which stops sales if it lacks the rows of a halted replica."""
+"""How long a reopening store waits before it reports a conflicting history. This leaves time to
+elect a leader, which stops sales if it lacks the rows of a halted replica."""
 _RECOVER = "group force-new catalog"
 _DISK_FAULTS = tuple(
     text for kind in (JournalError, DiskFull, Corrupt) for text in (kind.title, kind.__name__)
 )
 NOBODYS_ID = "is-the-store-ready"
-"""The outcome of a request id is asked of the order group, which asks the catalog for one that it
-doesn't know; both answer as they do to a linearizable read."""
+"""An unused idempotency key. Querying its outcome probes both groups: the order group asks the
+catalog about a key that it does not know, and both treat the query as a linearizable read."""
 
 
 def get_json(host: str, port: int, path: str, token: str = "") -> tuple[int, Any]:
-    """Status and JSON of one GET: (0, None) without an answer, (status, None) when it isn't
-    JSON."""
+    """Send a GET, and return the status and the parsed body. Returns (0, None) if there is no
+    response, and (status, None) if the body is not JSON."""
     status, body = get_body(host, port, path, READ_TIMEOUT_S, token)
     try:
         return status, json.loads(body)
@@ -61,13 +63,12 @@ def get_json(host: str, port: int, path: str, token: str = "") -> tuple[int, Any
 
 
 def status_of(endpoint: Endpoint) -> dict[str, Any] | None:
-    """The status that a process reports at its health port; None when it doesn't answer."""
+    """The status that a process reports at its health port; None when it doesn't respond."""
     return read_status(endpoint.health_address, READ_TIMEOUT_S)
 
 
 def fetches(status: dict[str, Any] | None) -> str:
-    """How far a replica with this status is that fetches rows from another one; empty when it
-    doesn't."""
+    """Describe the progress of a replica that is starting or copying rows; otherwise empty."""
     found = status or {}
     missing = found.get("missing_rows", 0)
     return str(found.get("starting") or (f"fetching {missing:,} more rows" if missing else ""))
@@ -75,19 +76,18 @@ def fetches(status: dict[str, Any] | None) -> str:
 
 @dataclass(frozen=True, slots=True)
 class NotReady:
-    """The reason why a store isn't ready: `reason` holds for the process `name`."""
+    """The process that keeps a store from being ready, and the reason."""
 
     name: str
     reason: str
 
     def __str__(self) -> str:
-        """The reason in a few words."""
         return f"{self.name} {self.reason}"
 
 
 def first_not_ready(launcher: Launcher, without: Container[str] = ()) -> NotReady | None:
-    """The first process that isn't ready; None when the store is, `without` these replicas."""
-    # Replicas first: without them no frontend is ready, and they are the reason.
+    """The first unready process, or None if the store is ready. Ignores the names in `without`."""
+    # Check replicas first: frontends depend on them, so an unready replica is the root cause.
     for endpoint in sorted(
         launcher.plan.endpoints, key=lambda endpoint: endpoint.role not in GROUPS
     ):
@@ -127,15 +127,14 @@ def _check_frontend(endpoint: Endpoint, token: str) -> NotReady | None:
 
 
 def _records(content: Any) -> list[dict[str, Any]]:
-    """The records of a JSON document: the list that it is, or the first list in it."""
+    """The objects in a JSON list, or in the first list among a JSON object's values."""
     if isinstance(content, dict):
         content = next((value for value in content.values() if isinstance(value, list)), [])
     return [each for each in content or [] if isinstance(each, dict)]
 
 
 def _not_ready(launcher: Launcher) -> tuple[NotReady | None, dict[str, str]]:
-    """The first process that isn't ready and doesn't fetch rows; the replicas that do, and how far
-    they are."""
+    """The first unready process that is not copying rows, and each copying replica's progress."""
     fetching: dict[str, str] = {}
     while (found := first_not_ready(launcher, fetching)) and found.name not in fetching:
         how_far = fetches(status_of(launcher.plan.endpoint(found.name)))
@@ -189,8 +188,8 @@ def _check_exits(launcher: Launcher, *, reopening: bool) -> None:
 
 
 def _unready_minority(launcher: Launcher) -> dict[str, str]:
-    """The replicas without which the store is ready, each with the result of `fetches`. Empty if it
-    needs one of them."""
+    """The unready replicas, each with its progress from `fetches`, if the store is ready without
+    them. Otherwise empty."""
     absent: dict[str, str] = {}
     while found := first_not_ready(launcher, absent):
         if found.name in absent or not _is_minority(launcher, [*absent, found.name]):
@@ -206,12 +205,13 @@ def wait_until_answers(
     *,
     reopening: bool = False,
 ) -> dict[str, str]:
-    """Wait until the store is ready. `report` gets each new reason to wait. Returns the replicas
-    that still fetch rows, and how far they are. Raises LocalError, with the end of a log, when a
+    """Wait until the store is ready. `report` gets each new reason to wait. Returns the progress of
+    each replica that is still copying rows. Raises LocalError, with the end of a log, when a
     process dies or `seconds` pass without progress.
 
     `reopening` means that `up` is starting an existing store. The result then also has the faulty
-    replicas that the store can sell without, each with an empty text."""
+    replicas that the store can sell without, each with an empty string.
+    """
     deadline = time.monotonic() + seconds
     stopped_by = time.monotonic() + _STOP_S * reopening
     last, answers_since = None, math.inf
@@ -249,8 +249,9 @@ def wait_until_answers(
 def wait_until_serves(
     launcher: Launcher, name: str, seconds: float, report: Callable[[str], None] = lambda _: None
 ) -> None:
-    """Wait until one process is ready, `seconds` after it has fetched its rows at the latest.
-    `report` gets how far it is, now and then. Raises LocalError as `wait_until_answers` does."""
+    """Wait until one process is ready. The timeout of `seconds` restarts as long as it is copying
+    rows, and `report` periodically receives its progress. Raises LocalError if the process exits,
+    halts or times out."""
     endpoint = launcher.plan.endpoint(name)
     reported = time.monotonic()
     deadline = reported + seconds
