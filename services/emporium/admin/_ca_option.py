@@ -1,4 +1,4 @@
-"""`--ca-file`, for the programs that take a store's URL."""
+"""Defines the `--ca-file` option of the programs that connect to a store's URL."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ ADJACENT: Final = "https-ca.crt"
 
 
 def add_ca_file(parser: argparse.ArgumentParser, otherwise: str = "the public CAs") -> None:
-    """Add the option."""
+    """Add `--ca-file`. `otherwise` describes its default in the help text."""
     parser.add_argument(
         "--ca-file",
         metavar="FILE",

@@ -1,4 +1,4 @@
-"""How archivers and jobs reach a process, given its public address from the settings."""
+"""Sends the requests of archivers and jobs to a process's public port, over HTTP or HTTPS."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from emporium.ops.errors import SettingsError
 
 @dataclass(frozen=True, slots=True)
 class PublicPorts:
-    """With a CA file, only verified HTTPS at the port + `offset`; otherwise plain HTTP."""
+    """Selects verified HTTPS at port + `offset` if there is a CA file, and plain HTTP otherwise."""
 
     ca_file: str = ""
     offset: int = 0
 
     @classmethod
     def of(cls, found: CommonSettings) -> PublicPorts:
-        """Raises SettingsError for an invalid CA file."""
+        """Build from the settings. Raises SettingsError for an invalid CA file."""
         try:
             if found.https_ca_file:
                 verifying_context(found.https_ca_file)

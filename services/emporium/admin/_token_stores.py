@@ -1,5 +1,7 @@
-"""Where named tokens are kept. Concurrent changes never undo each other. Methods raise
-LocalError."""
+"""Stores named tokens in a local file or a Kubernetes Secret.
+
+Concurrent changes never undo each other. Methods raise LocalError.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +37,7 @@ class TokenFile:
         return str(self._path)
 
     def read(self) -> str:
-        """The present text."""
+        """The current contents of the token file."""
         try:
             return read_text(self._path)
         except (OSError, ValueError) as error:
@@ -79,11 +81,11 @@ class TokenSecret:
         return f"the Secret {self._name}"
 
     def read(self) -> str:
-        """The present text."""
+        """The current contents of the token file in the Secret."""
         return _decoded(self._get())
 
     def change(self, edit: Edit) -> None:
-        """Replace the text. The API server rejects the change if the Secret has changed too."""
+        """Replace the contents. Retries if the API server reports a concurrent change."""
         empty = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": self._name}}
         secret = self._get()
         while True:

@@ -1,13 +1,13 @@
-"""`python3 -m emporium.admin.backup_job`: one backup of a store, from a pod of its own.
+"""`python3 -m emporium.admin.backup_job`: backs up a store from inside Kubernetes.
 
     backup_job --store NAME --keep 7 /backups [--bucket BUCKET --prefix PREFIX]
 
 The chart's CronJob runs it. It copies the journals of all replicas, as `emporium pods pull` does,
-makes one backup of them, reads that back, and only then deletes the oldest ones whose ledger it
-extends. The folder also holds the copies meanwhile. With a bucket the backup goes there and leaves
-the folder. A store that has just been installed, or lacks a majority for a moment, is tried again
-for some minutes. Exit code 1, with the reason as the last line, when there is no new backup; then
-nothing was deleted.
+makes one backup of them, reads that back, and only then deletes the oldest backups whose ledger it
+extends. The backup directory also holds the temporary copies. With `--bucket`, the backup is then
+moved to S3. The job retries for some minutes, because the store may have just been installed, or
+may briefly lack a majority. If no backup was made, it deletes nothing, prints the reason as its
+last line, and exits with status 1.
 """
 
 from __future__ import annotations
@@ -43,10 +43,11 @@ from emporium.ops.telemetry._audit_log import AuditLog
 
 ACCOUNT: Final = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 ANSWER_S: Final = 60.0
-"""How long the API server, or a pod behind it, may be silent."""
+"""The socket timeout for the API server, including the output of commands in pods."""
 PATIENCE_S: Final = 300
 PAUSE_S: Final = 10.0
-PULLED: Final = SCRATCH_PREFIX  # the copies of journals, and the new backup until it is read back
+# Prefix of the directory for the copied journals and the unverified backup.
+PULLED: Final = SCRATCH_PREFIX
 
 
 class Channel(IntEnum):
@@ -58,10 +59,10 @@ class Channel(IntEnum):
 
 
 class Bucket(Protocol):
-    """The part of boto3's S3 client that is used. All raise boto3's errors."""
+    """The methods of boto3's S3 client that the job uses. They raise boto3's errors."""
 
     def upload_file(self, path: str, bucket: str, key: str) -> object:
-        """Copy a file there, in parts where it is large."""
+        """Upload a file, in several parts if it is large."""
 
     def download_file(self, bucket: str, key: str, path: str) -> object:
         """Copy an object into a file."""
@@ -70,11 +71,11 @@ class Bucket(Protocol):
         """At most 1,000 objects, sorted by their keys."""
 
     def delete_object(self, **named: str) -> object:
-        """Delete one."""
+        """Delete an object."""
 
 
 class InClusterPods:
-    """The pods of a store, by the API server and this pod's ServiceAccount."""
+    """Accesses a store's pods through the API server, with this pod's ServiceAccount."""
 
     def __init__(self, store: str) -> None:
         """`store` is the prefix of its StatefulSets' names. Raises LocalError outside of a pod."""
@@ -108,11 +109,11 @@ class InClusterPods:
             unpack(pod, copied, folder)
 
     def _headers(self) -> dict[str, str]:
-        """The token is a new one every hour or so."""
+        """Read the token for each request, because Kubernetes rotates it about once an hour."""
         return {"Authorization": f"Bearer {(ACCOUNT / 'token').read_text('utf-8').strip()}"}
 
     def _get(self, path: str) -> dict[str, Any] | None:
-        """An object, or None. Raises LocalError."""
+        """Fetch an API object, or return None if it does not exist. Raises LocalError."""
         # Verifies the chain and the name. The default context of Python 3.13 and later also
         # requires X.509 extensions that the CAs of older clusters lack.
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -131,9 +132,10 @@ class InClusterPods:
         raise LocalError(f"Kubernetes API request failed: {answer.status} {answer.reason}: {path}")
 
     def _execute(self, pod: str, command: Sequence[str]) -> Iterator[bytes]:
-        """The output of a command in a pod, piece by piece. Raises LocalError, also at the end, for
-        a command that has failed."""
-        # Only the client's image has it. Kubernetes' own client would keep all in memory.
+        """Run a command in a pod, and yield its output in chunks. Raises LocalError, also after the
+        last chunk if the command has failed."""
+        # Only the client image has this package. The official Kubernetes client would buffer the
+        # whole output in memory.
         import websocket  # noqa: PLC0415
 
         asked = [*(("command", word) for word in command), ("stdout", "1"), ("stderr", "1")]
@@ -152,7 +154,7 @@ class InClusterPods:
             with contextlib.closing(connection):
                 while not end:
                     message = connection.recv()
-                    if not message or isinstance(message, str):  # closed; all others are bytes
+                    if not message or isinstance(message, str):  # closed; data arrives as bytes
                         break
                     match message[0]:
                         case Channel.OUTPUT:
@@ -197,7 +199,7 @@ def make_backup(pods: Source, folder: Path, say: Callable[[str], object]) -> Pat
 def make_backup_soon(
     pods: Source, folder: Path, say: Callable[[str], object], patience_s: float
 ) -> Path:
-    """As `make_backup`, trying again for `patience_s`."""
+    """Like `make_backup`, but retries for up to `patience_s` seconds."""
     until = time.monotonic() + patience_s
     while True:
         try:
@@ -216,8 +218,8 @@ def keep_newest(
     made: Path | None = None,
     say: Callable[[str], object] = lambda _: None,
 ) -> list[str]:
-    """Of the backups whose ledger `made` extends, delete all but the newest ones. `made` defaults
-    to the store's latest backup. Returns the names of the deleted. Raises LocalError."""
+    """Of the backups whose ledger `made` extends, delete all but the newest `keep`. `made` defaults
+    to the store's latest backup. Returns the deleted names. Raises LocalError."""
     paths = sorted(path for path in folder.glob(f"*{SUFFIX}") if is_backup_of(store, path.name))
     if not paths:
         return []
@@ -238,12 +240,12 @@ def move_to_bucket(
     *,
     say: Callable[[str], object] = lambda _: None,
 ) -> list[str]:
-    """Copy a backup into a bucket, delete there as `keep_newest` does, and delete it here. Returns
-    the keys of the deleted. Raises boto3's errors, and LocalError."""
+    """Upload a backup, rotate the bucket's backups as `keep_newest` does, and delete the local
+    file. Returns the deleted keys. Raises boto3's errors, and LocalError."""
     ledger = read_ledger(made)
     with scratch_in(made.parent) as scratch:
         index = BucketIndex(s3, bucket, prefix, scratch, say)
-        # First, so that no backup lacks its record and the newest object is a backup.
+        # Write the record first, so that every backup has one and the newest object is a backup.
         index.record(made.name, made.stat().st_size, ledger.end if ledger else None)
         s3.upload_file(str(made), bucket, f"{prefix}{made.name}")
         others = index.others(made.name.rpartition("-")[0], made.name)
@@ -256,7 +258,7 @@ def move_to_bucket(
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """The command line."""
+    """Run the job, and return the exit status."""
     parser = argparse.ArgumentParser(prog="backup_job", description="Back up a store from a pod.")
     parser.add_argument("folder", type=Path, help="directory for backups and temporary files")
     parser.add_argument(
@@ -302,7 +304,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 def _upload(
     made: Path, bucket: str, prefix: str, keep: int, say: Callable[[str], object]
 ) -> list[str]:
-    """As `move_to_bucket`, for the account of this pod. Raises LocalError."""
+    """Call `move_to_bucket` with this pod's credentials. Raises LocalError."""
     from boto3.exceptions import Boto3Error  # noqa: PLC0415 - only the client's image has it
     from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
 

@@ -1,8 +1,9 @@
-"""`emporium group add` and `remove`: other voters for a group that runs on this machine.
+"""Implements `emporium group add` and `remove`, which change the voters of a local group.
 
-A replica that the store doesn't have yet is started first, as a learner, up to the next size that a
-group can have. Then every other process is started anew, one after the other, since each reads the
-addresses at its start. Replicas above all voters are stopped in the end. The store sells meanwhile.
+To add a new replica, the group first grows to the next valid size, with the new replicas as
+learners. All other processes then get a rolling restart, because they read the addresses only at
+startup. After a removal, replicas with higher ids than all voters are stopped. The store keeps
+selling throughout.
 """
 
 from __future__ import annotations
@@ -25,20 +26,20 @@ Report = Callable[[str], None]
 
 
 def add_voter(folder: StoreFolder, role: str, replica: int, report: Report) -> list[int]:
-    """Make a replica a voter, and start it where the store doesn't have it. Returns the ids of the
-    voters. Raises LocalError."""
+    """Make a replica a voter, creating it first if necessary. Returns the ids of the voters.
+    Raises LocalError."""
     launcher = Launcher.running(folder)
     if replica >= len(launcher.plan.of(role)):
         _grow(launcher, role, replica, report)
     name = f"{role}-{replica}"
-    if launcher.state(name) == "up":  # it may fetch rows for longer than a change may take
+    if launcher.state(name) == "up":  # fetching the rows may take longer than `CHANGE_S`
         wait_until_serves(launcher, name, SERVES_S, report)
     return _change(launcher, role, replica, report, voter=True)
 
 
 def remove_voter(folder: StoreFolder, role: str, replica: int, report: Report) -> list[int]:
-    """Make a voter a learner. Stop the replicas above all voters once their number is one that a
-    group can end at. Returns the ids of the voters. Raises LocalError."""
+    """Make a voter a learner. Once the number of voters is a valid group size, stop the surplus
+    replicas with higher ids. Returns the ids of the voters. Raises LocalError."""
     launcher = Launcher.running(folder)
     voters = _change(launcher, role, replica, report, voter=False)
     size = _size_for(max(voters))
@@ -51,7 +52,7 @@ def remove_voter(folder: StoreFolder, role: str, replica: int, report: Report) -
 
 
 def _size_for(replica: int) -> int:
-    """The smallest size of a group that has this id."""
+    """The smallest valid group size that includes this replica id."""
     return next(size for size in GROUP_SIZES if size > replica)
 
 
@@ -82,8 +83,8 @@ def _grow(launcher: Launcher, role: str, replica: int, report: Report) -> None:
 
 
 def _wait_for_all(launcher: Launcher, report: Report) -> None:
-    """Wait until a moment at which every process is ready. They will restart one after the other:
-    if one of three replicas didn't serve, nothing would be sold meanwhile. Raises LocalError."""
+    """Wait until all processes are ready at the same time. If one of three replicas were down, the
+    rolling restart would stop sales. Raises LocalError."""
     try:
         while fetching := wait_until_answers(launcher, SERVES_S, report):
             for name in fetching:

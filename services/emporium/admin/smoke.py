@@ -1,9 +1,10 @@
-"""`python -m emporium.admin.smoke`: is this store healthy? It only reads.
+"""`python -m emporium.admin.smoke`: a read-only health check of a store.
 
-It waits until no frontend shows a problem that blocks a rollout, and an item can be read, by `/v1`
-and by the edition's own route. Settings come from the environment.
-It then waits until the archive, if there is one, is up to date and verified.
-Exit code 0: yes; 1: no, with the remaining problems.
+It waits until no frontend shows a problem that blocks a rollout, and an item can be read through
+both `/v1` and the edition's own route. It then waits until the archive, if there is one, is up to
+date and verified. Settings come from the environment.
+
+The exit status is 0 if the store is healthy. Otherwise it is 1, and the problems are printed.
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ IsOutside = Callable[[str, int], bool]
 
 
 def never_outside(_role: str, _replica: int) -> bool:
-    """False: the voter set has the id of every replica."""
+    """The default `IsOutside`, which assumes that every replica is in the voter set."""
     return False
 
 
@@ -60,7 +61,7 @@ def find_problems(get: Get, outside: IsOutside = never_outside) -> list[str]:
         item = str(items[0]["item"])
         get(path_to("/v1/items/{}", item, read="linearizable"))
         path = path_to(item_route(cluster.get("edition", "")) + "{}", item)
-        if "error" in get(path):  # the toy stores of the course designs put errors into a 200
+        if "error" in get(path):  # the course designs' toy stores return errors with status 200
             problems.append(f"{path} did not return the item")
     except (OSError, ValueError, KeyError, TypeError) as error:
         return [*problems, f"frontend request failed: {error}"]
@@ -68,12 +69,12 @@ def find_problems(get: Get, outside: IsOutside = never_outside) -> list[str]:
 
 
 def item_route(edition: str) -> str:
-    """The beginning of the path at which an edition shows an item."""
+    """The path prefix of an edition's item lookup route."""
     return "/lookup/" if edition == "bookstore" else shop_of(edition).items
 
 
 def problems_in(cluster: Mapping[str, Any], outside: IsOutside = never_outside) -> list[str]:
-    """The reasons that a document of `/v1/cluster` shows. The archive is checked separately."""
+    """The problems in a `/v1/cluster` response. The archive is checked separately."""
     found = _blocking(cluster, outside)
     return [_describe(each) for each in found if each.kind not in _ARCHIVE_KINDS]
 
@@ -81,7 +82,8 @@ def problems_in(cluster: Mapping[str, Any], outside: IsOutside = never_outside) 
 def _blocking(
     cluster: Mapping[str, Any], outside: IsOutside = never_outside
 ) -> list[HealthProblem]:
-    """The rows are diagnosed again, because older frontends report few problems or none."""
+    """The problems that block a rollout. They are diagnosed again from each replica's status,
+    because older frontends report few problems or none."""
     leaders, health = cluster["leaders"], cluster.get("health", {})
     leaderless = [f"the {role} group has no leader" for role in leaders if not leaders[role]]
     obstacle = "; ".join(leaderless) or health.get("reason", "")
@@ -91,7 +93,7 @@ def _blocking(
             *(each.get("severity", ""), each.get("remedy", "")),
         )
         for each in health.get("problems", ())
-        if each["kind"] != "replica_behind"  # which depends on `outside`
+        if each["kind"] != "replica_behind"  # recomputed below, because it depends on `outside`
     )
     seen = FrontendHealth(not obstacle, obstacle, reported, health.get("via", {}))
     processes = []
@@ -127,7 +129,8 @@ def _archive_state(get: Get) -> tuple[str, int | None] | None:
                 return found, replica.get("archive_verified_at")
     except (OSError, ValueError, KeyError, TypeError) as error:
         return f"frontend request failed: {error}", None
-    if os.environ.get("STORE_HAS_ARCHIVE"):  # from the chart: a new leader's gauges arrive late
+    # The chart sets this variable, because a new leader reports its archive gauges late.
+    if os.environ.get("STORE_HAS_ARCHIVE"):
         return "the catalog's leader does not report it", None
     return None
 
@@ -149,7 +152,7 @@ def _check_archive(get: Get, until: float) -> bool:
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Check each frontend of the settings."""
+    """Check every configured frontend, and return the exit status."""
     parser = argparse.ArgumentParser(
         prog="emporium.admin.smoke",
         description="Wait until every frontend reports a healthy store and serves an item,"

@@ -23,7 +23,8 @@ from emporium.replication import levels
 
 RETRY_S: Final = 1.0
 MAX_WAIT_S: Final = 86_400
-_STALLED_S: Final = 120.0  # a replica of 0.5.0 is silent while it counts its orders
+# Timeout without progress; a 0.5.0 replica reports none while it counts its orders.
+_STALLED_S: Final = 120.0
 _FINALIZE: Final = "/v1/cluster/finalize"
 
 
@@ -70,8 +71,9 @@ class Frontends:
     def responses_to(
         self, method: str, path: str, problems: list[str]
     ) -> Iterator[tuple[str, HttpAnswer]]:
-        """Ask each frontend in turn, and yield its name and response. One that is unreachable or
-        fails is added to `problems` instead. Raises LocalError, as for a rejected token."""
+        """Ask each frontend in turn, and yield its name and response. A frontend that is
+        unreachable or fails is added to `problems` instead. Raises LocalError, for example for a
+        rejected token."""
         for name, url in self.urls.items():
             with self._client(url) as client:
                 response, reason = client.attempt(method, path)

@@ -3,11 +3,10 @@
     python -m emporium.admin.voters order:5:HOST:PORT,HOST:PORT,...
 
 makes the replicas 0 to 4 of a group its voters, and no others; the chart runs it when the number of
-replicas changes. The addresses are those of all replicas that there may be, by id.
+replicas changes. The list has the address of every possible replica, in id order.
 
-The leader is asked for a change, and the same request is repeated until the answer is that the set
-is so. That is safe whatever happens meanwhile: a change that is done isn't done again, and a new
-leader answers as the old one did.
+Each change is sent to the leader, and retried until the leader confirms the new voter set. Retries
+are safe, even after a failover, because the request is idempotent.
 """
 
 from __future__ import annotations
@@ -38,13 +37,13 @@ MALFORMED: Final = 2
 
 
 class VoterChangeError(Exception):
-    """The voters can't be changed. The text has the reason."""
+    """A membership change was rejected or timed out. The message gives the reason."""
 
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """A running group: the public addresses (host:port) of its replicas, and how to report each new
-    reason to wait."""
+    """A running group, with the public addresses (host:port) of its replicas. `report` is called
+    whenever the reason for waiting changes."""
 
     addresses: tuple[str, ...]
     token: str
@@ -53,7 +52,7 @@ class Group:
 
     def change(self, replica: int, seconds: float, *, voter: bool) -> list[int]:
         """Make `replica` a voter, or a learner. Returns the ids of the voters when that is
-        committed. Raises VoterChangeError when it is refused or not done after `seconds`."""
+        committed. Raises VoterChangeError when it is rejected or not done after `seconds`."""
         deadline, last = time.monotonic() + seconds, ""
         while True:
             voters, reason = self._ask(replica, voter=voter)
@@ -67,8 +66,9 @@ class Group:
             time.sleep(PAUSE_S)
 
     def _ask(self, replica: int, *, voter: bool) -> tuple[list[int], str]:
-        """Ask one replica after the other until the leader answers. Returns the voters if the set
-        is as it is wanted, else why it isn't yet. Raises VoterChangeError for a refusal."""
+        """Send the change to each replica until the leader responds. Returns the voters if the
+        change is committed, and otherwise the reason for waiting. Raises VoterChangeError if it is
+        rejected."""
         reason = f"no replica is reachable{' over HTTPS' if self.ports.ca_file else ''}"
         for address in self.addresses:
             try:
@@ -117,7 +117,7 @@ def _wanted(text: str) -> tuple[str, int, tuple[str, ...]]:
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Match the voters of each group that is named. Exit code 0: done; 1: not, with the reason."""
+    """Resize each named group. Returns 0 on success, 1 on failure and 2 for invalid settings."""
     parser = argparse.ArgumentParser(
         prog="emporium.admin.voters",
         description="Resize running groups by adding or removing one voter at a time.",

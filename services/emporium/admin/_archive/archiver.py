@@ -1,7 +1,8 @@
 """Copies the catalog's committed rows to an archive, and reports the archive's condition.
 
-An archiver queues nothing: the archive says where to continue, and the ledger keeps the rows. It
-appends only to a history whose last hash the store's ledger has.
+An archiver needs no queue: it finds the last archived row in the archive, and reads the later rows
+from the store's ledger. It appends to a history only if the ledger contains that history's last
+hash. The newest header of a history is called its tip.
 """
 
 from __future__ import annotations
@@ -46,30 +47,34 @@ _UPLOAD, _BRANCHES, _CHECK, _TARGET, _WRITERS = _DUTIES = (
 
 
 class _LevelTooLow(LocalError):
-    """Below this level, the ledger lacks the items."""
+    """The store's feature level is below `EVENTS_LEVEL`, so its ledger lacks the items."""
 
 
 class Archiver:
-    """Follows the store in `source`. `say` gets a line whenever its condition changes. One thread
-    may call `maintain` while another calls `sync`."""
+    """Archives the store in `source`. `say` is called with a message whenever the archive's
+    condition changes. One thread may call `maintain` while another calls `sync`."""
 
     def __init__(self, source: Source, objects: Objects, retention: Retention, say: Say) -> None:
         self._source, self._objects, self._retention, self._say = source, objects, retention, say
         self.history: History | None = None
-        self.was_in_use = False  # the target has had this store's archive
-        self.checks = 0  # that have succeeded
-        self.silent_ms = 0  # for which no archiver has succeeded, as of the last report
-        self._tip: Header | None = None  # the newest that is known to be stored and the store's
-        self._unmarked: Header | None = None  # of the object that the last append found
+        self.was_in_use = False  # whether this store has archived to the target before
+        self.checks = 0  # number of successful maintenance runs
+        self.silent_ms = 0  # time since any archiver succeeded, as of the last report
+        # The newest header that is known to be stored and to match the ledger.
+        self._tip: Header | None = None
+        # The header of an existing object that the last append collided with.
+        self._unmarked: Header | None = None
         self._searched = 0  # when the history's end was last searched for
-        self._reads_ahead = False  # wasteful while writes fail or another archiver stores the rows
+        # Whether each poll also fetches the new rows. That is wasteful while writes fail or another
+        # archiver stores the rows.
+        self._reads_ahead = False
         self._is_tested = self._is_stopping = False
         self._maintenance: Maintenance | None = None
         self._id, self._failures = secrets.token_hex(8), 0
         self._problems = dict.fromkeys(_DUTIES, "")
         self._announced: History | None = None
         self._compared: History | None = None
-        self._proofs: list[RowProof] = []  # of the rows that the store has lost
+        self._proofs: list[RowProof] = []  # proofs of committed rows that the store has lost
         self._succeeded_at = time.monotonic()
 
     def sync(self, *, is_last: bool = False, copied: Callable[[], None] = lambda: None) -> bool:
@@ -81,7 +86,7 @@ class Archiver:
             done = False
             while not done:
                 done = self.copy()
-                if self._searched:  # it has written a marker since its start or last failure
+                if self._searched:  # a marker was written since the start or the last failure
                     self._note(_UPLOAD, "")
                     if self.history and self.history != self._compared:
                         self._compare_branches(self.history)
@@ -93,7 +98,7 @@ class Archiver:
                 self._announced = None
                 self._failed(_UPLOAD, error)
                 if isinstance(error, NoLeader) and self.history is None:
-                    self._failures -= 1  # it has started before its store, which needs no alert
+                    self._failures -= 1  # starting before the store is no reason for an alert
                 with contextlib.suppress(Exception):
                     self._report()
             return False
@@ -126,7 +131,8 @@ class Archiver:
             return False
 
     def _switch(self, page: RowPage, branch: int) -> History:
-        """The first existing branch from this number on, since earlier ones may have been moved."""
+        """Reset the position, and return the group's first existing branch from number `branch` on,
+        or else a new branch. Numbers can be missing, because branches may have been moved."""
         own = [each for each in History.all(self._objects) if each.belongs_to(page.group)]
         numbers = (each.branch for each in own if each.branch >= branch and each.any_key())
         branch = min(numbers, default=branch)
@@ -140,7 +146,7 @@ class Archiver:
         if end.tip is None and self.was_in_use:
             history.expect_mounted()
         if not self._is_tested:
-            if end.tip:  # first, so that a target that rejects writes still reveals a rollback
+            if end.tip:  # compare first, to detect a rollback even if the target rejects writes
                 read_after(self._source, history, end.tip.last, end.tip.chain)
             self._note(_TARGET, check_target(self._objects))
             self._is_tested = True
@@ -169,10 +175,11 @@ class Archiver:
         tip, unmarked, self._unmarked = end.tip, self._unmarked, None
         if tip is None:
             origin = Origin(page.began, page.length, page.inherited, page.reset_row)
-            if self.history and self.history.branch > 1:  # nobody has chosen it as a successor
+            # This branch did not result from a deliberate restore.
+            if self.history and self.history.branch > 1:
                 origin = Origin(page.now, page.length, reset_row=page.reset_row)
             tip = Header(VERSION, origin, page.store, page.store.base)
-        elif end.doubt:  # it may have had more rows, and is incomplete until it has them again
+        elif end.doubt:  # rows may be lost, so the history is incomplete until it has caught up
             tip = replace(tip, origin=replace(tip.origin, rows=max(tip.origin.rows, page.length)))
         return (
             replace(unmarked, origin=tip.origin) if unmarked and unmarked.last > tip.last else tip
@@ -187,7 +194,7 @@ class Archiver:
         try:
             self._objects.delete(replaced)
         except StorageError:
-            if not self._problems[_TARGET]:  # otherwise it is known, and must not slow the uploads
+            if not self._problems[_TARGET]:  # a known problem must not slow the uploads
                 self._is_tested = False
                 raise
 
@@ -242,7 +249,8 @@ class Archiver:
 
     def _unrestored_tip(self, other: History) -> Header | None:
         """The end of an earlier store's history with orders, if this store started empty, or from
-        the same restored rows as that store. A snapshot of an unstarted restore does the latter."""
+        the same restored rows as that store. The latter happens with a disk snapshot taken between
+        a restore and the first start."""
         if (own := self._tip) is None or (tip := find_end(other).tip) is None:
             return None
         is_repeated = own.origin.inherited in (0, tip.origin.inherited)
@@ -256,7 +264,7 @@ class Archiver:
 
     @property
     def problem(self) -> str:
-        """Everything that is wrong, in words that may be public."""
+        """All current problems, without details that must not be public."""
         return "; ".join(filter(None, self._problems.values()))
 
     @property
@@ -266,7 +274,7 @@ class Archiver:
         return own.verified if own and own.history == self.history else 0
 
     def shortfall(self) -> str:
-        """What the archive lacks of the store's ledger now; empty for nothing."""
+        """Describe the ledger rows that the archive lacks, or its problem; empty if all is well."""
         if (tip := self._tip) is None:
             return "was not written during this run, and lacks its changes"
         since = f"complete only until {time_text(tip.complete_until)}"
@@ -281,7 +289,8 @@ class Archiver:
         return f"lacks {rows} with {plural(orders - tip.orders, 'order')}, and is {since}"
 
     def _send_proofs(self) -> None:
-        """They are repeated, because the leader may be of an older release, or be rolled back."""
+        """Send the proofs of lost rows to the catalog. Every report repeats them, because the
+        leader may run an older release, or may have been rolled back."""
         for proof in self._proofs:
             self._source(ReadRows(proof=wire.encode(proof)))
 
@@ -324,7 +333,8 @@ class Archiver:
         self._note(duty, problem, f"will retry after: {error}")
 
     def _note(self, duty: str, problem: str, details: str = "") -> None:
-        """The problem appears in public status pages, so only the log gets the details."""
+        """Record or clear a duty's problem, and log any change. The problem appears in public
+        status pages, so only the log gets the details."""
         self._failures += bool(problem)
         if problem != self._problems[duty]:
             self._problems[duty] = problem
@@ -340,6 +350,7 @@ def _is_current(tip: Header, page: RowPage) -> bool:
 
 
 def _as_of(page: RowPage, header: Header, before: Header) -> Header:
-    """Add the times. `written` orders the markers, so it increases even if the clock does not."""
+    """Set the header's timestamps. `written` orders the markers, so it increases even if the clock
+    does not."""
     complete = page.now if header.last >= page.length else 0
     return replace(header, written=max(before.written + 1, page.log_time), complete=complete)

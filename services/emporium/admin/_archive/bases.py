@@ -1,7 +1,8 @@
 """Keeps a history restorable: verifies and repairs it, takes base backups, and applies retention.
 
 A restore reads the newest base backup and the ledger after it. One loop reads those objects, and
-copies from the store whichever it cannot read. A new base backup is a run that lacks them all.
+rewrites every unreadable object from the store's ledger. The same loop takes a new base backup, by
+treating it as a `Run` whose objects are all missing.
 """
 
 from __future__ import annotations
@@ -38,7 +39,8 @@ class Retention(NamedTuple):
 
 @dataclass
 class _Read:
-    """A run was read up to `row`, after its objects up to row `listed` had this `digest`."""
+    """Verification progress in a run. `row` is the text of the last verified row. `digest` hashes
+    the listing of the objects up to row `listed`, as it was before they were read."""
 
     row: str
     listed: int = 0
@@ -46,7 +48,8 @@ class _Read:
 
 
 class Maintenance:
-    """Any archiver can resume or share the work. `damaged` hears of each bad object."""
+    """Maintains one history. Any archiver can resume or share the work. `damaged` is called with a
+    message for each missing or corrupt object."""
 
     def __init__(
         self, source: Source, history: History, retention: Retention, say: Say, damaged: Say
@@ -58,8 +61,8 @@ class Maintenance:
         self.verified = 0  # the log time at which the last successful check began
 
     def run(self, tip: Header) -> Iterator[None]:
-        """Do what is due for the rows up to `tip`. Yields after a large object's worth of rows, so
-        that the caller sets the pace. Raises LocalError."""
+        """Verify the rows up to `tip`, and take or prune base backups if that is due. Yields after
+        a large object's worth of rows, so that the caller sets the pace. Raises LocalError."""
         history, interval = self.history, self._retention.base_interval_hours * HOUR_MS
         page = read_after(self._source, history, tip.last, tip.chain)
         now, age = page.log_time, abs(page.now - tip.origin.time)  # the clock may have been reset
@@ -75,7 +78,7 @@ class Maintenance:
         if base:
             damaged = self._damaged if base in complete else lambda _: None
             row = yield from self._complete(run := history.base(base), tip, row, base, damaged)
-            if not run.latest() and (end := run.tip()):  # it reveals a loss of the last object
+            if not run.latest() and (end := run.tip()):  # `latest` reveals a lost last object
                 run.objects.put(run.key(), encode(end, ()))
             if base not in complete:
                 self._say(f"base backup of {base:,} rows is complete")
@@ -130,7 +133,8 @@ class Maintenance:
         last = min(last, next(run.firsts(done + 1), last + 1) - 1)
         start = replace(tip, last=done, chain=chain, complete=0)
         header, rows = next_object(self._source, self.history, start, last)
-        read_after(self._source, self.history, tip.last, tip.chain)  # it may have been replaced
+        # Check that the store was not replaced in the meantime.
+        read_after(self._source, self.history, tip.last, tip.chain)
         self.history.expect_mounted()
         (run.overwrite if exists else run.append)(header, rows)
 

@@ -13,7 +13,8 @@ from emporium.ops.terminal import plural
 
 class Survey:
     """The histories of an archive. `tips` has the newest header of each, oldest history first.
-    `doubts` says of a history why that may not be its end, or why it has no header."""
+    `doubts` maps a history's name to the reason why its newest objects may be lost, or why it has
+    no header."""
 
     def __init__(self, objects: Objects) -> None:
         """Raises LocalError."""
@@ -34,7 +35,7 @@ class Survey:
         self.tips = dict(sorted(tips.items(), key=lambda each: each[1].origin.rank))
 
     def names(self) -> list[str]:
-        """Every history. Raises LocalError if there is none."""
+        """The names of all histories. Raises LocalError if there is none."""
         if names := list(self.tips | self.doubts):
             return names
         raise LocalError(
@@ -66,8 +67,9 @@ class Survey:
         return name
 
     def rivals(self, name: str, began: int) -> list[str]:
-        """The other used histories whose stores ran after this one began. The times of an
-        ancestor that ended before a clock reset prove nothing."""
+        """The other histories with changes whose stores still ran after the time `began`. An
+        ancestor that ended before a clock reset is excluded, because its times are not
+        comparable."""
         reset_row = self.tips[name].origin.reset_row if name in self.tips else 0
         return [
             other
@@ -87,7 +89,7 @@ class Survey:
         return next(complete, "")
 
     def describe(self, name: str) -> str:
-        """One line that tells the history from the others."""
+        """A one-line description that helps the operator to choose between histories."""
         facts = []
         if tip := self.tips.get(name):
             facts += [plural(tip.orders, "order"), f"began at {time_text(tip.origin.time)}"]

@@ -1,4 +1,4 @@
-"""The archiver's HTTPS connections. They stay open, because a handshake costs several polls."""
+"""Keeps the archiver's HTTPS connections open, since a handshake costs as much as several polls."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from emporium.ops.errors import NotServing
 
 
 class HttpsConnections:
-    """At most one idle connection per process. Thread-safe."""
+    """A thread-safe pool with at most one idle connection per server address."""
 
     def __init__(self, ports: PublicPorts, timeout_s: float) -> None:
         """Raises ValueError for an unusable CA file."""

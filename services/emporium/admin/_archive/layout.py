@@ -4,9 +4,10 @@
     HISTORY/base/ROWS/FIRST_ROW.jsonl.gz    the first ROWS rows again, in large objects
     HISTORY/markers/HOUR/ROWS-TIME.jsonl.gz where the ledger ends
 
-The first two directories are runs. An object is named after its first row and is created only if
-that name is free, so concurrent writers agree on one sequence without an election. A run's
-`latest.jsonl.gz` repeats a header. It may lag, but never names rows that were not stored.
+The first two directories are runs, that is, sequences of objects with consecutive rows. An object
+is named after its first row and is created only if that name is free, so concurrent writers agree
+on one sequence without an election. A run's `latest.jsonl.gz` holds a copy of a recent header. It
+may lag, but never names rows that were not stored.
 """
 
 from __future__ import annotations
@@ -54,16 +55,17 @@ class MissingObject(BadObject):
 
 
 class Origin(msgspec.Struct, frozen=True):
-    """How a history began. It lacks acknowledged orders until it has `rows` rows."""
+    """The start of a history, when the store's ledger had `rows` rows. Until that many are
+    archived, the history lacks acknowledged orders."""
 
     time: int
     rows: int
     inherited: int = 0  # the rows that its store was restored with
-    reset_row: int = 0  # of the newest clock reset until then
+    reset_row: int = 0  # row of the newest clock reset before the history began
 
     @property
     def rank(self) -> tuple[int, int]:
-        """A history sorts after its ancestors, even if their clock was ahead."""
+        """The sort key. A history sorts after its ancestors, even if their clock was ahead."""
         return self.reset_row, self.time
 
 
@@ -78,7 +80,9 @@ class Header(msgspec.Struct, frozen=True):
     orders: int = 0
     stamp: int = 0
     written: int = 0  # in log time, which a clock reset does not move
-    complete: int | None = None  # when the store had no further row; 0: unknown; None: from 0.3.0
+    # The time at which `last` was known to be the store's last row. 0 means unknown, and None means
+    # that release 0.3.0 wrote the header.
+    complete: int | None = None
 
     @property
     def complete_until(self) -> int:
@@ -102,7 +106,8 @@ class _Versioned(msgspec.Struct):
 
 @dataclass(frozen=True)
 class Run:
-    """Consecutive objects. Every method raises StorageError and UnsupportedState."""
+    """A sequence of objects with consecutive rows: the ledger or one base backup. Every method may
+    raise StorageError and UnsupportedState."""
 
     objects: Objects
     prefix: str
@@ -131,7 +136,7 @@ class Run:
         return (int(found[1]) for found in map(_OBJECT.fullmatch, names) if found)
 
     def entries(self, after: int) -> Iterator[tuple[int, str]]:
-        """`firsts`, each with a text that changes with its object."""
+        """Like `firsts`, with a version string that changes whenever the object does."""
         for name, text in self.objects.entries(self.prefix, f"{after:012d}{_SUFFIX}"):
             if found := _OBJECT.fullmatch(name):
                 yield int(found[1]), text
@@ -141,7 +146,7 @@ class Run:
         return max(takewhile(lambda first: first <= row, self.firsts()), default=0)
 
     def latest(self) -> Header | None:
-        """None if it is missing or corrupt."""
+        """The header in the run's `latest` object; None if it is missing or corrupt."""
         with contextlib.suppress(BadObject):
             return read_header(self.objects, self.key())
         return None
@@ -157,7 +162,7 @@ class Run:
         try:
             return read_header(self.objects, self.key(first), first)
         except MissingObject:
-            # S3 may deny a listed object for some minutes after versioning is enabled.
+            # S3 may report a listed object as missing for some minutes after versioning is enabled.
             raise StorageError(f"{self.objects.url}/{self.key(first)}", "NoSuchKey") from None
         except BadObject:
             return None
@@ -216,7 +221,7 @@ class Run:
 
 
 def number_of(row: str) -> int:
-    """The number of a row, or 0 for the empty text that precedes row 1."""
+    """The number of a row, or 0 for the empty string that precedes row 1."""
     return decode_row(row).number if row else 0
 
 
@@ -271,12 +276,13 @@ class History:
 
     @staticmethod
     def of(objects: Objects, group: str, branch: int) -> History:
-        """A group needs a further branch when it was started from an old copy of its disks."""
+        """The history of a group's branch. A group needs a new branch after it was started from an
+        old copy of its disks."""
         return History(objects, f"{group[:16]}-{branch}")
 
     @staticmethod
     def all(objects: Objects) -> list[History]:
-        """Unrelated objects are ignored. Raises StorageError."""
+        """List the histories in an archive. Unrelated objects are ignored. Raises StorageError."""
         return [History(objects, name) for name in objects.names("") if _HISTORY.fullmatch(name)]
 
     def belongs_to(self, group: str) -> bool:
@@ -285,7 +291,7 @@ class History:
 
     @property
     def branch(self) -> int:
-        """The number that `of` takes."""
+        """The branch number, which is the last part of the name."""
         return int(self.name.partition("-")[2])
 
     @property
@@ -305,7 +311,7 @@ class History:
         return {rows: run for rows, run in runs.items() if any(self.objects.names(run.prefix))}
 
     def marker_key(self, header: Header) -> str:
-        """A later marker sorts after an earlier one."""
+        """The key of the marker for `header`. A later marker sorts after an earlier one."""
         name = f"{header.last:012d}-{header.written:014d}{_SUFFIX}"
         return f"{self.name}/markers/{header.written // HOUR_MS:07d}/{name}"
 

@@ -26,7 +26,8 @@ _MAX_MARKERS: Final = 1_000  # more exist only where deletions fail
 
 
 class End(NamedTuple):
-    """`doubt` says why objects after `tip` may be lost, and `latest` is the ledger's `latest`."""
+    """The end of a history. `doubt` explains why objects after `tip` may be lost, and `latest` is
+    the header in the ledger's `latest` object."""
 
     tip: Header | None
     markers: list[str]
@@ -38,7 +39,8 @@ def find_end(history: History) -> End:
     """Search the history for its newest readable header. Raises LocalError."""
     objects, latest, marker = history.objects, history.ledger.latest(), None
     since = latest.written if latest else 0
-    # At the full hour, the marker can move between two listings.
+    # List again if nothing is found: when the hour changes, the marker can move to a new prefix
+    # during the listing.
     keys = list(deque(history.markers(since), _MAX_MARKERS) or history.markers(since))
     doubt = "" if keys else f"the marker in {objects.url}/{history.name}/markers is missing"
     try:

@@ -1,4 +1,4 @@
-"""Tells a store's first start from a loss of its data, for `--if-exists`."""
+"""Distinguishes a store's first start from a loss of its data, for `--if-exists`."""
 
 from __future__ import annotations
 
@@ -14,14 +14,15 @@ from emporium.local.errors import LocalError
 from emporium.ops.config._archive_target import is_url
 
 MOUNTED: Final = ".emporium-archive"
-"""A file that tells a new archive's directory from the mount point of a missing volume."""
+"""A file that distinguishes a new archive's directory from the mount point of a missing volume."""
 _WATCH_S: Final = 2 * IDLE_MARK_MS // 1000
 _POLL_S: Final = 5
 
 
 def has_lost_store(objects: Objects, say: Say) -> bool:
-    """False only if the target certainly has no change of any store. Raises LocalError if it is
-    unreachable, or if a store still writes to it."""
+    """Whether the archive may hold a store that should be restored. False only if the target
+    certainly has no change of any store. Raises LocalError if it is unreachable, or if a store
+    still writes to it."""
     survey = Survey(objects)
     if survey.tips:
         say(f"Watching {objects.url} for {_WATCH_S} s, in case its store is still running.")
@@ -36,7 +37,8 @@ def has_lost_store(objects: Objects, say: Say) -> bool:
 
 
 def _expect_no_writer(survey: Survey) -> None:
-    """Even an idle store renews its marker. The marker's age would depend on that store's clock."""
+    """Raise LocalError if a history changes while it is watched. Even an idle store renews its
+    marker. Checking the marker's age instead would depend on that store's clock."""
     for _ in range(_WATCH_S // _POLL_S):
         sleep(_POLL_S)
         for name, tip in Survey(survey.objects).tips.items():

@@ -32,7 +32,8 @@ PERIOD_S: Final = 1.0
 WAIT_S: Final = 4.0
 """How long starting and stopping wait for the archive."""
 OUTAGE_MS: Final = 20_000
-"""After this time without any working archiver, a failing one may replace the others."""
+"""After this long without any working archiver, a failing archiver also reports ready, so that it
+can replace the others."""
 
 
 @contextlib.contextmanager
@@ -91,7 +92,7 @@ def _check(archiver: Archiver, is_cancelled: Callable[[], bool]) -> bool:
 
 
 def _maintain(archiver: Archiver, stopping: threading.Event) -> None:
-    """Once per period, and sooner after a problem or for a new history."""
+    """Run maintenance every `MAINTENANCE_S`, and sooner after a problem or for a new history."""
     due, delay, history = 0.0, PERIOD_S, None
     while not stopping.wait(PERIOD_S):
         if archiver.is_uploading and (time.monotonic() >= due or archiver.history != history):
@@ -114,7 +115,7 @@ class _StateFile:
 
     def write(self, target: str) -> None:
         if self._path and target != self.target:
-            with contextlib.suppress(OSError):  # it is repeated, and must not stop the archive
+            with contextlib.suppress(OSError):  # the write is retried, so keep archiving
                 replace_file(self._path, target)
                 self.target = target
 

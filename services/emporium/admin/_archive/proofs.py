@@ -1,4 +1,4 @@
-"""Turns the ends of a group's histories into proofs of committed rows (PROTOCOL 1.18).
+"""Detects rollbacks by using the archive as proof of committed rows (PROTOCOL 1.18).
 
 A store writes to the first branch of its group that its ledger continues. An earlier branch
 therefore has rows that the store has lost. A later branch may come from a clone of the machine, and
@@ -72,8 +72,8 @@ def _place(directory: Path, branches: list[RowProof]) -> None:
 
 
 def _read_in_time(target: str, group: str) -> list[RowProof]:
-    """A thread does the reading, because a hung mount has no timeout. The search for the source
-    uses only the time that is left. Raises LocalError."""
+    """Read a group's proofs within `WAIT_S`. A thread does the reading, because a hung mount has no
+    timeout. The history to restore is determined only if time is left. Raises LocalError."""
     results: list[list[RowProof]] = []
     failures = [f"{target} did not respond within {WAIT_S:g} s"]
 
@@ -99,7 +99,8 @@ def _branches(objects: Objects, group: str) -> list[History]:
 
 
 def _proofs(histories: list[History]) -> list[RowProof]:
-    """A witness includes the time, because a history's name is used again after a deletion."""
+    """A proof for the last row of each history. Its `witness` id includes the history's start time,
+    because a name is reused after a deletion."""
     return [
         RowProof(each.name[:16], f"{each.name}@{tip.origin.time}", ARCHIVE, tip.last, tip.chain)
         for each in histories
@@ -108,7 +109,7 @@ def _proofs(histories: list[History]) -> list[RowProof]:
 
 
 def _with_source(objects: Objects, proofs: list[RowProof]) -> list[RowProof]:
-    """Name the history to restore, unless the operator has to choose it."""
+    """Set each proof's `source` to the history to restore, unless the operator has to choose."""
     with contextlib.suppress(LocalError):
         first = proofs[0].witness.partition("@")[0] if proofs else ""
         if first and (source := Survey(objects).continuation(first)):

@@ -46,7 +46,8 @@ from emporium.storage.row_table import RowsOfFile
 
 @dataclass(frozen=True)
 class Restored:
-    """`tips` has the end of each history when this one was chosen, and `table` has the rows."""
+    """A backup built from an archive. `tips` has the end of each history at the time when `history`
+    was chosen, and `table` is the SQLite file with the rows."""
 
     backup: StoreBackup
     history: History
@@ -55,7 +56,7 @@ class Restored:
     earliest: int  # the first time that can be restored
     undone: list[str]  # warnings about the omitted rows
     rows_read: int  # up to the chosen time
-    rows_kept: int  # of those; the backup's further rows, such as a recount, are new
+    rows_kept: int  # archived rows in the backup; any further rows, such as a recount, are new
 
     @property
     def tip(self) -> Header:
@@ -212,7 +213,8 @@ def _pages(
     later: IO[str],
 ) -> Iterator[list[str]]:
     """The verified rows up to the last whose time is at most `until`. `undone` gets warnings about
-    the others. Those wait in the file `later`, because a clock reset may follow them."""
+    the omitted rows. Rows with a later time are buffered in the file `later`, because they are
+    needed after all if a clock reset follows them."""
     stamp = first_later = newest = 0
     try:
         for rows in pages:
@@ -269,7 +271,7 @@ def _all_pages(history: History, tip: Header, doubt: str, warn: Say) -> Iterator
     runs = [(run, found.last) for run in history.bases().values() if (found := run.tip())]
     runs = [*reversed(runs), (history.ledger, end)]
     previous, done = "", 0
-    failed: dict[str, BadObject] = {}  # by run, for the next row
+    failed: dict[str, BadObject] = {}  # runs that failed to supply the next row, by prefix
     while done < end:
         run, last = next(
             (each for each in runs if each[1] > done and each[0].prefix not in failed), (None, 0)
@@ -300,7 +302,7 @@ def _rebuild(
     table: RowsOfFile, store: StoreInfo, progress: Progress
 ) -> tuple[CatalogState, OrderState]:
     order, length = OrderState(table), table.last
-    length -= continues(decode_row(table.text(length) or ""))  # half of a replacement
+    length -= continues(decode_row(table.text(length) or ""))  # drop an incomplete replacement
     order.level = store.level
     order.orders.resume(length, decode_row(table.text(length) or "").chain)
     catalog = catalog_from_baseline(order.orders, sells_within_stock=store.sells_within_stock)

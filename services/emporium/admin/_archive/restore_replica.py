@@ -51,7 +51,7 @@ _OWN: Final = "init-container"
 _PENDING: Final = "init-pending"
 """A file in a volume that this program found empty, and has not seen in a group since."""
 _SHUTDOWN_S: Final = 17
-"""A peer that answers for this long was not terminating."""
+"""A peer that still responds after this long was not merely shutting down."""
 _REJOINS: Final = "Not restoring: the store is running, and this replica recovers from its peers."
 _RECONCILE: Final = (
     'later changes are lost; follow "What your backend must reconcile" in docs/operating/restore.md'
@@ -74,8 +74,9 @@ def _rejoins(given: argparse.Namespace) -> bool:
 
 
 def _is_in_use(data: Path) -> bool:
-    """Until the replica has a group, each new pod decides again: the options may have changed, or
-    the peers that it waits for may have lost their volumes too."""
+    """Whether the volume has a store that must be kept. Until the replica has a group, each new pod
+    decides again: the options may have changed, or the peers that it waits for may have lost their
+    volumes too."""
     if placed := placed_backup(data, "catalog"):
         return placed.group != _OWN or ((data / JOURNAL).exists() and _may_have_joined(data))
     names = [each.name for each in data.iterdir()]
@@ -148,7 +149,7 @@ def _check_orders(given: argparse.Namespace, found: Restored | None) -> None:
 
 
 def _read(given: argparse.Namespace, objects: Objects, scratch: Path) -> Restored | None:
-    """None for a new store. Raises LocalError."""
+    """Read the archive, or return None if the store is new. Raises LocalError."""
     if given.if_exists and not has_lost_store(objects, print):
         has_seen_store = any((given.data / name).exists() for name in (REJOIN, RESTORE))
         if not (has_seen_store or given.until or given.history):
@@ -207,7 +208,7 @@ def _restore(given: argparse.Namespace) -> str:
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """The command line."""
+    """Run the init container, and return the exit status."""
     parser = argparse.ArgumentParser(prog="restore_replica")
     parser.add_argument("source")
     parser.add_argument("--data", type=Path, required=True)

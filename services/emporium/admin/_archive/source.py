@@ -26,7 +26,7 @@ from emporium.ops.json_client import ask_json
 
 OBJECT_CHARACTERS: Final = 2 * 1024 * 1024
 TIMEOUT_S: Final = 1.5
-"""An unresponsive leader has been replaced by then."""
+"""The request timeout. Within this time, the group replaces an unresponsive leader."""
 
 Source = Callable[[ReadRows], RowPage]
 
@@ -56,10 +56,10 @@ class CatalogLeader:
         self._derive = derive
         self._addresses, self._token, self._known = addresses, token, known or {}
         self._leader: Address | None = None
-        self._counted: dict[str, int] = {}  # by archiver
+        self._counted: dict[str, int] = {}  # failures already reported, by archiver id
 
     def __call__(self, query: ReadRows) -> RowPage:
-        """Raises NoLeader."""
+        """Send the query to each replica until the leader responds. Raises NoLeader."""
         problem = in_a_line(query.problem)[:MAX_PROBLEM]  # or the report would be rejected
         query = replace(query, problem=problem, counted=self._counted.get(query.archiver, 0))
         reasons = []

@@ -1,4 +1,4 @@
-"""Tests what an archiver assumes of its target, with a temporary object `check/TIME-RANDOM`."""
+"""Tests an archive target's behavior with a temporary object, `check/TIME-RANDOM`."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import Final, TypeVar
 from emporium.admin._backup.object_store import Objects, StorageError, Throttled
 
 PREFIX: Final = "check"
-MAX_LEFT: Final = 16  # far more than the checks that run at once
+MAX_LEFT: Final = 16  # leftover test objects; far more than the number of concurrent checks
 ABANDONED_S: Final = 3600
 REWRITE_S: Final = 1.1
 _NAME: Final = re.compile(r"[0-9]{12}-[0-9a-f]{16}")
@@ -20,13 +20,14 @@ _T = TypeVar("_T")
 
 
 def check_target(objects: Objects) -> str:
-    """A problem that does not prevent archiving, in words that may be public, or "". Raises
-    StorageError if the target is unusable."""
+    """Test the target. Returns a description, safe to publish, of a problem that does not prevent
+    archiving, or "". Raises StorageError if the target is unusable."""
     now = int(time())
     left = list(filter(_NAME.fullmatch, objects.names(PREFIX)))
     old = [name for name in left if name < f"{now - ABANDONED_S:012d}"] or left[:-MAX_LEFT]
     if old and (undeleted := _delete(objects, old)):
-        return _probe(objects, old[0], is_new=False) or undeleted  # a new object would remain too
+        # Reuse a leftover object, because a new one could not be deleted either.
+        return _probe(objects, old[0], is_new=False) or undeleted
     name = f"{now:012d}-{secrets.token_hex(8)}"
     try:
         problem = _probe(objects, name, is_new=True)
@@ -64,7 +65,7 @@ def _delete(objects: Objects, names: list[str]) -> str:
 
 
 def _rewrite(write: Callable[[], _T]) -> _T:
-    """R2 and Google Cloud Storage allow one write per key and second."""
+    """Retry a throttled write. R2 and Google Cloud Storage allow one write per second to a key."""
     try:
         return write()
     except Throttled:

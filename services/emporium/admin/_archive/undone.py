@@ -1,8 +1,9 @@
-"""Names the orders that a restore to an earlier time keeps, but in an earlier state.
+"""Warns about orders that a point-in-time restore reverts to an earlier state.
 
-Each order is named once, by the end of its chain of replacements. If 1 was replaced by 2, its row
-says `cancelled`, but cancelling it again would release paid units. If 2 was then cancelled, that is
-the right advice. If 2 has expired, 1 is a hold as well, and expires by itself.
+Each order is listed once, according to the end of its chain of replacements. If order 1 was
+replaced by order 2, its row says `cancelled`, but cancelling it again would release paid units. If
+order 2 was then cancelled, cancelling order 1 is the right advice. If order 2 has expired, order 1
+is a hold as well, and expires by itself.
 """
 
 from __future__ import annotations

@@ -20,7 +20,7 @@ from emporium.local.errors import LocalError
 from emporium.ops.terminal import plural
 
 RESTORE: Final = "restore"
-MAX_NAMED: Final = 20  # bad objects of one history
+MAX_NAMED: Final = 20  # the most bad objects that are listed per history
 
 
 def verify_archive(
@@ -83,7 +83,8 @@ def _replay(survey: Survey, name: str, until: int, progress: Progress) -> list[F
 
 
 def _bad_objects(history: History, progress: Progress, *, scan: bool) -> Iterator[str]:
-    """The faults that a restore does not reach. Only a `scan` reads objects with rows."""
+    """Describe bad objects, including those that a restore never reads. Objects with rows are read
+    only with `scan`."""
     try:
         read_header(history.objects, history.ledger.key())
     except BadObject as error:

@@ -2,9 +2,9 @@
 
     PREFIX.ledger/NAME.backup/SIZE-ROWS-CHAIN    or    PREFIX.ledger/NAME.backup/SIZE-unreadable
 
-A listing then answers what would otherwise take a download. Object metadata would not do: reading
-it requires `s3:GetObject`, which the job's role does not need to have, and it cannot be added to
-the backups of earlier releases. A record counts only while its backup has that size.
+Rotation can then list these keys instead of downloading each backup. Object metadata would not do:
+reading it requires `s3:GetObject`, which the job's role does not need to have, and it cannot be
+added to the backups of earlier releases. A record counts only while its backup has that size.
 """
 
 from __future__ import annotations

@@ -1,14 +1,14 @@
-"""The program that `emporium pods` runs inside a replica's pod. Its text is an argument of `python3
--c` there, so any image of a replica will do.
+"""The program that `emporium pods` runs inside a replica's pod. Its source is passed to
+`python3 -c`, so the image does not need to include it.
 
-    copy     write the journals as a tar to standard output, beside the process that uses them
+    copy     write the journals as a tar to standard output, even while the replica runs
     backup   the same, without the quarantined journals that the replica has overtaken
-    place    take a backup from standard input as the replica's starting state; no process may run
-    newest   write the newest backup in a folder of them to standard output
+    place    install a backup from standard input as a stopped replica's bootstrap state
+    newest   write the newest backup in the backup directory to standard output
     read     the same for the backup with a given name
     list     print the names and sizes of the backups
     delete   delete the backup or quarantined journal with a given name
-    wait     hold the volume and do nothing until a signal ends it
+    wait     keep the volume mounted until a signal arrives
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from typing import BinaryIO
 
 from emporium.admin._inspect.quarantine import SUPERSEDED, Outline, outline, quarantined
 
-# Released paths only: the pod may run an older image than the command that sends this program.
+# Import only released module paths: the pod may run an older release than the sending command.
 try:
     from emporium.contracts.ledger import keys_of_rows  # type: ignore[import-not-found]
     from emporium.ops.errors import DataFolderInUse, JournalError
@@ -49,12 +49,13 @@ _CONFLICT = "conflict"  # likewise
 _PROOFS = "missing-rows"  # likewise
 _NOTES = (POISONED, _CONFLICT, _DECIMALS, _PROOFS)
 COPIED = ("mark", HIGH_WATER_MARK, JOURNAL, f"{JOURNAL}-wal", *_NOTES)
-"""`mark` is the durability marker of a journal that is not migrated yet."""
+"""The files to copy, in order. `mark` is the durability marker of a journal that is not migrated
+yet."""
 
 
 def copy(folder: Path, out: BinaryIO, *, overtaken: bool = True) -> None:
-    """Write the journal of a data folder as a tar, then the quarantined journals that still count.
-    Raises OSError and sqlite3.Error."""
+    """Write the journal of a data directory as a tar, then the quarantined journals that are not
+    superseded. Raises OSError and sqlite3.Error."""
     live = (
         Outline(folder) if overtaken or (folder / POISONED).exists() else outline(folder, _connect)
     )
@@ -79,7 +80,8 @@ def _add_note(tar: tarfile.TarFile, name: str, text: str) -> None:
 
 
 def _is_readable(folder: Path) -> bool:
-    """A read error in the middle of the tar would also lose the replica's current journal."""
+    """Whether all files can be read. A read error in the middle of the tar would also lose the
+    replica's current journal."""
     try:
         for name in COPIED:
             with contextlib.suppress(FileNotFoundError), (folder / name).open("rb") as file:
@@ -98,9 +100,9 @@ def _has_overtaken(live: Outline, old: Outline) -> bool:
 def _add(tar: tarfile.TarFile, folder: Path, prefix: str) -> None:
     """Add one journal.
 
-    The high-water mark goes first, since the journal only moves ahead of it. Then an open read
+    The durability marker goes first, since the journal only moves ahead of it. Then an open read
     transaction keeps SQLite from restarting the write-ahead log over pages that the journal lacks,
-    so that the journal and the log after it are one whole state. Raises OSError and sqlite3.Error.
+    so that the journal and the log after it are consistent. Raises OSError and sqlite3.Error.
     """
     with contextlib.ExitStack() as stack:
         for name in COPIED:
@@ -131,7 +133,7 @@ def _reader(path: Path) -> Iterator[None]:
 
 
 def _backups(folder: Path) -> list[Path]:
-    """Oldest first. Raises FileNotFoundError if there is none."""
+    """The backup files, oldest first. Raises FileNotFoundError if there is none."""
     if found := sorted(folder.glob(f"*{SUFFIX}")):
         return found
     raise FileNotFoundError("no backup exists yet")
@@ -172,7 +174,8 @@ def main(arguments: list[str]) -> int:
             case ["place"]:
                 lines = io.TextIOWrapper(sys.stdin.buffer, "utf-8", newline="\n")
                 print(*place_restore([folder], lines, keys_of_rows))
-                # The caller has compared the new state with the setting that the start will record.
+                # The caller has checked the new state against these settings, and the replica
+                # records them again when it starts.
                 (folder / _DECIMALS).unlink(missing_ok=True)
                 (folder / _PRIVATE).unlink(missing_ok=True)
             case ["newest" | "read", *names]:

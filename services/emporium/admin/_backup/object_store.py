@@ -1,4 +1,4 @@
-"""Where an archive's objects are kept: below a prefix in S3, or in a directory."""
+"""Stores an archive's objects, either under an S3 prefix or in a directory."""
 
 from __future__ import annotations
 
@@ -20,9 +20,10 @@ from emporium.ops.config._archive_target import S3, TARGET
 from emporium.ops.files import sync_file, sync_folder
 
 CONNECTIONS: Final = 16
-MIN_CLIENT_S: Final = 5  # a new client costs CPU time, and may request credentials
-_MAX_DELETED: Final = 1_000  # by one request
-_CONFLICT: Final = "ConditionalRequestConflict"  # with a write that may still fail
+# Minimum client lifetime: a new client costs CPU time, and may request credentials.
+MIN_CLIENT_S: Final = 5
+_MAX_DELETED: Final = 1_000  # keys per request
+_CONFLICT: Final = "ConditionalRequestConflict"  # with a concurrent write, which may still fail
 _UNSUPPORTED: Final = "NotImplemented"
 _BUSY: Final = (429, 503)
 _CAUSES: Final = {"MissingDependencyException": "the package botocore[crt] is required"}
@@ -41,16 +42,17 @@ class Throttled(StorageError):
 
 
 class _Expected(StorageError):
-    """An error response that is one of the results of its request."""
+    """An error response that is a normal outcome of its request, such as NoSuchKey."""
 
 
 class Objects(Protocol):
-    """Objects appear whole or not at all. Every method raises StorageError, and is thread-safe."""
+    """An object store with atomic writes. All methods are thread-safe, and may raise
+    StorageError."""
 
     url: str
 
     def get(self, key: str) -> bytes | None:
-        """None if the object does not exist."""
+        """Read an object, or return None if it does not exist."""
 
     def create(self, key: str, data: bytes) -> bool:
         """Write an object unless it exists. Of concurrent calls, at most one returns True."""
@@ -60,20 +62,20 @@ class Objects(Protocol):
 
     def entries(self, prefix: str, after: str = "") -> Iterator[tuple[str, str]]:
         """The objects and prefixes directly below `prefix` that sort after `after`, in order. Each
-        name comes with a text that changes when the object is replaced or truncated."""
+        name comes with a version string that changes when the object is replaced or truncated."""
 
     def names(self, prefix: str, after: str = "") -> Iterator[str]:
         """The names of `entries`."""
         return (name for name, _ in self.entries(prefix, after))
 
     def delete(self, keys: Iterable[str]) -> None:
-        """Delete those of the objects that exist."""
+        """Delete the objects, ignoring missing keys."""
 
 
 @contextlib.contextmanager
 def open_target(target: str, *, patient: bool = False) -> Iterator[Objects]:
-    """Nothing is contacted yet. A caller that does not retry should be `patient`. Raises
-    CommandLineError."""
+    """Open a bucket or directory without accessing it yet. `patient` enables retries and a longer
+    timeout, for callers that do not retry themselves. Raises CommandLineError."""
     url = ""
     with contextlib.suppress(ValueError):
         url = TARGET.parse(target)
@@ -87,7 +89,7 @@ def open_target(target: str, *, patient: bool = False) -> Iterator[Objects]:
 
 
 class _Directory(Objects):
-    """Only the owner can read its files. The file system must support hard links."""
+    """Stores objects as files that only the owner can read. Requires hard links."""
 
     def __init__(self, url: str) -> None:
         self.url = url
@@ -149,12 +151,13 @@ class _Directory(Objects):
         for key in keys:
             with self._path(key) as path:
                 path.unlink(missing_ok=True)
-                with contextlib.suppress(OSError):  # it is not empty
+                with contextlib.suppress(OSError):  # the directory is not empty
                     path.parent.rmdir()
 
 
 def _temporary_beside(path: Path, retries: int = 20) -> tuple[int, str]:
-    """Until the file exists, a concurrent `delete` can remove its directory."""
+    """Create a temporary file next to `path`. Retries, because a concurrent `delete` can remove the
+    directory while it is empty."""
     try:
         for missing in [each for each in reversed(path.parents) if not each.exists()]:
             missing.mkdir(mode=0o700, exist_ok=True)
@@ -187,7 +190,8 @@ def s3_client(timeout_s: float, attempts: int) -> Any:
 
 
 def _mounted_keys() -> dict[str, str]:
-    """Kubernetes updates the files of a mounted Secret, but not a container's environment."""
+    """Read the AWS keys from files. Kubernetes updates the files of a mounted Secret, but not a
+    container's environment."""
     directory = os.environ.get("S3_KEYS_DIRECTORY")
     names = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")
     paths = [Path(directory, name) for name in names] if directory else []
@@ -212,8 +216,9 @@ def _use_md5(params: dict[str, Any], **_: object) -> None:
 
 
 class _Bucket(Objects):
-    """The client is created with the first request, and replaced after a failure: it reads a
-    credentials file only once, and servers report bad credentials in many ways."""
+    """Stores objects in S3. The client is created with the first request, and replaced after a
+    failure: it reads a credentials file only once, and servers report bad credentials in many
+    ways."""
 
     def __init__(self, url: str, *, patient: bool) -> None:
         self.url, self._patient = url, patient
@@ -301,7 +306,7 @@ class _Bucket(Objects):
                         s3.delete_object(Bucket=self._bucket, Key=self._prefix + key)
 
     def _delete_batch(self, keys: list[str]) -> bool:
-        """False if the server lacks this request."""
+        """Delete the keys in one request. Returns False if the server does not support that."""
         named = [{"Key": self._prefix + key} for key in keys]
         with contextlib.suppress(_Expected), self._s3("", _UNSUPPORTED) as s3:
             done = s3.delete_objects(Bucket=self._bucket, Delete={"Objects": named})

@@ -1,11 +1,11 @@
-"""The data of a store on Kubernetes: from its pods into a data folder and back, by `kubectl`.
+"""Copies a store's data between its Kubernetes pods and a local directory, using `kubectl`.
 
-`verify`, `backup` and `group force-new` read a folder that was pulled; the volumes get what
-`restore` or `force-new` wrote into one. The text of `in_pod.py` runs in a pod for both.
+`pull` copies the journals into a directory that `verify`, `backup` and `group force-new` can read.
+`place` writes the result of `restore` or `force-new` to the volumes. Both run `in_pod.py` in a pod.
 
 No replica may run while volumes are written: the StatefulSets are scaled to zero, each volume is
-mounted by a pod that only waits (with the StatefulSet's own image and rights), and the StatefulSets
-are scaled back when every volume is done. After an interruption the command can be run again.
+mounted by an idle pod (with the StatefulSet's own image and permissions), and the StatefulSets are
+scaled back when every volume is done. After an interruption the command can be run again.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ from emporium.storage.restore import placed_lines
 from emporium.storage.row_table import Progress
 
 COMMAND_S: Final = 600.0
-"""How long a command may last in which no data moves."""
+"""How long a kubectl command may run without transferring any data."""
 SHOWN_S: Final = 1.0
 GONE_S: Final = 180.0
 POLL_S: Final = 0.5
@@ -59,11 +59,11 @@ class Source(Protocol):
 
     @property
     def namespace(self) -> str:
-        """That of the release."""
+        """The namespace of the Helm release."""
 
     @property
     def store(self) -> str:
-        """The prefix of its StatefulSets' names."""
+        """The prefix of the release's StatefulSet names."""
 
     def statefulset(self, role: str) -> dict[str, Any]:
         """The StatefulSet of a group."""
@@ -106,8 +106,8 @@ class Pods:
         )
 
     def journal(self, pod: str, folder: Path) -> None:
-        """Copy the journal of a running pod into `folder`, or that in its volume if its group is
-        scaled to zero. Raises LocalError."""
+        """Copy a pod's journal into `folder`. If its group is scaled to zero, a temporary pod reads
+        the volume. Raises LocalError."""
         _, role, number = pod.rsplit("-", 2)
         with tempfile.TemporaryFile() as copied, contextlib.ExitStack() as stack:
             source, statefulset = pod, self.statefulset(role)
@@ -138,12 +138,12 @@ class Pods:
             time.sleep(POLL_S)
 
     def place(self, statefulset: dict[str, Any], number: int, state: IO[bytes]) -> str:
-        """Write a starting state into the volume of a stopped replica. Returns a sentence. Raises
-        LocalError."""
+        """Write a bootstrap state into the volume of a stopped replica. Returns a status message.
+        Raises LocalError."""
         state.seek(0)
         with self._waiting(waiting_pod(statefulset, number)) as name:
             done = self._run_in(name, "place", source=state)
-        # The answer starts with the folder, which is the same in every pod.
+        # Drop the directory at the start of the output, because it is the same in every pod.
         return f"{statefulset['metadata']['name']}-{number}:{done.strip().partition(':')[2]}"
 
     def fetch(self, path: Path, name: str | None = None) -> None:
@@ -174,7 +174,7 @@ class Pods:
 
     @contextlib.contextmanager
     def _waiting(self, pod: dict[str, Any]) -> Iterator[str]:
-        """The name of a pod that runs meanwhile. Raises LocalError."""
+        """Run `pod` for the duration of the block, and yield its name. Raises LocalError."""
         name = pod["metadata"]["name"]
         self.progress(f"{name}: starting")
         self.run("delete", "pod", name, "--ignore-not-found", "--wait")
@@ -240,16 +240,16 @@ class Pods:
 def wait_for_end(
     process: subprocess.Popen[bytes], data: IO[bytes] | None, show: Callable[[int], object]
 ) -> tuple[bytes, bytes]:
-    """The output and the errors of a process, when it has ended. `show` gets the number of bytes
-    that it has read from, or written to, the file `data`. Raises subprocess.TimeoutExpired when
-    nothing moves for `COMMAND_S`."""
+    """Wait for a process to exit, and return its stdout and stderr. `show` gets the number of bytes
+    that it has read from, or written to, the file `data`. Raises subprocess.TimeoutExpired when no
+    data is transferred for `COMMAND_S`."""
     moved, until = 0, time.monotonic() + COMMAND_S
     try:
         while True:
             try:
                 return process.communicate(timeout=SHOWN_S)
             except subprocess.TimeoutExpired:
-                # Both processes have one offset in the file.
+                # The child shares this file offset, so it shows the child's progress.
                 offset = os.lseek(data.fileno(), 0, os.SEEK_CUR) if data else 0
                 if offset != moved:
                     moved, until = offset, time.monotonic() + COMMAND_S
@@ -262,14 +262,14 @@ def wait_for_end(
 
 
 def in_pod_source() -> str:
-    """The text of the program that runs in a replica's pod, whose image may lack `quarantine`."""
+    """The source of `in_pod`, with `quarantine` inlined because the pod's image may lack it."""
     program = Path(in_pod.__file__).read_text("utf-8")
     before, after = re.split(rf"from {quarantine.__name__} import .*", program)
     return before + Path(quarantine.__file__).read_text("utf-8") + after
 
 
 def unpack(pod: str, stream: IO[bytes], folder: Path) -> None:
-    """Write the files of a pod's journal. Raises LocalError."""
+    """Extract the tar with a pod's journal into `folder`. Raises LocalError."""
     try:
         _unpack(stream, folder)
     except (tarfile.TarError, OSError) as error:
@@ -277,7 +277,7 @@ def unpack(pod: str, stream: IO[bytes], folder: Path) -> None:
 
 
 def _unpack(stream: IO[bytes], folder: Path) -> None:
-    """Raises OSError for any other file."""
+    """Extract the known journal files. Raises OSError for any other member of the tar."""
     folder.mkdir(parents=True)
     with tarfile.open(fileobj=stream, mode="r|") as tar:
         for member in tar:
@@ -297,7 +297,7 @@ def _unpack(stream: IO[bytes], folder: Path) -> None:
 
 
 def waiting_pod(statefulset: dict[str, Any], number: int) -> dict[str, Any]:
-    """A pod that mounts the volume of a replica and runs nothing of the store."""
+    """The manifest of an idle pod that mounts a replica's volume."""
     name = f"{statefulset['metadata']['name']}-{number}"
     pod = _waiting(statefulset["spec"]["template"], f"{name}-volume")
     pod["spec"]["volumes"] = [
@@ -308,13 +308,13 @@ def waiting_pod(statefulset: dict[str, Any], number: int) -> dict[str, Any]:
 
 
 def _waiting(template: dict[str, Any], name: str) -> dict[str, Any]:
-    """A pod with the rights and volumes of a template, whose first container waits."""
+    """The manifest of an idle pod with the permissions and volumes of `template`."""
     spec: dict[str, Any] = json.loads(json.dumps(template["spec"]))
     # The restore's init container would write to the volume, or wait for an unusable archive.
     for field in ("affinity", "topologySpreadConstraints", "initContainers"):
         spec.pop(field, None)
     spec["automountServiceAccountToken"] = False
-    container = spec["containers"][0]  # the others are the user's, and may write
+    container = spec["containers"][0]  # drop the user's sidecars, which may write to the volume
     spec["containers"] = [container]
     for field in _DROPPED:
         container.pop(field, None)
@@ -357,14 +357,14 @@ def _decimals(statefulset: dict[str, Any]) -> int:
 
 
 def pull(pods: Source, folder: StoreFolder) -> Iterator[str]:
-    """Copy every journal that can be reached into a fresh folder. Yields a sentence for each. A
-    replica whose volume still exists is marked, so that it doesn't count as lost. Raises
-    LocalError."""
+    """Copy every journal that can be reached into a new directory. Yields a status message for
+    each. An unreachable replica whose volume still exists is marked, so that it doesn't count as
+    lost. Raises LocalError."""
     return (sentence for sentence, _ in pull_checked(pods, folder))
 
 
 def pull_checked(pods: Source, folder: StoreFolder) -> Iterator[tuple[str, bool]]:
-    """Like `pull`, and whether each sentence reports an intact journal."""
+    """Like `pull`, but pairs each message with whether it reports an intact journal."""
     if any((folder.root / "replicas").glob("*/*")) or exists(folder.store_file):
         raise LocalError(
             f"{folder.root} already contains data", "choose a new directory with --data"
@@ -416,7 +416,7 @@ def pull_checked(pods: Source, folder: StoreFolder) -> Iterator[tuple[str, bool]
 
 def _mark_unless_lost(pods: Source, name: str, target: Path, error: LocalError) -> str:
     """Write `NOT_PULLED` in place of a journal, unless its volume claim was deleted. Returns the
-    consequence."""
+    end of the status message."""
     try:
         lost = not pods.claim(f"{pods.store}-{name}")
     except LocalError:  # unknown: the volume may still exist
@@ -429,9 +429,9 @@ def _mark_unless_lost(pods: Source, name: str, target: Path, error: LocalError) 
 
 
 def place(pods: Pods, folder: StoreFolder) -> Iterator[str]:
-    """Write the starting states that `restore` or `force-new` made into the volumes. Yields a
-    sentence for each step. Stops the groups before and starts them after. Raises LocalError, and
-    then the groups stay stopped."""
+    """Write the bootstrap states that `restore` or `force-new` made into the volumes. Yields a
+    status message for each step. Stops the groups before and starts them after. Raises LocalError,
+    and then the groups stay stopped."""
     parts = starting_states(folder)
     sets = {role: pods.statefulset(role) for role in parts}
     for role, states in parts.items():
@@ -495,8 +495,8 @@ def _placed_lines(directory: Path, role: str) -> Iterator[str]:
 
 
 def _use_up(folder: StoreFolder, role: str, replicas: int) -> None:
-    """Mark starting states as used: a second start from one would undo all that the group did
-    since. Raises LocalError."""
+    """Mark bootstrap states as used, because placing them again would undo all later changes.
+    Raises LocalError."""
     try:
         for number in range(replicas):
             use_up(folder.replica(f"{role}-{number}"))
@@ -505,8 +505,8 @@ def _use_up(folder: StoreFolder, role: str, replicas: int) -> None:
 
 
 def starting_states(folder: StoreFolder) -> dict[str, list[Path]]:
-    """The files of the starting states in a folder, by role and id. Raises LocalError when there is
-    none, or not one for every replica of a group."""
+    """The bootstrap state files in `folder`, by role and replica id. Raises LocalError if there are
+    none, or if only some replicas of a group have one."""
     store = read_store(folder) or {}
     found: dict[str, list[Path]] = {}
     for role in GROUPS:

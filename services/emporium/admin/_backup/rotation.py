@@ -60,7 +60,7 @@ class BackupLedger:
 
 
 def is_backup_of(store: str, name: str) -> bool:
-    """Whether the job gives such names to this store's backups."""
+    """Whether `name` has the form that the backup job uses for this store."""
     return bool(re.fullmatch(rf"{re.escape(store)}-\d{{8}}T\d{{6}}Z{re.escape(SUFFIX)}", name))
 
 

@@ -1,4 +1,4 @@
-"""Temporary directories on a data or backup volume, which a killed process leaves behind."""
+"""Creates temporary directories on a data or backup volume, and removes abandoned ones."""
 
 from __future__ import annotations
 
@@ -23,7 +23,8 @@ def scratch_in(folder: Path) -> Iterator[Path]:
 
 
 def remove_abandoned(folder: Path) -> None:
-    """Remove what killed processes have left, which may be most of the volume. Raises OSError."""
+    """Remove the directories of killed processes, which may fill most of the volume.
+    Raises OSError."""
     for old in folder.glob(f"{SCRATCH_PREFIX}*"):
-        with contextlib.suppress(DataFolderInUse), locked(old):  # or another process uses it
+        with contextlib.suppress(DataFolderInUse), locked(old):  # skip directories that are in use
             shutil.rmtree(old, ignore_errors=True)

@@ -1,14 +1,14 @@
-"""`emporium backup` and `restore`: both groups in one file.
+"""Implements `emporium backup` and `restore`. A backup file contains both groups:
 
     {"format": "emporium-store-backup", "version": 3, "edition": …, "made": …,
      "replicas": {"catalog": 3, "order": 3}, "modes": {"catalog": …, "order": …},
      "like": …, "dialect": …, "price_decimals": …, "settings": {…}}
     the lines of the order group's backup
-    the lines of the catalog's
+    the lines of the catalog's backup
 
 Each group's part has its own checksums (`storage/backup.py`). The catalog's part is taken after the
-order's, so that the ledger includes every order. `restore` puts each part into the data folder of
-every replica of its group. They start as new groups (PROTOCOL 1.8), so that no part of the old
+order's, so that the ledger includes every order. `restore` puts each part into the data directory
+of every replica of its group. They start as new groups (PROTOCOL 1.8), so that no part of the old
 groups can mix with them. Files are read and written line by line. Versions 1 and 2 are read whole,
 by `migrations.backups`.
 """
@@ -92,22 +92,22 @@ SHOWN_ROWS = 100_000
 
 Progress = Callable[[str], None]
 RowTexts = Callable[[str], Iterable[str]]
-"""The rows of a group, by its role."""
+"""Returns the ledger rows of the group with the given role."""
 
 
 @dataclass(frozen=True, slots=True)
 class StoreBackup:
-    """Both groups of a store. `replicas` has the number of replicas of each group."""
+    """A backup of both groups of a store. `replicas` has the number of replicas of each group."""
 
     edition: str
     made: str
     replicas: dict[str, int]
     order: Backup
     catalog: Backup
-    modes: dict[str, str]  # of each group; `restore` may choose others
+    modes: dict[str, str]  # by role; `restore` may override them
     row_texts: RowTexts
     preset: dict[str, str] = field(default_factory=dict)  # see PRESET
-    settings: dict[str, str] = field(default_factory=dict)  # that `up` remembers
+    settings: dict[str, str] = field(default_factory=dict)  # the saved options of `up`
     order_counts: dict[str, int] = field(default_factory=dict)  # by role; default: one per row
     price_decimals: int = DEFAULT_DECIMALS
     table: Path | None = None  # the catalog's rows, if they are in a table already
@@ -127,8 +127,8 @@ class StoreBackup:
 
 
 def _counted(texts: Iterable[str], part: Backup, progress: Progress) -> Iterator[str]:
-    """The same texts; shows how many there were."""
-    progress(f"{part.role}: 0 of {part.ledger_length:,}")  # the first one may be far into a file
+    """Yield `texts` unchanged, and report the progress."""
+    progress(f"{part.role}: 0 of {part.ledger_length:,}")  # reaching the first row can be slow
     for count, text in enumerate(texts, 1):
         yield text
         if count % SHOWN_ROWS == 0:
@@ -143,10 +143,12 @@ def back_up(
     warn: Callable[[str], object],
     progress: Progress,
 ) -> StoreBackup:
-    """Write a backup of a store, running or not, to `path`. `store` is its store.json. A journal
-    whose damage is found on the way is left out, and the others are read from the start. Raises
-    LocalError, also when they are no majority, and after saving what precedes a FailedEntry or
-    the more complete of two conflicting histories."""
+    """Write a backup of a running or stopped store to `path`. `store` is its store.json.
+
+    If a journal turns out to be corrupt, the backup starts again without it. Raises LocalError, for
+    example if the readable journals are not a majority. It also raises after saving a partial
+    backup: the state before a FailedEntry, or the more complete of two conflicting histories.
+    """
     damaged: set[str] = set()
     while True:
         try:
@@ -204,7 +206,8 @@ def _protect(
 
 
 def _survey(folder: StoreFolder, role: str, replicas: int, damaged: set[str]) -> GroupSurvey:
-    """Raises LocalError unless a majority of the disks is readable: the others may have more."""
+    """Read a group's journals. Raises LocalError unless a majority of the disks is readable,
+    because the other disks may have more committed rows."""
     names = [f"{role}-{number}" for number in range(replicas)]
     logs = [read_log(name, folder.replica(name)) for name in names]
     logs = [replace(log, contents=None) if log.name in damaged else log for log in logs]
@@ -224,7 +227,8 @@ def _choose(
     """Each group's part of the most complete history, and the histories that contradict it."""
     catalogs, orders = groups["catalog"].histories, groups["order"].histories
     candidates = [*catalogs, *orders]
-    if not groups["catalog"].no_majority:  # a quarantined journal may only extend a working store
+    # If the store works, a quarantined journal is used only if it extends the current history.
+    if not groups["catalog"].no_majority:
         current = most_complete([each for each in candidates if not each.is_quarantined])
         candidates = [current, *(each for each in catalogs if current.is_in(each.state))]
     best = most_complete(candidates)
@@ -281,8 +285,8 @@ def _settings(folder: StoreFolder) -> dict[str, str]:
 
 
 def portable_settings(folder: StoreFolder) -> dict[str, str]:
-    """Without the archive's target, to which a copy that is restored for a drill must not write,
-    and without this machine's files and ports."""
+    """The settings to include in a backup. They omit this machine's files and ports, and the
+    archive target, because a store that is restored for a drill must not write to it."""
     return fenced(_portable(_settings(folder)))
 
 
@@ -309,7 +313,7 @@ KINDS = (
 
 
 def check_target(path: Path) -> None:
-    """Refuse to replace anything but a file: a link, a device or a folder. Raises LocalError."""
+    """Raise LocalError unless `path` is a regular file, or a new name in an existing directory."""
     try:
         mode = path.lstat().st_mode
     except FileNotFoundError:
@@ -327,8 +331,8 @@ def check_target(path: Path) -> None:
 
 
 def write_store_backup(path: Path, backup: StoreBackup, progress: Progress) -> None:
-    """Write the whole file or none, for its owner only. Raises LocalError, and what the rows of the
-    backup raise."""
+    """Write the file atomically, readable only by its owner. Raises LocalError, and passes on
+    errors from reading the backup's rows."""
     check_target(path)
     try:
         replace_lines(path, _file_lines(backup, progress))
@@ -362,7 +366,7 @@ def read_store_backup(path: Path, progress: Progress) -> StoreBackup:
         if head["version"] in backups.VERSIONS:
             found = backups.read_parts(path)
             parts = {role: found[role][0] for role in ROLES}
-            texts: RowTexts = lambda role: found[role][1]  # noqa: E731 - the other is a method
+            texts: RowTexts = lambda role: found[role][1]  # noqa: E731 - assigned in each branch
         else:
             parts, texts = _read_parts(path), lambda role: _texts_of(path, role)
         preset = {name: str(head[name]) for name in PRESET if name in head}
@@ -405,12 +409,12 @@ def _read_parts(path: Path) -> dict[str, Backup]:
         if part.role != role:
             raise ValueError("a backup section has the wrong role")
         parts[role] = part
-        next(islice(lines, part.ledger_length, None), "")  # its rows and its last line
+        next(islice(lines, part.ledger_length, None), "")  # skip the part's rows and last line
     return parts
 
 
 def _texts_of(path: Path, role: str) -> Iterator[str]:
-    """The rows of one group's part. Raises JournalError at the end of a damaged one."""
+    """The rows of one group's part. If it is corrupt, raises JournalError at its end."""
     lines = read_lines(path)
     next(lines)
     for each in ROLES:
@@ -439,7 +443,8 @@ def _check_rows(backup: StoreBackup, progress: Progress) -> dict[str, int]:
 
 
 def _orders_up_to(row: str) -> int:
-    """An event has the order count where a sale has its item."""
+    """The number of orders up to this row. An event row stores it in its third field. A sale row
+    has its item there, and its row number is the count."""
     number, _, orders, *_ = json.loads(row)
     return orders if isinstance(orders, int) else int(number)
 
@@ -452,7 +457,8 @@ def checked_edition(path: Path | str, name: object, preset: dict[str, str]) -> s
 
 
 def checked_modes(found: dict[str, str]) -> dict[str, str]:
-    """The modes of a backup; one of an earlier version has none. Raises ValueError."""
+    """Validate a backup's modes. Older backups have none, and get the default.
+    Raises ValueError."""
     chosen = {role: str(found.get(role, modes.DEFAULT_MODE)) for role in GROUPS}
     for mode in chosen.values():
         policy_of(mode)
@@ -467,8 +473,8 @@ def _date(text: object) -> str:
 
 
 def _head(path: Path) -> dict[str, Any]:
-    """The JSON object in the first line of a file; a file of version 2 is one object. Raises
-    LocalError with a text for the user who named a wrong file."""
+    """The JSON object in the first line of a file; a file of version 2 is one object.
+    Raises LocalError with an explanation if the file is not a supported backup."""
     try:
         if not stat.S_ISREG(path.stat().st_mode):
             raise LocalError(f"{path}: not a regular file")
@@ -496,7 +502,7 @@ def _head(path: Path) -> dict[str, Any]:
 
 
 def dropped_by(folder: StoreFolder, backup: StoreBackup) -> str:
-    """A sentence about what a restore would drop of the store in `folder`; empty for nothing."""
+    """Describe the data in `folder` that a restore would discard; empty if there is none."""
     if (unfinished := read_json(folder.restoring_file)) is not None:
         if FORCED_ROLE in unfinished:
             return "the store's data and an unfinished `group force-new` will be discarded"
@@ -558,9 +564,9 @@ def check_stopped(folder: StoreFolder) -> None:
 def restore(
     folder: StoreFolder, backup: StoreBackup, chosen: dict[str, str], progress: Progress
 ) -> list[str]:
-    """Put a backup into the folders of all replicas. The new groups have the modes of the backup,
-    but for the `chosen` ones. Returns a sentence for each. Raises LocalError when the store
-    runs."""
+    """Place a backup in the directories of all replicas, and return a status message for each.
+    `chosen` overrides the backup's modes. Raises LocalError, for example if the store is
+    running."""
     check_stopped(folder)
     folder.make()
     store = {"edition": backup.edition, **backup.replicas, **_preset(folder, backup)}
@@ -587,7 +593,8 @@ def restore(
 def _replace_groups(
     folder: StoreFolder, backup: StoreBackup, progress: Progress, *, private: bool
 ) -> list[str]:
-    """Stage both groups, then replace them. The marker keeps a mix of old and new from starting."""
+    """Stage both groups, then replace them. The `restoring` marker prevents the store from starting
+    with a mix of old and new replicas."""
     with contextlib.ExitStack() as stack:
         commits, tables = {}, dict[tuple[int, str], Path]()
         if table := backup.table:

@@ -14,8 +14,9 @@ _IF_EXISTS: Final = "if_exists"
 
 
 def mark_if_empty(folder: StoreFolder) -> bool:
-    """Mark a directory without a store for `restore --if-exists`; False if it has a store. No
-    failure undoes that. Raises LocalError, also if a plain restore has not placed any data."""
+    """Mark a directory without a store for `restore --if-exists`; False if it has a store. The
+    marker stays after any failure. Raises LocalError, also if a plain restore has not placed any
+    data."""
     folder.check()
     marker = read_json(folder.restoring_file) or {}
     if FORCED_ROLE in marker or not marker.keys() & {_IF_EXISTS, "backup"}:
@@ -35,8 +36,9 @@ def unmark(folder: StoreFolder) -> bool:
 
 @contextlib.contextmanager
 def restoring(folder: StoreFolder) -> Iterator[None]:
-    """Create the directory, and mark it unless it has a store, which stays usable until it is
-    replaced. Only a rejection of the restore's source undoes that. Raises LocalError."""
+    """Create the directory, and mark it as being restored unless it has a store, which stays usable
+    until it is replaced. After a failure, the marker is removed only if the backup or archive was
+    rejected. Raises LocalError."""
     is_empty = is_rejected = False
     folder.check()
     with folder.removed_on_failure(keep=lambda: not is_rejected):

@@ -27,7 +27,7 @@ _SAVED_DATE: Final = re.compile(
 )
 _INSIGNIFICANT: Final = re.compile(r"^0+(?=\d+$)|(?<!\d)[._-]|[._-](?!\d)")
 _ID_OF_A_VALUE: Final = re.compile(r"\d+[.-][\d.-]*(?:[ap]m-)?(?:[0-9a-f]{10})?|TRUE|FALSE")
-_DIGITS: Final = 15  # that a spreadsheet keeps of a number
+_DIGITS: Final = 15  # significant digits that a spreadsheet keeps
 
 
 class ConvertedIds:
@@ -48,8 +48,9 @@ class ConvertedIds:
 
     def original(self, new_id: str, title: str, record: str | None = None) -> str:
         """The id that a new id was converted from, or an empty string. `title` is empty if the file
-        has none. A date matches by its parts, which says so little that titles must not differ.
-        An export's `record` reveals the conversions that depend on the language, as of 3pm."""
+        has none. Dates are matched by their parts. That is weak evidence, so the titles must match
+        too. An export's `record` reveals locale-dependent conversions, such as that of the id
+        3pm."""
         if found := self._numbers.get(new_id) or self._spellings.get(_spelling(new_id)):
             return found
         row = _ID_OF_A_VALUE.fullmatch(new_id) and parse_record(record or "")

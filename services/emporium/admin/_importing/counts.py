@@ -1,4 +1,4 @@
-"""Keeps a file from duplicating items, and a count of the stock from changing prices."""
+"""Prevents an import from duplicating items, and a stocktaking file from changing prices."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def reviewed(
     skip_invalid: bool,
 ) -> tuple[ItemFile, list[str]]:
     """The file and the `ids` of its rows, without the rows and values that must not be imported.
-    Its invalid rows and the `warnings` name those. Raises LocalError."""
+    Those are reported in `file.invalid` and `warnings`. Raises LocalError."""
     split = repeated_lines(file)
     unknown, column = UnknownIds([*ids, *file.inactive], stored), file.columns.get("price", "")
     choice = f"if customers pay {column}, pass --column price={shlex.quote(column)}"
@@ -64,7 +64,8 @@ def reviewed(
 
 
 def reject(file: ItemFile, causes: Mapping[int, str], *, skip_invalid: bool) -> None:
-    """Report the rows on these lines as invalid. Raises LocalError unless others can proceed."""
+    """Report the rows on these lines as invalid. Raises LocalError unless `skip_invalid` is set and
+    valid rows remain."""
     file.invalid |= {at: CellError(FileCell("", at, ""), cause) for at, cause in causes.items()}
     valid = len(file.items) - len(causes)
     if causes and not (skip_invalid and valid):

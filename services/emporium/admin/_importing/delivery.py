@@ -25,8 +25,8 @@ from emporium.local.errors import LocalError
 
 
 class Delivery:
-    """Like `ItemImport`. Without a `name`, the delivery is named after its file, because a
-    correction can change any of its content."""
+    """Imports a delivery, with the same interface as `ItemImport`. Without a `name`, the delivery
+    is named after its file, because a correction can change any of its content."""
 
     def __init__(
         self, client: Client, file: ItemFile, name: str = "", *, skip_invalid: bool = False
@@ -69,8 +69,8 @@ class Delivery:
         return {each.item: each for each in self._client.items()}
 
     def apply(self, plan: ImportPlan, progress: Callable[[int, int], None]) -> None:
-        """Add what is missing. Raises StoreError, and LocalError if the other items may belong to
-        a new delivery that reuses the name."""
+        """Restock the items that no earlier run has added. Raises StoreError, and LocalError if the
+        other items may belong to a new delivery that reuses the name."""
         if plan.writes and self._is_copy(plan) and not self._is_named:
             raise LocalError(
                 "a delivery with another name had the same items and quantities; nothing was added",
@@ -100,8 +100,12 @@ class Delivery:
             )
 
     def _is_copy(self, plan: ImportPlan) -> bool:
-        """Whether these quantities first came under another name. Two empty restocks record that:
-        the second is older than the first only if another name has used its key."""
+        """Whether the same quantities were first delivered under another name.
+
+        This sends two restocks of 0 units. The first idempotency key includes the name, and the
+        second does not. The second has the lower commit index only if another delivery has used its
+        key.
+        """
         rows = sorted((each.item, self._units[each.item]) for each in plan.writes)
         nothing = [{"item": rows[0][0], "restock": 0}]
         own, first = (
@@ -111,10 +115,11 @@ class Delivery:
         return first < own
 
     def _add(self, write: ItemWrite) -> bool:
-        """Returns False if an earlier run has added the item."""
+        """Restock one item. Returns False if an earlier run has added the item."""
         key = f"delivery-{_digest([self.name, write.item])}"
         [result] = self._client.change_items([write.request()], key)
-        # A repeated write has its original index, which can be higher than today's after a restore.
+        # A repeated write returns its original index, which can exceed the current one after a
+        # restore.
         index, planned = result.commit_index, write.before.commit_index if write.before else 0
         if is_new := planned < index <= self._client.lookup(write.item).commit_index:
             before = replace(result, stock=result.stock - self._units[write.item])

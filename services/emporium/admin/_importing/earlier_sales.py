@@ -1,4 +1,4 @@
-"""Predicts what a change of `uses` does to the units of earlier orders, and words the warnings."""
+"""Predicts how a change of an item's `uses` affects earlier orders, and formats the warnings."""
 
 from __future__ import annotations
 
@@ -21,14 +21,16 @@ class Forecast:
     """The effect on earlier orders in a store at feature `level`, in units of each used item."""
 
     level: int = OCCUPANCY_LEVEL
-    moved: Counter[str] = field(default_factory=Counter)  # the change in what they need
-    added: Counter[str] = field(default_factory=Counter)  # the change in what they lack
-    kept: Counter[str] = field(default_factory=Counter)  # taken, and no longer needed
-    ordered: dict[str, int] = field(default_factory=dict)  # of each changed item that has orders
+    moved: Counter[str] = field(default_factory=Counter)  # change in the units that orders need
+    # Change in the units that orders need but have not taken.
+    added: Counter[str] = field(default_factory=Counter)
+    # Units that orders have taken but no longer need.
+    kept: Counter[str] = field(default_factory=Counter)
+    ordered: dict[str, int] = field(default_factory=dict)  # ordered units, by changed item
 
     @property
     def rooms(self) -> list[str]:
-        """The items that the changed items use, or that their orders leave."""
+        """The used items that the change affects, including those that are no longer used."""
         return list({**self.moved, **self.kept})
 
     def notice(self, used: Mapping[str, Any]) -> str:
@@ -85,7 +87,8 @@ def level_of(client: Client) -> int:
 
 
 def capacity_advice(name: str) -> str:
-    """How to convert a room. A bundle's part should keep its stock, because its units are gone."""
+    """Advice on giving a room, such as a hall, a capacity. A part of a bundle should keep a plain
+    stock instead, because its sold units are gone."""
     command = f"emporium edit-item {name} --capacity N"
     return f"if {name} is a room, run `{command}`, where N counts all its seats, sold or not"
 
@@ -135,7 +138,7 @@ def sales_of(client: Client, names: list[str]) -> Iterator[dict[str, Any]]:
     for start in range(0, len(names), _PAGE_ITEMS):
         page = names[start : start + _PAGE_ITEMS]
         report = client.get(path_to("/v1/sales", items=",".join(page)))
-        if report.get("status") == HTTPStatus.CONFLICT:  # below feature level 5, nothing is used
+        if report.get("status") == HTTPStatus.CONFLICT:  # `uses` needs feature level 5
             return
         if "items" not in report:
             raise StoreError(f"cannot count the earlier orders: {report.get('detail')}")

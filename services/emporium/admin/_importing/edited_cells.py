@@ -1,4 +1,8 @@
-"""Compares three versions of each cell of an export: as recorded, in the file and in the store."""
+"""Merges an edited export into the store by a three-way comparison of each cell.
+
+The three versions are the exported value (kept in the row's `RowRecord`), the value in the file,
+and the current value in the store.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +45,7 @@ class Version(NamedTuple):
     item: ReadItem
     supply: int
     revision: str
-    occupied: int  # as if it had a capacity; 0 below level 7
+    occupied: int  # units that orders would occupy if it had a capacity; 0 below level 7
 
 
 Versions = Callable[[list[str]], Mapping[str, Version]]
@@ -50,7 +54,7 @@ Supply = Callable[[ReadItem], int | None]
 
 
 def version_of(item: ReadItem, ordered: int, revision: str = "", occupied: int = 0) -> Version:
-    """`ordered` counts the item's held and confirmed units."""
+    """Build an item's `Version`. `ordered` counts the item's held and confirmed units."""
     return Version(item, supply_of(item.stock, ordered, deducted(item)), revision, occupied)
 
 
@@ -68,12 +72,12 @@ class Edits:
         self._file, self._set_stock = file, set_stock
         self.values: dict[str, dict[str, Any]] = {}
         self.versions: Mapping[str, Version] = {}
-        self.rescaled: set[str] = set()  # their prices may have lost the decimal mark
+        self.rescaled: set[str] = set()  # items whose prices may have lost the decimal mark
         self.conflicts: list[tuple[int, str]] = []
         self.warnings: dict[str, list[int]] = defaultdict(list)
 
     def compare(self, stored: Mapping[str, ReadItem], versions: Versions, supply: Supply) -> None:
-        """Fill the attributes."""
+        """Compare the file with the store, and record the edits, conflicts and warnings."""
         if not self._file.exported:
             return
         rows = {}
@@ -162,7 +166,8 @@ class Edits:
     def _merge_stock(
         self, row: _Row, record: RowRecord, version: Version, values: dict[str, Any]
     ) -> str:
-        """Like `_merge`. Holds come and go, so only sales, refunds and restocks conflict."""
+        """Add an edited stock to `values`, or return its conflict. Holds are temporary, so only
+        sales, refunds and restocks conflict."""
         item, new = version.item, row.edited["stock"]
         added, unsold = new - record.stock, item.stock + item.held
         if row.edited.get("capacity") is not None:
@@ -226,7 +231,7 @@ def _has_lost_letters(old: str, new: str) -> bool:
 
 
 def _names_agree(name: str, item: str) -> bool:
-    """Whether the unprotected `name` is the id, or what a spreadsheet can make of it."""
+    """Whether `name`, which is not protected from spreadsheet conversion, matches the item's id."""
     if name in {"", item}:
         return True
     if not is_converted(item):

@@ -60,9 +60,10 @@ def plan_import(
     supply: Supply = lambda _: None,
     skip_invalid: bool = False,
 ) -> ImportPlan:
-    """`has_sales` is called only for items whose stock, title or rules would change.
-    `shortfall` is `forecast`. Without `versions`, no item has confirmed orders. Raises LocalError
-    if the file cannot be imported completely."""
+    """Plan the writes of an import. `has_sales` is called only for items whose stock, title or
+    rules would change. `shortfall` predicts the effect on earlier orders, as
+    `earlier_sales.forecast` does. Without `versions`, no item has confirmed orders.
+    Raises LocalError if the file cannot be imported completely."""
     if set_stock and not any({"stock", "capacity"} & {*source.given} for source in file.sources):
         raise LocalError(
             f"{file.name} has no stock for --set-stock",
@@ -142,7 +143,7 @@ def stock_is_capacity(file: ItemFile) -> bool:
 
 
 def _ambiguity(file: ItemFile, before: ReadItem, values: Mapping[str, Any]) -> str:
-    """Why the quantity in a row without a record has two meanings, if it does."""
+    """Why the quantity in a row without an export record is ambiguous; empty if it is not."""
     if is_room(before) and file.unread_capacity:
         column = shlex.quote(file.unread_capacity)
         return (
@@ -251,9 +252,10 @@ def _changes(item: InitialItem, source: ItemSource, before: ReadItem | None) -> 
 
 
 def _available(stock: int, held: int, before: ReadItem) -> int:
-    """The stock for a row without a record, which counts unsold units, including held ones."""
+    """The available stock for a row without an export record. Such a row counts all unsold units,
+    including held units."""
     if stock == before.stock and held > before.held:
         return stock  # its holds have been confirmed, or belong to the row that was copied
     new = max(0, stock + held - before.held)
-    # The file that gave a room its size still matches after a deduction.
+    # Importing a room's original size again must not undo the deduction of earlier sales.
     return before.stock if max(0, new - deducted(before)) == before.stock else new

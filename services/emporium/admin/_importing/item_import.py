@@ -72,14 +72,14 @@ class ItemImport:
 
         shortfall = partial(forecast, self._client)
         plan = self._plan(self._stored(), has_sales=has_sales, shortfall=shortfall, supply=supply)
-        steps_of(plan.writes, plan.rooms)  # a dry run fails too
+        steps_of(plan.writes, plan.rooms)  # validates the batches, so that a dry run fails too
         return plan
 
     def _stored(self) -> dict[str, ReadItem]:
         return {each.item: each for each in self._client.items()}
 
     def _supplied(self) -> dict[str, int]:
-        """The units that each item has received, as far as the store's audit responds."""
+        """The total units that each item has received. Incomplete if an audit request fails."""
         units: dict[str, int] = {}
         with suppress(StoreError):
             for each in self._audited():
@@ -128,7 +128,8 @@ class ItemImport:
         return replace(plan, writes=writes)
 
     def apply(self, plan: ImportPlan, progress: Callable[[int, int], None]) -> None:
-        """Write the plan, reporting the items done and their total. Raises as `plan`."""
+        """Write the plan, reporting the items done and their total. Raises StoreError and
+        LocalError."""
         pending, conflicts = steps_of(plan.writes, plan.rooms), 0
         while pending:
             steps = _first_batch(pending, self._batch_items)

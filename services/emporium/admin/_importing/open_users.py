@@ -1,4 +1,4 @@
-"""Applies `still_selling` to writes to a running store."""
+"""Warns when a write closes a used item, but the items that use it remain on sale."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What an import does to rooms and earlier orders, and which of those effects stop it."""
+"""Checks how an import affects earlier orders and rooms (items with a capacity)."""
 
 from __future__ import annotations
 
@@ -23,7 +23,8 @@ Shortfall = Callable[[Mapping[str, Mapping[str, int]]], Counter[str] | Forecast]
 
 
 class OrderEffects:
-    """Completes a plan that has the writes of all rows. `lines` has the line of each item."""
+    """Adds deductions and warnings to a plan that already has the writes of all rows. `lines` maps
+    each item to its line in the file."""
 
     def __init__(
         self,
@@ -49,7 +50,8 @@ class OrderEffects:
         }
         effect = shortfall(changed)
         self._effect = effect if isinstance(effect, Forecast) else Forecast(0, added=effect)
-        # By used item, the lines of the items that will use it, and of those whose orders leave it
+        # File lines, keyed by used item: `_users` for the items that will use it, and `_leaving`
+        # for the items whose orders move out of it.
         self._users: dict[str, list[int]] = defaultdict(list)
         self._leaving: dict[str, list[int]] = defaultdict(list)
         for name, line in lines.items():
@@ -111,8 +113,8 @@ class OrderEffects:
             )
 
     def warn(self, supply: Supply, *, stock_is_total: bool) -> None:
-        """Add the warnings and `returning`. With `stock_is_total`, the file's numbers probably
-        include the sold units, so even a lower stock returns them."""
+        """Add the warnings, and fill `plan.returning`. With `stock_is_total`, the file's numbers
+        probably include the sold units, so even a lower stock puts them on sale again."""
         plan, lines = self._plan, set()
         for name in dict.fromkeys([*self._users, *self._sized, *self._effect.rooms]):
             if text := self._effect.notice(self._fields(name)):

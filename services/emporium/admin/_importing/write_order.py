@@ -14,8 +14,9 @@ Step = list[ItemWrite]
 
 
 def steps_of(writes: Sequence[ItemWrite], rooms: Collection[str]) -> list[Step]:
-    """`rooms` are the items that have or get a capacity. Their changes come first, after the new
-    items that they need, so that no sale opens before its room is right. Raises LocalError."""
+    """Group the writes into atomic steps, in the order of execution. `rooms` are the items that
+    have or get a capacity. Their changes come first, after the new items that they need, so that no
+    sale opens before its room is right. Raises LocalError."""
     moves = list(_moves([each for each in writes if each.before], rooms))
     moved = {each.item for step in moves for each in step}
     needed = {used for step in moves for each in step for used in each.values.get("uses") or ()}
@@ -28,8 +29,8 @@ def steps_of(writes: Sequence[ItemWrite], rooms: Collection[str]) -> list[Step]:
 
 
 def _moves(updates: Sequence[ItemWrite], rooms: Collection[str]) -> Iterator[Step]:
-    """The updates that changes of `uses` connect to each room. Half of a swap would free the seats
-    that the other half needs."""
+    """Group the updates that are connected to a room through changes of `uses`. Each group must be
+    atomic: half of a room swap would free the seats that the other half needs."""
     by_item, neighbors = {each.item: each for each in updates}, defaultdict(list)
     for each in updates:
         if "uses" in each.values:
@@ -55,8 +56,8 @@ def _moves(updates: Sequence[ItemWrite], rooms: Collection[str]) -> Iterator[Ste
 
 
 def _rank(write: ItemWrite) -> tuple[bool, bool, bool]:
-    """An item gets `uses` only after the items that it names exist and use nothing, and after its
-    own users have left. Otherwise, updates come first."""
+    """The sort key of a write. An item gets `uses` only after the items that it names exist and use
+    nothing, and after its own users have left. Otherwise, updates come first."""
     if not write.values.get("uses"):
         return False, write.before is None, False
     return True, write.before is None, not getattr(write.before, "uses", None)

@@ -1,4 +1,4 @@
-"""What an import will write, and what staff must see first."""
+"""Defines an import's plan: its writes, and the warnings that staff must see first."""
 
 from __future__ import annotations
 
@@ -47,6 +47,6 @@ class ImportPlan:
     not_in_file: int = 0
     warnings: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
     returning: list[Returning] = field(default_factory=list)
-    repriced: list[ItemWrite] = field(default_factory=list)  # possibly by accident
+    repriced: list[ItemWrite] = field(default_factory=list)  # price changes that may be accidental
     revisions: dict[str, str] = field(default_factory=dict)  # of the edited items of an export
     rooms: set[str] = field(default_factory=set)  # the items that have or get a capacity

@@ -1,4 +1,4 @@
-"""The state that a running replica reports at `/v1/digest`."""
+"""Fetches the state digest that a running replica reports at `/v1/digest`."""
 
 from __future__ import annotations
 
@@ -16,22 +16,22 @@ from emporium.contracts._messages.audit_requests import StateSummary
 
 @dataclass(frozen=True, slots=True)
 class AutomaticRestock:
-    """What the store does by itself, at times that no history has: an item with fewer than `below`
-    pieces gets as many as `level`."""
+    """The store's automatic restock policy: a stock under `below` is raised to `level`. These
+    restocks do not appear in the clients' recorded histories."""
 
     below: int
     level: int
 
     def pieces(self, stock: int) -> int:
-        """The pieces that an item with this stock gets; 0 for none."""
+        """The number of units that are added to an item with this stock."""
         return self.level - stock if stock < self.below else 0
 
 
 @dataclass(frozen=True, slots=True)
 class Digest:
-    """The state that one replica reports. `inventory` has by item: initial, restocked, sold_back,
-    bought, stock; for the order role only bought and sold_back. Its ledger is its list of
-    orders."""
+    """The state that one replica reports. `inventory` maps each item to its counts: initial,
+    restocked, sold_back, bought and stock. An order replica reports only bought and sold_back, and
+    its ledger is its list of orders."""
 
     name: str
     role: str
@@ -40,12 +40,12 @@ class Digest:
     length: int
     chain: str
     inventory: Mapping[str, Mapping[str, int]]
-    restock: AutomaticRestock | None = None  # the automatic one of a catalog replica
-    rows: int | None = None  # of the ledger; older releases have one for each order
+    restock: AutomaticRestock | None = None  # only for a catalog replica
+    rows: int | None = None  # ledger rows; older releases have one row per order
 
     @classmethod
     def of(cls, name: str, role: str, answer: Mapping[str, Any]) -> Digest:
-        """The digest in an answer of `GET /v1/digest`. Raises KeyError and ValueError."""
+        """Parse a response to `GET /v1/digest`. Raises KeyError and ValueError."""
         inventory = answer.get("items") or {}
         below, level = int(answer.get("restock_below", 0)), int(answer.get("restock_level", 0))
         return cls(

@@ -1,8 +1,8 @@
-"""What each journal proves about the ledger, and which history is the most complete.
+"""Determines each journal's committed ledger rows, and finds the most complete history.
 
-A journal that is poisoned, behind its marker or quarantined may have forgotten a vote, so it never
-counts towards an election. If its checksums hold, it is still *evidence* of what was committed.
-Commands only read it, and copy what verifies to new files.
+A journal that is poisoned (marked as failed), behind its durability marker or quarantined may have
+forgotten a vote, so it never counts towards an election. If its checksums are valid, it is still
+*evidence* of what was committed. Commands only read it, and copy the verified data to new files.
 """
 
 from __future__ import annotations
@@ -50,7 +50,8 @@ class History:
 
     @staticmethod
     def of(log: ReplicaLog, state: ReplayedState, *, whole: bool = False) -> History:
-        """`whole`: a leader would commit every entry. Raises DamagedState."""
+        """Find the committed part of `state`. With `whole`, every entry counts, because a new
+        leader would commit it. Raises DamagedState."""
         ledger, commit, rows = state.sales, state.index, state.sales.length
         with reading(log.name):
             # The order group records only committed rows, and a catalog stores only applied rows.
@@ -72,7 +73,8 @@ class History:
 
 
 def most_complete(histories: Sequence[History]) -> History:
-    """The first history with the most committed orders, then rows, then copies."""
+    """The history with the most committed orders. Ties go to the most rows, then to the most
+    identical journals, then to the first."""
     copies = Counter(each.chain for each in histories)
     return max(histories, key=lambda each: (each.orders, each.rows, copies[each.chain]))
 
@@ -107,7 +109,8 @@ def overruled(logs: Sequence[ReplicaLog], majority: Sequence[ReplicaLog]) -> lis
 
 
 def conflict_in(histories: Sequence[History], replicas: Sequence[str]) -> str:
-    """How committed histories contradict each other, if they do. `replicas` are `overruled`."""
+    """Describe how committed histories conflict, if they do. `replicas` is the result of
+    `overruled`."""
     if histories:
         best = most_complete(histories)
         if forked := [each for each in histories if not each.is_in(best.state)]:

@@ -20,8 +20,8 @@ from emporium.storage._proofs_file import read_proofs
 
 
 def lacking_source(folder: StoreFolder, logs: Sequence[ReplicaLog], state: ReplayedState) -> str:
-    """The replica or history with the most rows that `state` lacks; empty if no proof names any.
-    `logs` are those of the catalog. Raises LocalError."""
+    """The replica or archive history with the most rows that `state` lacks; empty if no proof shows
+    a missing row. `logs` are the catalog's journals. Raises LocalError."""
     proofs = Proofs()
     for log in logs:
         try:

@@ -1,4 +1,4 @@
-"""Counts the occupied units of each capacity from the orders, without the catalog's balances."""
+"""Recounts the occupied units of items with a capacity from the orders, to verify their stock."""
 
 from __future__ import annotations
 

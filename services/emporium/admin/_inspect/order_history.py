@@ -45,8 +45,8 @@ _PAGE_ROWS: Final = 10_000
 
 
 class OrderHistory:
-    """Scans the ledger for the states first, which avoids an index lookup for each order and takes
-    17 bytes per order."""
+    """Iterates over a ledger's orders. It scans the ledger for the states first, which avoids an
+    index lookup for each order and takes 17 bytes per order."""
 
     def __init__(self, ledger: Ledger, progress: Callable[[str], None]) -> None:
         self._ledger, self._progress = ledger, progress
@@ -57,7 +57,7 @@ class OrderHistory:
         }
         self.has_details = False  # there is a cart or a cancellation
         self.is_ascii = True
-        self._set: set[str] = set()  # the later attributes that an order sets
+        self._set: set[str] = set()  # names of the `LATER_ORDER_ATTRIBUTES` in use
         self._successors: dict[int, int] = {}
         # The first event is the baseline, which places no order. Only sales precede it.
         rows = range(1, ledger.length + 1)

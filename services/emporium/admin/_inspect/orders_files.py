@@ -1,4 +1,4 @@
-"""The comparison of the orders' files that the replicas write under `output/`."""
+"""Compares the order CSV files that the replicas write under `output/`."""
 
 from __future__ import annotations
 
@@ -13,7 +13,9 @@ from emporium.ops.config.csv_directory import output_directory
 
 EQUAL_S = 20.0
 POLL_S = 0.2
-GROWING_VERSIONS = 4  # of a file; it changes at most twice after the last purchase
+# A file seen in this many versions is still growing: it changes at most twice after the last
+# purchase.
+GROWING_VERSIONS = 4
 
 
 def compare_orders_files(
@@ -25,9 +27,12 @@ def compare_orders_files(
 
 
 def compare_files(paths: Mapping[str, Path], file: str, *, running: bool) -> list[Finding]:
-    """The finding on the files called `file`: their SHA-256. They become equal within moments while
-    all replicas run. A replica that was killed leaves an older one, which is no error. No finding
-    where a store has none. Files that keep growing are compared where they overlap."""
+    """Compare the replicas' files called `file` by their SHA-256.
+
+    They become equal within moments while all replicas run. A killed replica leaves an older file,
+    which is not an error. Files that keep growing are compared where they overlap. Returns no
+    finding if there are no files.
+    """
     title = f"{file} across replicas"
     versions: dict[str, set[str]] = {name: set() for name in paths}
     deadline = time.monotonic() + (EQUAL_S if running else 0.0)

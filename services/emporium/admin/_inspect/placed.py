@@ -68,9 +68,9 @@ def check_placed(
 def _read(
     directory: Path, role: str, log: ReplicaLog, scratch: Path, progress: Progress
 ) -> tuple[Backup, RowsOfFile]:
-    """The head and the checked rows. Raises JournalError."""
+    """The placed snapshot and its verified rows. Raises JournalError."""
     path = directory / RESTORED_ROWS
-    if exists(directory / JOURNAL):  # a start has made it from the rows
+    if exists(directory / JOURNAL):  # the first start has turned the rows into a journal
         path = directory / JOURNAL
         if not log.report.whole:
             raise Corrupt("; ".join(log.report.problems))

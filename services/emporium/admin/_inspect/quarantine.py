@@ -4,7 +4,8 @@ No release records why it quarantined a journal. However, `restore` and `group f
 form a new group, whose bootstrap entry names the digest of the placed state. That group supersedes
 every other group in the directory, except an order group that has formed by itself since.
 
-This text also runs in the pods of older releases (`in_pod`), so it imports nothing from Emporium.
+This module's source also runs in the pods of older releases (`in_pod`), so it imports nothing from
+Emporium.
 """
 
 import contextlib
@@ -30,7 +31,7 @@ class Outline(NamedTuple):
     """An unverified summary of a journal, read in constant time."""
 
     directory: Path
-    group: str = ""  # empty if the journal is missing, unreadable or has joined none
+    group: str = ""  # empty if the journal is missing, unreadable or in no group
     last_index: int = 0
     rows: int = 0
     digest: str = ""  # of the state that the group was formed from
@@ -49,8 +50,8 @@ def outline(directory: Path, connect: Connect) -> Outline:
 def quarantined(
     directory: Path, connect: Connect, *, interrupted: bool = False
 ) -> tuple[list[Outline], set[str]]:
-    """The quarantined journals that still count, oldest first, and the superseded groups.
-    `interrupted`: a placed state may be incomplete, so it supersedes nothing yet."""
+    """The quarantined journals that are not superseded, oldest first, and the superseded groups.
+    With `interrupted`, a placed state may be incomplete, so it supersedes nothing yet."""
     names = (SET_ASIDE.fullmatch(path.name) for path in directory.glob("set-aside-*"))
     ordered = sorted(filter(None, names), key=lambda name: int(name[1]))
     found = [outline(directory / name[0], connect) for name in ordered]
@@ -68,7 +69,8 @@ def quarantined(
 
 
 def _since_placement(journals: list[Outline], directory: Path) -> list[Outline]:
-    """The last of the `journals` is not quarantined, and always counts."""
+    """The journals that the last restore or `force-new` has not superseded. The last of `journals`
+    is the live journal, which is not quarantined."""
     used = _used_digest(directory / "restore.used")
     for position, each in reversed(list(enumerate(journals))):
         if each.digest and used in (None, "", each.digest):

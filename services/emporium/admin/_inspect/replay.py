@@ -1,12 +1,12 @@
-"""The state of a group, replayed from its journals without any of its processes.
+"""Rebuilds a group's state by replaying its journals, without running its replicas.
 
-A journal is read as of one moment, also beside the process that uses it. Replaying its snapshot and
+A journal is read at one consistent point, even while its replica runs. Replaying its snapshot and
 entries gives the state that the replica would have after them all.
 
 **The group's log** is chosen as a candidate chooses it (PROTOCOL 1.4): the most up-to-date log of a
-majority, by (epoch of the last entry, last index). Every acknowledged entry is at a majority, so it
-is in that log. The log may end with entries that no client has an answer for; a new leader would
-commit them, too.
+majority, by (epoch of the last entry, last index). Every acknowledged entry is stored on a
+majority, so it is in that log. The log may end with entries that were never acknowledged; a new
+leader would commit them, too.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ _PAGE_ROWS = 4_096
 
 
 class DamagedState(LocalError):
-    """The state in the journal of replica `name` can't be read. Another one may be whole."""
+    """The state in the journal of replica `name` is unreadable. Other journals may be intact."""
 
     def __init__(self, name: str, error: Exception) -> None:
         super().__init__(f"{name}: {error}", SHOWS_DAMAGE)
@@ -91,7 +91,7 @@ def reading(name: str) -> Iterator[None]:
 class ReplicaLog:
     """One replica's journal: the report of its check, and its contents when they could be read."""
 
-    name: str  # catalog-0
+    name: str  # such as catalog-0
     report: JournalReport
     contents: Contents | None
 
@@ -140,12 +140,12 @@ class ReplayedState:
 
     @property
     def sales(self) -> Ledger:
-        """The ledger of sales, or the orders made of it."""
+        """The ledger of a catalog replica, or an order replica's copy of it."""
         machine = self.machine
         return machine.ledger if isinstance(machine, CatalogState) else machine.orders
 
     def backup(self, role: str, group: str, replicas: int) -> Backup:
-        """The backup of this state, for a new group of so many replicas. `row_texts` has its
+        """A backup of this state, for a new group of size `replicas`. `row_texts` yields its
         rows."""
         return Backup(
             role=role,
@@ -161,7 +161,7 @@ class ReplayedState:
         )
 
     def row_texts(self) -> Iterator[str]:
-        """The rows of the state as those of a new group. Raises DamagedState."""
+        """The state's rows, converted for use by a new group. Raises DamagedState."""
         rows, done = self.machine.rows, 0
         with reading(self.name):
             while page := rows.after(done, rows.length, _PAGE_ROWS, PAGE_CHARACTERS):
@@ -178,13 +178,13 @@ class ReplayedState:
         return self.sales.orders > 0 or not is_initial
 
     def has_sales(self, length: int, chain: str) -> bool:
-        """Whether the first `length` sales are those whose chain hash is `chain`. Raises
-        DamagedState."""
+        """Whether the first `length` ledger rows have the chain hash `chain`.
+        Raises DamagedState."""
         with reading(self.name):
             return not length or self.sales.holds(length, chain)
 
     def inventory(self) -> dict[str, dict[str, int]]:
-        """The catalog's stock and its changes by item; empty for the orders."""
+        """The catalog's stock and its changes by item; empty for an order replica."""
         if not isinstance(self.machine, CatalogState):
             return {}
         inventory: dict[str, dict[str, int]] = json.loads(self.machine.inventory.text())
@@ -192,8 +192,8 @@ class ReplayedState:
 
 
 def read_log(name: str, folder: Path, show_rows: Progress | None = None) -> ReplicaLog:
-    """Check and read the journal of one replica; with `show_rows` for the progress, every one of
-    its sales, too."""
+    """Check and read a replica's journal. If the progress callback `show_rows` is given, also
+    verify every ledger row."""
     return ReplicaLog(name, *read_any_journal(folder, show_rows))
 
 
@@ -282,8 +282,8 @@ def voter_changes(log: ReplicaLog) -> Voters:
 
 
 def logs_of_voters(logs: Iterable[ReplicaLog], voters: VoterList) -> list[ReplicaLog]:
-    """Those whose replicas are voters. One that has lost its disk has a voter's id, and perhaps
-    nothing else of it: that is known by its incarnation."""
+    """The logs that belong to voters. The incarnation must match too, because a replica that has
+    lost its disk keeps its id, but not its data."""
     return [log for log in logs if (log.replica, log.report.incarnation) in voters]
 
 
@@ -295,8 +295,8 @@ def require_access(logs: Iterable[ReplicaLog]) -> None:
 
 
 def choose_log(role: str, logs: list[ReplicaLog]) -> ReplicaLog:
-    """The group's log; `logs` are those of its replicas. Raises LocalError unless the
-    journals of a majority of the voters are whole and of one group."""
+    """Choose the most up-to-date of a group's `logs`. Raises LocalError unless a majority of the
+    voters have intact journals of the same group."""
     for log in logs:
         if log.report.unsupported:
             raise UnsupportedState(log.name, Unsupported(log.report.unsupported))

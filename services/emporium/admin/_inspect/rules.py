@@ -76,8 +76,8 @@ def _overfull(item: Item) -> str:
 
 
 def cut_batch(ledger: Ledger, row: int) -> str:
-    """A warning if an item batch may have continued after this row. It does so only after a full
-    row, whose JSON is longer than half the limit."""
+    """A warning if an item batch may have continued after this row. A batch continues only after a
+    full row, whose JSON is longer than half the limit."""
     change = change_of(last := ledger.record(row))
     is_write = isinstance(change, ItemBatch) and change.action != BASELINE
     if not is_write or payload_bytes(last) <= ROW_CHARACTERS // 2:

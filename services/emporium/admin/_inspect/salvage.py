@@ -1,4 +1,4 @@
-"""The state of a journal that may have an entry which cannot be applied."""
+"""Recovers as much state as possible from a journal with an entry that cannot be applied."""
 
 from __future__ import annotations
 
@@ -36,7 +36,8 @@ def salvage(role: str, log: ReplicaLog) -> ReplayedState:
 
 
 def _with_later_rows(state: ReplayedState, log: ReplicaLog) -> ReplayedState:
-    """Order entries only carry rows that the catalog has committed, so they need no `apply`."""
+    """Add the rows of the entries after `state`. Order entries only carry rows that the catalog has
+    committed, so they need no `apply`."""
     machine = cast("OrderState", state.machine)
     for entry in log.contents.entries if log.contents else ():
         if entry.index <= state.index:

@@ -1,4 +1,4 @@
-"""The data of replicas that were started by hand, which have no store.json.
+"""Finds the data of replicas that were started by hand, which have no store.json.
 
 A journal identifies its replica: the bootstrap entry has role and edition, and the voter set maps
 the journal's incarnation to an id. So a data directory may have any name. The optional service.json
@@ -61,7 +61,7 @@ def prepare_directory(settings: ReplicaSettings, like: str) -> None:
         return
     last = _record(data)
     recorded, decimals = last.price_decimals, settings.price_decimals
-    # The replica checks the value itself once it has recorded it, which 0.3.0 did not.
+    # The replica checks the decimals itself if it has recorded them. Release 0.3.0 did not.
     unrecorded = (data / JOURNAL).exists() and not (data / DECIMALS_FILE).exists()
     if last.name and recorded != decimals and unrecorded:
         raise LocalError(

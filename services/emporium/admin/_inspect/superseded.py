@@ -1,4 +1,4 @@
-"""Finds the replicas whose disks have returned to a group that an operator has replaced."""
+"""Finds replicas whose disks were rolled back to a group that an operator has since replaced."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from emporium.storage.sqlite_access import connect_read_only
 
 
 def outdated(groups: Mapping[str, str], superseded: set[str]) -> set[str]:
-    """The replicas in a superseded group, while another has its successor. `groups` has the group
-    id of each replica."""
+    """The replicas in a superseded group, provided that another replica is in a current group.
+    `groups` has the group id of each replica."""
     successors = {*groups.values()} - superseded - {""}
     return {name for name, group in groups.items() if group in superseded and successors}
 

@@ -1,4 +1,4 @@
-"""Compares the store that would start with everything that its disks prove to be committed."""
+"""Checks that a store would start with every row that its disks prove to be committed."""
 
 from __future__ import annotations
 
@@ -29,14 +29,15 @@ from emporium.local.folder import StoreFolder, read_json
 NO_CONFLICT, COMPLETE = "no conflicting histories", "the store has every committed order"
 NOT_ROLLED_BACK = "no orders are known to be missing"
 PULLED = "pulled"
-"""In the store.json of journals from Kubernetes, whose old votes must never start a store."""
+"""A key in store.json that marks journals pulled from Kubernetes. Their votes are stale, so they
+must never start a store."""
 
 
 @dataclass(frozen=True)
 class GroupSurvey:
     """The histories on the disks of one group."""
 
-    histories: list[History]  # first that of the group's next leader, unless there is `no_majority`
+    histories: list[History]  # the next leader's history comes first, unless `no_majority` is set
     evidence: list[ReplicaLog]
     overruled: list[str]
     no_majority: LocalError | None

@@ -1,4 +1,4 @@
-"""`emporium export`: the items and the orders of every replica as tables."""
+"""Implements `emporium export`, which writes each replica's items or orders as CSV files."""
 
 from __future__ import annotations
 
@@ -118,7 +118,8 @@ def _items(catalog: CatalogState, edition: Edition, like: str, decimals: int) ->
         # The other files have the layout of a course's database.
         table = replace(table, columns=(*table.columns, RECORD_COLUMN))
     if "title" in table.columns and any(is_converted(item.item) for item in items):
-        # The reader prefers this protected column. Programs still find the plain id in `name`.
+        # The importer prefers `id`, which is protected from spreadsheet conversion. Programs still
+        # find the plain id in `name`.
         table = replace(table, columns=(*table.columns, "id"))
     rows = (ItemFigures(x, catalog.inventory[x.item].bought - x.held, {}, "") for x in items)
     text = table.header + page_text(rows, decimals, header=False, columns=table.columns)
@@ -153,7 +154,8 @@ def write_orders(path: Path, history: OrderHistory, numbers: Container[int], dec
 
 
 def _export_keys(state: ReplayedState, path: Path, progress: Progress, decimals: int) -> str:
-    """The store reuses the order numbers of a conflicting history, so only keys identify them."""
+    """Export all orders with their idempotency keys. The store reuses the order numbers of a
+    conflicting history, so only keys identify them."""
     with _reading(state.name, progress):
         numbers = range(1, state.sales.orders + 1)
         write_orders(path, OrderHistory(state.sales, progress), numbers, decimals)
@@ -184,7 +186,7 @@ def export(
     failures = []
     copies: dict[str, list[_Copy]] = defaultdict(list)  # by file name
     for name in names:
-        earlier = target / name.replace("-", "") / DETAILS.file  # must not be left outdated
+        earlier = target / name.replace("-", "") / DETAILS.file  # refresh it if it already exists
         details = edition.name == SHOP or os.path.lexists(earlier)
         progress(f"reading {name}")
         try:

@@ -1,7 +1,7 @@
-"""`emporium verify`: every journal is whole, and the replicas have the same state.
+"""Implements `emporium verify`: checks that the journals are intact and the replicas agree.
 
-Journals are checked entry by entry, whether the store runs or not; the sales in them are walked on
-request. The replicas are compared by the state that their processes report while the whole group
+Journals are checked entry by entry, whether the store runs or not; all ledger rows are checked only
+on request. The replicas are compared by the state that their processes report while the whole group
 runs, otherwise by replaying the journals.
 """
 
@@ -73,7 +73,8 @@ def members_of(folder: StoreFolder, store: dict[str, Any]) -> StoreMembers:
 def read_logs(
     folder: StoreFolder, names: list[str], progress: Progress, *, every_row: bool
 ) -> list[ReplicaLog]:
-    """The journals of a group, checked; `every_row` of their sales, too. Raises LocalError."""
+    """Read and check a group's journals; with `every_row`, also all ledger rows.
+    Raises LocalError."""
 
     def read(name: str) -> ReplicaLog:
         progress(f"checking {name}")
@@ -97,8 +98,8 @@ def read_groups(
 
 
 def fetching_rows(replicas: Iterable[Endpoint]) -> dict[str, str]:
-    """Those of these replicas that fetch their rows from others, and how far they are: they have no
-    journal yet, or one without a state."""
+    """The progress of each replica that is still fetching rows from its peers. Such a replica has
+    no journal yet, or a journal without a state."""
     found = {each.name: fetches(status_of(each)) for each in replicas}
     return {name: how_far for name, how_far in found.items() if how_far}
 
@@ -130,12 +131,12 @@ def _check_journal(log: ReplicaLog, *, with_items: bool) -> tuple[Finding, Findi
     return Finding(f"{name} is intact", report.whole, detail), items
 
 
-# --- by the processes ---
+# --- comparing running replicas ---
 
 
 def compare_running(launcher: Launcher, without: Container[str] = ()) -> list[Finding]:
-    """Compare the states that all replicas report, `without` these, until each could be compared or
-    `EQUAL_S` has passed."""
+    """Compare the states that the replicas report, except for those in `without`. Polls until every
+    replica has been compared or `EQUAL_S` has passed."""
     token = launcher.folder.token()
     groups = {
         role: [each for each in launcher.plan.of(role) if each.name not in without]
@@ -190,16 +191,15 @@ def _digests(groups: dict[str, list[Endpoint]], token: str) -> list[Digest]:
 
 
 class RunningStates:
-    """The findings on what the replicas have reported in all rounds."""
+    """Accumulates and checks the states that the replicas report over several polling rounds."""
 
     def __init__(self) -> None:
-        """Nothing was reported."""
         self._states = ComparedStates[Counts]()
-        self.wrong: set[str] = set()  # with the items of a catalog
-        self._compared = ""  # with the orders
+        self.wrong: set[str] = set()  # errors in the catalog replicas' item counts
+        self._compared = ""  # how many items were compared with the orders, as text
 
     def add(self, digests: Sequence[Digest]) -> None:
-        """Take one round, and check the items at the numbers of sales that are in it."""
+        """Add one round of digests, and check the items at each ledger length that it includes."""
         for each in digests:
             state = (each.digest, each.rows or each.length, each.chain)
             self._states.add(each.role, each.name, each.applied, state, each.inventory)
@@ -212,8 +212,8 @@ class RunningStates:
                     self.wrong |= {f"{name}, {error}" for error in item_errors(inventory, sums)}
 
     def findings(self) -> list[Finding]:
-        """The replicas of each group are equal and both have the same sales; the stock of each item
-        is conserved at every catalog replica, and equals the orders."""
+        """Report whether the replicas of each group agree, both groups have the same sales, and
+        each item's stock is conserved at every catalog replica and matches the orders."""
         return _findings(self._states, self.wrong, self._compared)
 
 
@@ -230,7 +230,7 @@ def _findings(states: ComparedStates[Any], errors: set[str], compared: str) -> l
     ]
 
 
-# --- by the journals ---
+# --- comparing journals ---
 
 
 def check_files(
@@ -254,8 +254,8 @@ def check_files(
 
 
 def compare_journals(role: str, logs: list[ReplicaLog]) -> list[Finding]:
-    """A finding: the whole journals, replayed up to their last common entry, give the same state. A
-    journal whose snapshot is after that entry must have the same sales up to there."""
+    """Check that the intact journals, replayed up to their last common entry, give the same state.
+    A journal whose snapshot is after that entry must have the same sales up to there."""
     whole = [log for log in logs if log.contents is not None and log.report.group]
     name = f"{role} journals agree"
     if not whole:
@@ -281,9 +281,9 @@ def compare_journals(role: str, logs: list[ReplicaLog]) -> list[Finding]:
 
 
 def common_index(logs: list[ReplicaLog]) -> int:
-    """The last index at which all logs have the same chain hash. Without one, the logs differ, and
-    it is the least last index. A replica that is behind is no error, nor are entries at the end
-    that were never acknowledged: a leader will replace them."""
+    """The last index at which all logs have the same chain hash. If there is none, returns the last
+    index of the shortest log. A lagging replica is not an error, and neither are unacknowledged
+    entries at the end, which a leader will replace."""
     least = min(log.report.last_index for log in logs)
     lowest = max(log.report.snapshot_index for log in logs)
     for index in range(least, max(lowest, 1) - 1, -1):
@@ -302,8 +302,8 @@ def _tail(log: ReplicaLog, common: int) -> Finding:
 def compare_groups(
     logs: dict[str, list[ReplicaLog]], placed: Mapping[str, ReplayedState | None] | None = None
 ) -> list[Finding]:
-    """Findings: the orders are a prefix of the catalog's ledger, and the stock of each item is
-    conserved. A group that is not `placed` is replayed from the log that a new leader would
+    """Check that the orders are a prefix of the catalog's ledger, and that the stock of each item
+    is conserved. A group that is not `placed` is replayed from the log that a new leader would
     choose."""
     name = "orders are in the ledger"
     try:

@@ -60,8 +60,8 @@ def catalog_from_baseline(ledger: Ledger, *, sells_within_stock: bool) -> Catalo
     catalog.level, catalog.sells_within_stock = EVENTS_LEVEL, sells_within_stock
     for change in map(change_of, records(ledger, ledger.orders_at(end.number), end.number)):
         for state in change.items if isinstance(change, ItemBatch) else ():
-            # A baseline omits earlier sales back, so its stock can be negative. `catch_up` sets the
-            # real stock when it reaches this row.
+            # A baseline omits units that were sold back earlier, so its stock can be negative.
+            # `catch_up` sets the real stock when it reaches this row.
             catalog.inventory.create(replace(state, stock=max(state.stock, 0)))
     return catalog
 
@@ -73,9 +73,10 @@ def catch_up(
     applied: Callable[[tuple[LedgerRecord, ...]], None] = lambda _: None,
 ) -> dict[str, int]:
     """Apply the rows of `source` that follow the catalog's own, and raise its feature level to at
-    least `level`, unless the rows end before that level's count of earlier sales. Returns the units
-    by item that had to be restocked to cover the sales. `applied` gets each page of records.
-    If the rows end before a baseline or a count is complete, the catalog appends the rest.
+    least `level`, unless the rows end before the count of earlier sales that the level requires.
+    Returns the units by item that had to be restocked to cover the sales. `applied` gets each page
+    of records. If the rows end before a baseline or a count is complete, the catalog appends the
+    rest.
 
     Raises BrokenLedger, BrokenInventory or KeyError if the rows are not of this catalog.
     """
@@ -102,7 +103,7 @@ def catch_up(
 def _recount(catalog: CatalogState) -> None:
     capacity = Capacity(catalog.inventory, lambda: catalog.level)
     if items := capacity.recount(UsedUnits(catalog.ledger, catalog.holds)):
-        catalog.stamp += 1  # or a retry would take these rows for the rest of its batch
+        catalog.stamp += 1  # otherwise a retry would mistake these rows for part of its batch
         ItemWrites(catalog.inventory, catalog.ledger).record_changes(0, catalog.cluster_time, items)
 
 

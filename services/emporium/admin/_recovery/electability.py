@@ -1,9 +1,9 @@
-"""Whether the journals of a stopped group can elect a leader (PROTOCOL 1.5, 1.6 and 1.13).
+"""Decides whether the journals of a stopped group can elect a leader (PROTOCOL 1.5, 1.6 and 1.13).
 
 Counting the voters of the newest log is not enough. Suppose that replica 2 lost its disk, leader 0
-sent "replace 2" only to the new incarnation, and then lost its own disk. By the log of 2, replicas
-1 and 2 are a majority. However, 2 cannot know that the entry is committed, so it does not campaign,
-and 1 still expects the vote of the old incarnation.
+sent "replace 2" only to the new incarnation, and then lost its own disk. According to the log of
+replica 2, replicas 1 and 2 are a majority. However, 2 cannot know that the entry is committed, so
+it does not campaign, and 1 still expects the vote of the old incarnation.
 """
 
 from __future__ import annotations

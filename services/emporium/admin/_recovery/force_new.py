@@ -44,7 +44,8 @@ __all__ = ["ForceNewPlan", "explain", "force_new", "make_plan"]
 
 
 class _AlreadyReplaced(LocalError):
-    """A procedure may name both groups, although the catalog's run has replaced both."""
+    """The order group was already replaced along with the catalog. This is not a failure, because a
+    recovery procedure may run the command for both groups."""
 
     exit_code = 0
 
@@ -91,8 +92,8 @@ def make_plan(
 
 
 def force_new(plan: ForceNewPlan, progress: Progress = lambda _: None) -> list[str]:
-    """Place the new group's bootstrap state in the directory of every replica. Returns a sentence
-    for each. Raises LocalError."""
+    """Place the new group's bootstrap state in the directory of every replica. Returns a status
+    message for each. Raises LocalError."""
     check_stopped(plan.folder)
     saved = [each.save(progress) for each in plan.unmerged]
     progress("")
@@ -229,7 +230,7 @@ def _next(folder: StoreFolder, catalog: Remains, order: Remains) -> str:
 
 
 def _sells_within_stock(store: dict[str, Any]) -> bool:
-    """The one rule of a catalog's state that its ledger does not record."""
+    """Look up `sells_within_stock`, the only setting of a catalog's state that the ledger lacks."""
     try:
         edition = find_edition(str(store["edition"]), dialect=str(store.get("dialect") or COURSE))
     except EditionError as error:

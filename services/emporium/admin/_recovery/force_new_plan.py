@@ -1,4 +1,4 @@
-"""The outcome that `group force-new` has computed, for the report and for writing it."""
+"""Defines the plan of `group force-new`, which is first reported and then executed."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ class ForceNewPlan:
     role: str
     logs: tuple[ReplicaLog, ...]  # of all replicas, by id
     chosen: ReplicaLog
-    state: ReplayedState  # that of `chosen`, with the additions
-    other: ReplayedState | None  # of the other group; None when it has lost its majority
+    state: ReplayedState  # the state of `chosen`, with the additions
+    other: ReplayedState | None  # the other group's state; None if it has lost its majority
     additions: Additions = field(default_factory=Additions)
     other_is_empty: bool = False  # the other group has no journal left
     electable: bool = False  # the group has a majority, but its ledger lacks orders
@@ -29,7 +29,7 @@ class ForceNewPlan:
     with_orders: bool = False  # the order group is replaced along with the catalog
     unmerged: tuple[Unmerged, ...] = ()
     evidence: tuple[ReplicaLog, ...] = ()  # untrusted and quarantined journals, readable or not
-    outdated: tuple[str, ...] = ()  # replicas that have returned to a superseded group
+    outdated: tuple[str, ...] = ()  # replicas that were rolled back to a superseded group
 
     @property
     def missing(self) -> list[str]:

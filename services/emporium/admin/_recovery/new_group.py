@@ -55,10 +55,12 @@ class UnfinishedRun:
     with_orders: bool = False
 
     def finish(self) -> list[str]:
-        """Give the state to the other replicas. Returns a sentence for each. Raises LocalError."""
+        """Give the state to the other replicas. Returns a status message for each.
+        Raises LocalError."""
         check_stopped(self.folder)
         paths = _directories(self.folder, self.role, int(self.store[self.role]))
-        paths.sort(key=lambda path: path == self.source)  # it is rewritten only once copies exist
+        # Rewrite the source last, once copies exist.
+        paths.sort(key=lambda path: path == self.source)
         with _failing():
             lines = placed_lines(paths[-1], self.role)
             return _replace(
@@ -90,9 +92,9 @@ def place_group(
     with_orders: bool = False,
 ) -> list[str]:
     """Give the state to every replica. `source` names the replica whose bootstrap state it is based
-    on. Returns a sentence for each. Raises LocalError."""
+    on. Returns a status message for each replica. Raises LocalError."""
     paths = _directories(folder, backup.role, len(backup.voters))
-    paths.sort(key=lambda path: path.name == source)  # it is rewritten only once copies exist
+    paths.sort(key=lambda path: path.name == source)  # rewrite the source last, once copies exist
     with _failing():
         lines = backup_lines(backup, rows)
         return _replace(folder, backup.role, paths, lines, _digest(backup), with_orders=with_orders)

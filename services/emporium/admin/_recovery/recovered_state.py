@@ -47,7 +47,7 @@ class Additions:
     restocked: dict[str, int] = field(default_factory=dict)  # inferred units by item
     contradicting: tuple[str, ...] = ()  # replicas whose last entries are discarded
     dropped: tuple[str, ...] = ()  # replicas whose committed rows contradict the new ledger
-    last_row: int = 0  # that a catalog has recovered; it may have appended others
+    last_row: int = 0  # the catalog's last recovered row; recovery may append more
 
 
 @dataclass(frozen=True)
@@ -177,7 +177,7 @@ def _require_one_store(catalog: Remains, order: Remains) -> None:
 
 
 def _agreeing(catalog: Remains, reference: LedgerCopy | None) -> Survivor | None:
-    """The preferred journal among those that have the most rows of the reference."""
+    """The state that shares the most rows with `reference`. Ties go to the preferred journal."""
     if reference is None:
         return None
     ledger = reference.ledger

@@ -58,7 +58,7 @@ class LedgerCopy:
 
 @dataclass(frozen=True)
 class Remains:
-    """The disks of one group."""
+    """The surviving data on the disks of one group."""
 
     role: str
     logs: tuple[ReplicaLog, ...]  # of the configured replicas, by id
@@ -73,9 +73,9 @@ class Remains:
     outsiders: tuple[History, ...] = ()  # intact journals of other groups
     overruled: tuple[str, ...] = ()  # replicas with committed entries that the next leader lacks
     ambiguous: bool = False  # several groups have an equal claim to be the current one
-    unreadable: tuple[ReplicaLog, ...] = ()  # corrupt or inaccessible evidence
-    continued: tuple[LedgerCopy, ...] = ()  # the `transfers` with later rows of corrupt evidence
-    outdated: tuple[str, ...] = ()  # replicas that have returned to a superseded group
+    unreadable: tuple[ReplicaLog, ...] = ()  # `evidence` journals that cannot be read
+    continued: tuple[LedgerCopy, ...] = ()  # the `transfers` extended from a corrupt journal
+    outdated: tuple[str, ...] = ()  # replicas that were rolled back to a superseded group
 
     @cached_property
     def histories(self) -> list[History]:
@@ -137,7 +137,7 @@ def read_remains(folder: StoreFolder, role: str, replicas: int, progress: Progre
         # Another replica's snapshot may be beyond the entry that stops the newest log.
         newest = survivors[0].log.chains.items()
         survivors.sort(key=lambda e: -e.state.index * ((e.state.index, e.state.chain) in newest))
-        spreads = survivors[0].state.failure  # through log sync, to any new leader
+        spreads = survivors[0].state.failure  # log sync would pass the entry to any new leader
         working = [] if spreads else [log for log in working if log.name not in failed]
     transfers = [_transferred(log, state) for log, state in read if log.report.group in ("", group)]
     unreadable = {log.name: log for log in evidence if log.contents is None}

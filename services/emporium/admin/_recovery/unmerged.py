@@ -26,7 +26,8 @@ from emporium.storage.row_table import Progress
 
 @dataclass(frozen=True)
 class Unmerged:
-    """The orders that one history placed, confirmed or cancelled after it left the new ledger."""
+    """The orders that one history placed, confirmed or cancelled after it diverged from the new
+    ledger."""
 
     copy: LedgerCopy
     numbers: frozenset[int]
