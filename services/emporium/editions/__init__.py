@@ -1,8 +1,8 @@
-"""The editions: what the store sells, with the routes and the words that belong to it.
+"""The editions: kinds of store, each with its own items, routes and terminology.
 
-Each folder here is one edition; `contracts/edition.py` says what belongs to it. An edition can also
-be a folder anywhere on Python's path: with `PYTHONPATH=shops EMPORIUM_EDITION=garden` it is
-`shops/garden`.
+Each subpackage with an `openapi.yaml` is an edition; `contracts/edition.py` defines the interface.
+An edition can also be a package anywhere on Python's path:
+`PYTHONPATH=shops EMPORIUM_EDITION=garden` selects `shops/garden`.
 """
 
 from __future__ import annotations
@@ -28,19 +28,18 @@ _NAME: Final = re.compile(r"[a-z][a-z0-9_]{0,62}")
 
 
 class EditionError(ValueError):
-    """There is no such edition, design or dialect; the text lists those that there are."""
+    """The edition, course design or dialect is unknown. The message lists the available choices."""
 
 
 def designs() -> dict[str, str]:
-    """The course designs whose data there is, each with its edition: an edition may list its own in
-    `DESIGNS`."""
+    """Map each course design to the built-in edition that lists it in `DESIGNS`."""
     modules = {name: import_module(f"{__name__}.{name}") for name in OURS}
     return {design: name for name in OURS for design in getattr(modules[name], "DESIGNS", ())}
 
 
 def find_edition(name: str, design: str = "", dialect: str = COURSE) -> Edition:
-    """The edition of that name with the data of one of its designs (empty: with its own), whose
-    routes answer in `dialect`. Raises EditionError."""
+    """Load an edition with the data of a course design, or with its default data if `design` is
+    empty. Its routes respond in `dialect`. Raises EditionError."""
     module = f"{__name__}.{name}" if name in OURS else name
     if not _NAME.fullmatch(name) or not _is_edition(module):
         known = ", ".join(OURS)
@@ -62,7 +61,7 @@ def find_edition(name: str, design: str = "", dialect: str = COURSE) -> Edition:
 
 
 def _is_edition(module: str) -> bool:
-    """Whether the module is a folder with an `openapi.yaml`. No code of it runs for that."""
+    """Whether the module is a package with an `openapi.yaml`. The module is not imported."""
     spec = find_spec(module)
     folders = [] if spec is None else spec.submodule_search_locations or []
     return any((Path(folder) / OPENAPI).is_file() for folder in folders)

@@ -1,4 +1,4 @@
-"""The lines of the activity logs, as the bookstores 000 and 001 write them."""
+"""Formats activity log lines as the bookstores of the course designs 000 and 001 do."""
 
 from __future__ import annotations
 
@@ -28,7 +28,8 @@ AS_IT_IS = "na"
 
 
 def line_of(fact: object, word: str = "book") -> str:
-    """The line; empty for a fact that the designs don't log. `word` is what an item is called."""
+    """The log line for an event; empty if the designs do not log it. `word` is the noun for an
+    item."""
     match fact:
         case ItemUpdated():
             cost = AS_IT_IS if fact.price is None else cents_as_text(fact.price)

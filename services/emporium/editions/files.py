@@ -1,7 +1,7 @@
-"""The files that describe a store: its items (see `item_files`) and its processes.
+"""Reads the files that describe a store: its items (see `item_files`) and its processes.
 
-A config file has one `type,ip:port` line for each process. Blank lines are allowed, and spaces and
-tabs around a field. A `FileError` names the file, the line and the field that is wrong.
+A config file has one `type,ip:port` line for each process. Blank lines, and spaces and tabs around
+a field, are ignored. A `FileError` names the file, the line and the field that is wrong.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ def read_items(path: str | Path, topic: str = "items") -> tuple[InitialItem, ...
 
 
 def parse_items(text: str, name: str = "items", topic: str = "items") -> tuple[InitialItem, ...]:
-    """The items in `text`; errors call it `name`. Raises FileError."""
+    """Parse the items in `text`. `name` is the file name in error messages. Raises FileError."""
     return reader.parse(text, name, ReadOptions(topic)).items
 
 
@@ -99,7 +99,7 @@ def read_config(path: str | Path) -> tuple[ConfiguredProcess, ...]:
 
 
 def parse_config(text: str, name: str = "config") -> tuple[ConfiguredProcess, ...]:
-    """The processes in `text`; errors call it `name`. Raises FileError."""
+    """Parse the processes in `text`. `name` is the file name in errors. Raises FileError."""
     processes: list[ConfiguredProcess] = []
     for where, line in _lines(text, name):
         process = _process(line, where)

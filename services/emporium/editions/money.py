@@ -1,4 +1,4 @@
-"""Money: whole cents in the program, text in files and answers."""
+"""Converts between integer cents and the decimal strings in files and responses."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Starts a role with its edition: the one place that knows both."""
+"""Builds a role's application with the configured edition. Only this module connects the two."""
 
 from __future__ import annotations
 
@@ -37,8 +37,7 @@ class _ItemsOptions(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
 
 
 def build(settings: Settings) -> Flask:
-    """The running process of the settings' role behind its app. Raises SettingsError,
-    FatalError."""
+    """Start the configured role, and return its Flask app. Raises SettingsError, FatalError."""
     try:
         edition = find_edition(settings.edition, dialect=settings.dialect)
     except EditionError as error:
@@ -53,8 +52,9 @@ def build(settings: Settings) -> Flask:
 def _initial_items(
     settings: CatalogSettings, edition: Edition
 ) -> Callable[[], Sequence[InitialItem]]:
-    """Read the items into the edition. An error is raised only when the result is called: a replica
-    that has its catalog in the journal must start whatever has become of the file."""
+    """Return a function that supplies the initial items. A small file is read into the edition now.
+    Errors are deferred until the function is called, because a replica whose journal has the
+    catalog must start even if the file is missing or invalid."""
 
     def read() -> tuple[InitialItem, ...]:
         try:

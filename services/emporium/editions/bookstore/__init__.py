@@ -1,15 +1,15 @@
 """The bookstore: the edition of the course designs 000 and 001 (docs/teaching/presets.md).
 
-| file | what |
+| file | contents |
 |---|---|
-| `data/` | per design its books (`init_…`) and its processes (`config_…`) |
-| `openapi.yaml` | the frontend's routes, for programs |
-| `routes_ROLE.py` | the routes at each role; `routes_common.py`: what they share |
+| `data/` | each design's books (`init_…`) and processes (`config_…`) |
+| `openapi.yaml` | the OpenAPI description of the frontend's routes |
+| `routes_ROLE.py` | the routes at each role; `routes_common.py`: shared helpers |
 
-`init_000` and `config_000` are the first design's own files. The second shows no file of its own:
-`init_001` is made from the output of its search and lookup, with the stock of 1000 that they print
-(its tests 3 and 4 sell books of which it says that there are 3, as in the first design's file);
-`config_001` has one process per role, on the ports 8000 to 8002, as its text says.
+`init_000` and `config_000` are the original files of design 000. Design 001 publishes no files, so
+`init_001` is derived from its search and lookup output, which shows a stock of 1000. (Its tests 3
+and 4 instead assume a stock of 3, as in `init_000`.) `config_001` has one process per role, on the
+ports 8000 to 8002, as the design describes.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ DESIGNS: Final = ("000", "001")
 
 
 class Bookstore(Edition):
-    """The bookstore of one design; without one it has the books of 000."""
+    """The bookstore of a course design. By default, it has the books of design 000."""
 
     name = "bookstore"
 
@@ -37,7 +37,7 @@ class Bookstore(Edition):
         self.processes = read_config(_data(f"config_{design}")) if design else ()
 
     def routes(self, role: str, dependencies: Any) -> Any:
-        """See `Edition`. Only the role's own are imported: its image has no other code."""
+        """Import only this role's routes, because its image lacks the code of the other roles."""
         return import_module(f"{__name__}.routes_{role}").blueprint(dependencies)
 
     def activity_line(self, fact: object) -> str:

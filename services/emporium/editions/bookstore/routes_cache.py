@@ -1,12 +1,12 @@
 """The bookstore's routes at a cache.
 
-| route | who | what |
+| route | access | effect |
 |---|---|---|
-| `search?topic=`, `lookup?item_number=` | public | the copy, or null and the session |
-| `put_search_cache`, `put_lookup_cache` | operator | a fill under that session |
-| `invalidate_cache?item_number=` | operator | drop the copies that show the item |
+| `search?topic=`, `lookup?item_number=` | public | return the entry, or null and the session |
+| `put_search_cache`, `put_lookup_cache` | operator | store an entry under that session |
+| `invalidate_cache?item_number=` | operator | invalidate the entries with the item |
 
-A fill without the present session, or from an old commit index, isn't stored. Frontends fill the
+A fill without the current session, or from an old commit index, isn't stored. Frontends fill the
 cache over its internal port; these routes are for people and for programs of the course designs.
 """
 
@@ -43,7 +43,7 @@ MOST_BOOKS: Final = 1_000
 
 
 def blueprint(dependencies: CacheDependencies) -> Blueprint:
-    """The routes."""
+    """Build the cache's routes."""
     routes = Blueprint("bookstore", __name__)
     _add_reads(routes, dependencies.service)
     _add_writes(routes, dependencies.service, dependencies.limits)
@@ -116,13 +116,13 @@ def _topic(value: object) -> str:
 
 
 def _fill(given: Mapping[str, Any]) -> tuple[str, int]:
-    """What makes a fill valid. Raises BadRequest."""
+    """Parse the session and commit index that a cache fill needs. Raises BadRequest."""
     session = web.words("session", given.get("session"), LONGEST_SESSION)
     return session, web.json_number("commit_index", given.get("commit_index"), 1, LAST_INDEX)
 
 
 def _book(item: str, res: object, index: int) -> ItemView:
-    """A book in the form of `lookup`. Raises BadRequest."""
+    """Parse a book in the response format of `lookup`. Raises BadRequest."""
     names = {"item_number", "cost", "stock", "title", "type"}
     if not isinstance(res, dict) or set(res) != names:
         raise errors.BadRequest(
@@ -145,7 +145,7 @@ def _book(item: str, res: object, index: int) -> ItemView:
 
 
 def _books(topic: str, res: object, index: int) -> tuple[ItemView, ...]:
-    """Whole books of one topic. Raises BadRequest."""
+    """Parse a list of books of one topic, each with all its fields. Raises BadRequest."""
     if not isinstance(res, list) or len(res) > MOST_BOOKS:
         raise errors.BadRequest("res", f"res must be a list of at most {MOST_BOOKS} books")
     books = tuple(

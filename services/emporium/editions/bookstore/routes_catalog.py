@@ -1,7 +1,7 @@
 """The bookstore's routes at a catalog replica.
 
 `query_by_topic` and `query_by_item` are public and linearizable at every replica; `update` is for
-operators, and a backup forwards it to the primary; `shutdown` and `recover` are fault hooks.
+operators, and a follower forwards it to the leader; `shutdown` and `recover` are fault hooks.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ _STOCK: Final = re.compile(r"[+-]?[0-9]{1,7}")
 
 
 def blueprint(dependencies: ReplicaDependencies) -> Blueprint:
-    """The routes."""
+    """Build the catalog's routes."""
     routes = Blueprint("bookstore", __name__)
     replica, limits = dependencies.replica, dependencies.limits
     routes.register_blueprint(replica_routes.fault_hooks(replica, limits, RECOVER_MS))
@@ -111,7 +111,7 @@ def _update_fields() -> dict[str, object]:
 
 
 def _change(given: dict[str, object], limits: web.Limits) -> ChangeItem:
-    """The change that the fields say. Raises BadRequest."""
+    """Parse the fields of `update` into a command. Raises BadRequest."""
     item = item_number(given.get("item_number"))
     cost, stock = (str(given.get(name, AS_IT_IS)) for name in ("cost", "stock"))
     price = restock = None

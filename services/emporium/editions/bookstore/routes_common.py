@@ -1,4 +1,4 @@
-"""What the bookstore's routes at several roles share: how a book is shown and how `buy` is read."""
+"""Request parsing and response formats that the bookstore's roles share."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def item_number(value: object, field: str = "item_number") -> str:
 
 
 def purchase_of(number: object, query: Mapping[str, str], limits: web.Limits) -> Purchase:
-    """The purchase of one book, under the caller's request id or a new one. Raises BadRequest,
+    """The purchase of one book, under the caller's idempotency key or a new one. Raises BadRequest,
     TooMany."""
     item = item_number(number)
     request_id = request_ids.of_purchase(query, limits)
@@ -48,7 +48,7 @@ def purchase_of(number: object, query: Mapping[str, str], limits: web.Limits) ->
 
 
 def unknown(request_id: str) -> Response:
-    """The answer when it isn't known whether the book was bought."""
+    """The 503 response for a purchase whose outcome is unknown."""
     later = documents.retry_after()
     headers = {KEY_HEADER: request_id, "Retry-After": later, "Cache-Control": "no-store"}
     return web.answer({"result": UNKNOWN, "request_id": request_id}, 503, headers)

@@ -1,9 +1,9 @@
-"""The bookstore's own routes: search, lookup, buy (the course designs 000 and 001).
+"""The bookstore's frontend routes: search, lookup and buy (course designs 000 and 001).
 
-Answers have the form that those designs' client logs show: item_number and cost are texts, stock
-is a number; a purchase is "Success" or "Failed". What they don't show is answered as in `/v1`: a
-problem document for a malformed request and for a book that there isn't. A purchase whose outcome
-isn't known is a 503 with "Unknown" and the request id to ask with.
+Responses have the format shown in those designs' client logs: `item_number` and `cost` are strings,
+`stock` is a number, and a purchase returns "Success" or "Failed". Cases that the logs do not show
+follow `/v1`: a malformed request or an unknown book gets a problem document. A purchase with an
+unknown outcome gets a 503 with "Unknown" and its idempotency key.
 """
 
 from __future__ import annotations
@@ -25,14 +25,14 @@ FORM = "bookstore"
 
 
 def encoded(value: ItemFound | ItemList) -> bytes:
-    """The answer of `lookup`, or of `search`."""
+    """Encode the response body of `lookup` or `search`."""
     if isinstance(value, ItemFound):
         return documents.encode({"result": common.book(value.view)})
     return documents.encode({"result": common.titles(value.items)})
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
-    """The routes."""
+    """Build the frontend's routes."""
     routes = Blueprint(FORM, __name__)
 
     @routes.get("/search")
@@ -41,7 +41,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
     @routes.get("/search/<rest:topic>")
     def search_by_path(topic: str) -> Response:
-        # The designs write `distributed+systems` in the path too; there %2B is a plus sign.
+        # The designs use + for a space even in the path, so a literal plus sign is %2B.
         web.parameters()
         return search(web.path_after("/search/", "topic", topic))
 
@@ -102,7 +102,7 @@ def _add_buy(routes: Blueprint, dependencies: FrontendDependencies) -> None:
 
 
 def _wanted(name: str, *known: str) -> tuple[str, dict[str, str]]:
-    """The parameter that a route can't do without, and all of them. Raises BadRequest."""
+    """Return the required parameter `name`, and all query parameters. Raises BadRequest."""
     query = web.parameters(*known)
     if name not in query:
         raise errors.BadRequest(name, f"{name} is required")

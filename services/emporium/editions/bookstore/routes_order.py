@@ -1,4 +1,4 @@
-"""The bookstore's `buy` at an order replica: any replica takes it."""
+"""The bookstore's `buy` route, which every order replica accepts."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from emporium.ops import errors
 
 
 def blueprint(dependencies: ReplicaDependencies) -> Blueprint:
-    """The routes."""
+    """Build the order replica's routes."""
     routes = Blueprint("buy", __name__)
 
     @routes.get("/buy")

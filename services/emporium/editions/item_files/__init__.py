@@ -1,5 +1,4 @@
-"""The reader of item files, for every edition and every way to start a store
-(docs/reference/item-files.md).
+"""Reads item files for all editions and deployments (docs/reference/item-files.md).
 
 Each format turns its rows into drafts, whose values are still text. `reader` validates all drafts
 by the same rules.

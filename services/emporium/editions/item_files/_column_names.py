@@ -1,4 +1,4 @@
-"""What the words of a column's name say about its amounts."""
+"""Classifies a column's amounts (price, cost, discount and so on) by the words in its name."""
 
 from __future__ import annotations
 
@@ -108,7 +108,7 @@ def is_reduction(name: str) -> bool:
 
 def is_plain_sale(name: str, price_name: str) -> bool:
     """Whether the name of a sale price adds only a word such as "sale" to that of the price. "Last
-    sale price" is another kind of price, and a "Reduced price" can be a concession."""
+    sale price" is another kind of price, and a "Reduced price" can apply only to some customers."""
     words = set(words_of(re.sub(CURRENCY, "", name)).split())
     added = words - {*words_of(price_name).split(), *_NEUTRAL}
     return len(added) <= 1 and "reduced" not in added

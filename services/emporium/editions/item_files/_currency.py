@@ -1,4 +1,4 @@
-"""The warning for a file whose currency has other decimal places than the store's."""
+"""Warns if a file's currency has a different number of decimal places than the store."""
 
 from __future__ import annotations
 

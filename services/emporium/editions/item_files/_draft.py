@@ -1,4 +1,4 @@
-"""The cells of an item, as the readers of each format find them."""
+"""Defines `Draft`, the unvalidated cells of an item, which every format's reader produces."""
 
 from __future__ import annotations
 
@@ -45,5 +45,6 @@ class Draft(NamedTuple):
     other_names: tuple[str, ...] = ()
     adjustments: tuple[tuple[str, FileCell], ...] = ()  # of the price, see `_prices.charged`
     sold_out: bool = False
-    attributes: tuple[tuple[Attribute, FileCell], ...] = ()  # the later ones that have a column
+    # The `LATER_ITEM_ATTRIBUTES` that have a column.
+    attributes: tuple[tuple[Attribute, FileCell], ...] = ()
     currency: str = ""  # from a column of its own

@@ -29,7 +29,8 @@ def read_export_columns(sheet: Sheet) -> bool:
 
 
 def _keep_the_id_column(sheet: Sheet) -> None:
-    """Deleting a column must not turn ids into titles, or titles into ids."""
+    """Ensure that the export still has an id column. Deleting a column must not turn ids into
+    titles, or titles into ids."""
     columns = sheet.report.columns
     if columns.get("title") == "name" and "title" not in sheet.options.columns:
         columns.setdefault("id", columns.pop("title"))

@@ -1,4 +1,4 @@
-"""Tells the columns of an item's attributes from other shops' columns with the same names."""
+"""Detects other shops' columns that are named like an item attribute but mean something else."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def foreign_columns(
         valid = sum(is_valid(each, text) for text in texts)
         is_clear = 0 < valid == len(texts) and [*similar.values()].count(each) == 1
         if each.name in WINDOW and (reduced := _rows_with_amounts(reductions, values)):
-            # The times can be those of the reductions, unless another row has a time too.
+            # The times may be the discount periods, unless a row without a discount has one too.
             timed = {row for row, text in enumerate(values(at)) if text}
             is_ours = bool(timed - reduced) and valid > 0 and name == each.name
         elif may_mean_discounted(name):

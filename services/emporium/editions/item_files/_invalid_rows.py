@@ -1,4 +1,4 @@
-"""The report of a file's invalid rows, whose length does not grow with their number."""
+"""Formats a report of bounded length about a file's invalid rows."""
 
 from __future__ import annotations
 

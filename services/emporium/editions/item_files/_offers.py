@@ -1,4 +1,4 @@
-"""The rules that every kind of table shares: whether a row is sold, and at what price."""
+"""Decides, for every table format, whether a row is for sale and at what price."""
 
 from __future__ import annotations
 
@@ -32,7 +32,8 @@ class Offers:
         self._sheet = sheet
         # An export states both the stock and the capacity of a room.
         self._has_both = is_ours(sheet.header) and "stock" in sheet.report.columns
-        self._shifted = set(sheet.report.invalid)  # no other rows are invalid yet
+        # So far, only rows with shifted columns are invalid.
+        self._shifted = set(sheet.report.invalid)
         self._prices = Prices(sheet, zero_is_free=zero_is_free)
         published = (sheet.keys.get(key) for key in ("published", "publishedononlinestore"))
         self._published = [at for at in published if is_shop and at in sheet.unused()]
@@ -124,7 +125,7 @@ class Offers:
         """The draft with its parent's attributes, where it has none of its own."""
 
         def filled(field: str, cell: FileCell) -> FileCell:
-            if field == "capacity":  # each variant would sell all of it
+            if field == "capacity":  # not inherited, or each variant would sell the whole capacity
                 return cell
             return cell.holding(cell.text or self._sheet.field(parent, field).text)
 

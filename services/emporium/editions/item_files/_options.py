@@ -9,20 +9,22 @@ from typing import Literal
 
 @dataclass(frozen=True, slots=True)
 class ReadOptions:
-    """What the user says about a file."""
+    """The user's options for reading a file."""
 
-    topic: str = "items"  # of items that have none
+    topic: str = "items"  # the default topic
     columns: Mapping[str, str] = field(default_factory=dict)  # field -> column name
     stock: int | None = None  # replaces the stock of every item
-    decimal_mark: str = ""  # "." or ","; empty: as the file's other numbers show
+    decimal_mark: str = ""  # "." or ","; empty: inferred from the file's other numbers
     encoding: str = ""  # empty: detected
-    is_import: bool = False  # into a running store, whose items need no price column
+    is_import: bool = False  # an import into a running store, which needs no price column
     skip_invalid: bool = False  # load the valid rows of a file that has invalid ones
-    apply_discounts: bool = False  # also those with dates, and beside a chosen price column
+    # Apply discounts even if they have dates, or the user chose the price column.
+    apply_discounts: bool = False
     ignored_columns: tuple[str, ...] = ()
     price_decimals: int = 2  # of the store
     strict: bool = False  # an unused column or sheet is an error
     sheet: str = ""  # of a workbook; empty: the first with a header
     round_prices: bool = False  # to the store's decimal places
-    capacities: bool = False  # the store has them; otherwise, a column `Capacity` is the stock
+    # Whether the store supports capacities; otherwise, a `Capacity` column is read as the stock.
+    capacities: bool = False
     stock_use: Literal["", "set", "add"] = ""  # what an import does with existing items' stock

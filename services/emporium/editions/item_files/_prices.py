@@ -1,4 +1,4 @@
-"""Sale prices, discounts and surcharges: from the price column to what a customer pays."""
+"""Applies sale prices, discounts and surcharges to compute the price that a customer pays."""
 
 from __future__ import annotations
 
@@ -44,7 +44,8 @@ class Prices:
     def __init__(self, sheet: Sheet, *, zero_is_free: bool) -> None:
         self._sheet, self._zero_is_free = sheet, zero_is_free
         self._sales: list[int] = []
-        self._discounts: dict[int, str] = {}  # "percent", "amount", or empty: as each row says
+        # The unit by column: "percent", "amount", or empty if each row states its own.
+        self._discounts: dict[int, str] = {}
         self._dates: list[int] = []
         self._flags: list[int] = []
         self._modes: list[int] = []
@@ -81,7 +82,7 @@ class Prices:
             ]
             self._surcharges = self._named(_SURCHARGE)
             self._modes = self._named(_MODE)
-            # Beside a list price, a discount usually explains the selling price.
+            # If there is also a list price, the selling price usually includes the discount.
             is_net = "reference" in priced.values() or _FINAL.search(words_of(sheet.header[price]))
             if not is_net or sheet.options.apply_discounts:
                 for at in self._named(_DISCOUNT):
@@ -106,7 +107,8 @@ class Prices:
         return any(map(is_nonzero, self._sheet.distinct(index)))
 
     def _add_discount(self, index: int) -> None:
-        """A discount without a unit stays unused. So does 0.25, which could mean 25%."""
+        """Use a discount column if its unit is clear. A column without a unit stays unused, and so
+        does a percentage column with values such as 0.25, which could mean 25%."""
         name, texts = self._sheet.header[index], self._sheet.distinct(index)
         plain = [text for text in texts if is_nonzero(text) and not _unit_of(text)]
         unit = _unit_of(name)
@@ -165,7 +167,7 @@ class Prices:
         return found[0] if found else None
 
     def _is_price(self, text: str) -> bool:
-        """Most shops write 0 where there is no sale price."""
+        """Whether the text is a sale price. Most shops write 0 if there is none."""
         if text.lower() in {"", "-", "n/a", "none", "null", "no", "false"}:
             return False
         return self._zero_is_free or is_nonzero(text) or not readings(text)

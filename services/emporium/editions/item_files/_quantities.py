@@ -1,4 +1,4 @@
-"""The stock or capacity of a row."""
+"""Parses the stock or capacity of a row."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def repeated_lines(file: ItemFile) -> set[int]:
 
 
 def capacity_of(cell: FileCell, mark: str) -> int:
-    """The capacity. Raises CellError."""
+    """Parse a capacity, which must be an absolute number. Raises CellError."""
     if cell.text.lstrip().startswith("+"):
         raise CellError(cell, f"{cell.text[:40]!r} is a change; enter the whole capacity")
     return amounts.stock_of(cell, mark)

@@ -1,4 +1,4 @@
-"""The columns that say whether a product is for sale, or sold out."""
+"""Finds and interprets the columns that say whether a product is for sale or sold out."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ class Status:
         self._sheet = sheet
         self._meanings: dict[int, dict[str, str]] = {}
         names = {at: re.sub(r" ?[(\[].*", "", sheet.header[at]) for at in sheet.unused()}
-        counts = Counter(names.values())  # several of one name are per location
+        counts = Counter(names.values())  # repeated names belong to different locations
         for index, name in names.items():
             texts, bare = sheet.distinct(index), _FILLER.sub("", words_of(name))
             kind = next((kind for kind, named in _KINDS.items() if named.fullmatch(bare)), "")
@@ -107,7 +107,8 @@ class Status:
 
 
 def _holds_counts(name: str, meanings: dict[str, str]) -> bool:
-    """Such as the units available or sold, or the date on which a book was published."""
+    """Whether a column with a status-like name holds numbers instead, such as the units available
+    or sold, or the date on which a book was published."""
     numbers = {text for text in meanings if _DIGIT.search(text)}
     if not numbers or any(meanings[text] != UNKNOWN for text in meanings.keys() - numbers):
         return False
@@ -117,7 +118,8 @@ def _holds_counts(name: str, meanings: dict[str, str]) -> bool:
 
 
 def _holds_statuses(texts: list[str]) -> bool:
-    """Pairs such as online and offline, or public and private, can also describe what is sold."""
+    """Whether the values alone identify a status column. Pairs such as online and offline, or
+    public and private, are not enough, because they can also describe the product."""
     if not all(word_of(text) in _WORDS for text in texts):
         return False
     words = set(map(word_of, texts))

@@ -1,4 +1,4 @@
-"""Which column of a table holds a stock, a count, a delivery or a capacity."""
+"""Finds the column that holds a stock, a stocktaking count, a delivery or a capacity."""
 
 from __future__ import annotations
 
@@ -59,8 +59,9 @@ class StockColumns:
         return found
 
     def may_be_valuation(self, found: dict[str, int]) -> bool:
-        """Whether a table with these fields may be a count that states what its units are worth.
-        In the bookstore's tables, which have a title and a topic, the cost is the price."""
+        """Whether a table with these fields may be a stock valuation, whose prices are not what
+        customers pay. In the bookstore's tables, which have a title and a topic, the cost is the
+        price."""
         keys = [*map(key_of, self._header)]
         if not {"price", "stock"} <= found.keys() or {"title", "topic"} <= {*keys}:
             return False
@@ -73,7 +74,7 @@ class StockColumns:
         if is_set and (role == "unit" or keys[found["price"]] == "price"):
             totals = {*self._quantities(_VALUE)}
             costs = {*self._named(lambda name: price_role(name) == "cost")} - totals
-            return bool(totals) and not costs  # beside a cost, the price is what customers pay
+            return bool(totals) and not costs  # with a separate cost, the price is a selling price
         return is_set and role == "cost"
 
     def _positions(self, synonyms: Synonyms, hidden: Sequence[int] = ()) -> dict[str, int]:
@@ -82,7 +83,7 @@ class StockColumns:
         try:
             return positions(header, self._chosen, synonyms, self._values, needs_price=needs_price)
         except ValueError:
-            # A count needs no choice between its cost and its other amounts.
+            # A count or delivery needs no price, so retry without the cost columns.
             costs = self._named(lambda name: price_role(name) == "cost")
             if not self._options.stock_use or {*costs} <= {*hidden}:
                 raise
@@ -113,7 +114,8 @@ class StockColumns:
         return f"{field} is ambiguous: it could be {names}; choose one with --column stock=NAME"
 
     def _choose_count(self, synonyms: Synonyms) -> None:
-        """An invalid or negative count does not rule out a location's column."""
+        """Choose the column for `--set-stock` if none has a standard stock name. An invalid or
+        negative count does not rule out a location's column."""
         keys = " ".join(synonyms["stock"]).split()
         if self._options.stock is None and not self._named(lambda name: key_of(name) in keys):
             self._choose(self._quantities(LOCAL_STOCK, _COUNTED))
@@ -146,7 +148,8 @@ class StockColumns:
         return {field: at for field, at in found.items() if field in {"id", "title", "stock"}}
 
     def _may_be_delivered(self, column: int) -> bool:
-        """No list of names is complete, so any numbers qualify unless their name rules them out."""
+        """Whether a column may hold the delivered quantity. No list of names is complete, so any
+        numbers qualify unless their name rules them out."""
         words = words_of(self._header[column])
         if _VALUE.fullmatch(words) or _LABEL.fullmatch(words):
             return False
@@ -170,8 +173,11 @@ class StockColumns:
         return found | {"capacity": named[0]} if is_read else found
 
     def _lists_rooms(self, stock: int, capacity: int) -> bool:
-        """A product's capacity, such as 64 or 500 ml, is in addition to its stock. Shops' exports
-        have no rooms, but leave a stock empty if it is not tracked."""
+        """Whether the capacity column counts the seats of rooms, and so replaces the stock.
+
+        A product's capacity, such as 64 or 500 ml, comes in addition to its stock. Shop exports
+        never list rooms, although they leave an untracked stock empty.
+        """
         stocks, sizes = self._values(stock), self._values(capacity)
         filled = [at for at, size in enumerate(sizes) if size.lower() not in NO_NUMBER]
         if filled and _is_total(stocks, filled[-1]) and _is_total(sizes, filled[-1]):

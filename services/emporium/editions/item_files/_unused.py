@@ -1,4 +1,4 @@
-"""The one message that names the columns and sheets that the reader did not use."""
+"""Builds the message that names the columns and sheets that the reader did not use."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ _HARMLESS: Final = {
 
 
 class Unused:
-    """What remains of a file. `others` are the sheets with values besides `sheet`."""
+    """Collects the unused parts of a file. `others` are the non-empty sheets besides `sheet`."""
 
     def __init__(self, sheet: str = "", others: Sequence[str] = ()) -> None:
         self._parts: list[str] = []
@@ -66,7 +66,7 @@ class Unused:
             self._parts.insert(0, f"{_listed('column', names)}{lack}; {advice}")
 
     def message(self) -> str:
-        """Empty if everything was used."""
+        """The message for the user; empty if everything was used."""
         return in_a_line(f"not used: {'. Also '.join(self._parts)}") if self._parts else ""
 
 

@@ -1,4 +1,4 @@
-"""The products and variants among the rows of a plain table.
+"""Groups the rows of a plain table into products and variants.
 
 Rows belong to one product if they share a handle or an id, if one names the other as its parent,
 or if a row has options but no title. The product's first row is either a parent, which only
@@ -171,7 +171,7 @@ class Variants:
         return [self._sheet.cell(row, index).text for index in self._attributes]
 
     def differences(self, rows: list[SheetRow]) -> list[list[str]]:
-        """Each row's values in those of these columns in which the rows differ."""
+        """Each row's values in the attribute columns, such as `Size`, in which the rows differ."""
         cell = self._sheet.cell
         differ = [at for at in self._attributes if len({cell(row, at).text for row in rows}) > 1]
         self._sheet.used.update(differ)

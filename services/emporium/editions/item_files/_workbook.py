@@ -20,7 +20,7 @@ from emporium.ops._child import run_script
 
 _ZIP: Final = b"PK\x03\x04"
 _OLE: Final = b"\xd0\xcf\x11\xe0"
-_DIGITS: Final = 15  # that a spreadsheet keeps of a number
+_DIGITS: Final = 15  # significant digits that a spreadsheet keeps
 _MAX_SHOWN: Final = 5
 _MAX_HEADER_ROW: Final = 60  # among the rows with values; the reader gives up earlier
 _BREAKS: Final = re.compile(r"[\t\r\n][ \t\r\n]*")
@@ -37,12 +37,12 @@ class Table(NamedTuple):
     warning: str
     others: dict[str, bool]  # whether each other sheet with values is visible
     sheet: str = ""
-    has_header: bool = False  # or needs none, as init lines do
+    has_header: bool = False  # also True for init lines, which need no header
 
 
 def read_table(path: str | Path, options: ReadOptions) -> Table:
-    """A workbook gives the chosen sheet, or its first visible sheet that has values. Raises
-    FileError."""
+    """Read a text file or one sheet of a workbook: the chosen sheet, or else the first visible
+    sheet with values. Raises FileError."""
     try:
         output = _sheet_of(Path(path), options.sheet)
     except OSError as error:
@@ -61,7 +61,7 @@ def read_table(path: str | Path, options: ReadOptions) -> Table:
 
 
 def _sheet_of(path: Path, sheet: str) -> bytes:
-    """The script's output; empty if the file is not a workbook."""
+    """The output of `_workbook_script`; empty if the file is not a workbook."""
     if not path.is_file():  # a pipe can be read only once
         return b""
     with path.open("rb", buffering=0) as file:
@@ -153,7 +153,7 @@ class _Lines:
             return str(value).upper()
         if isinstance(value, int | float):
             text = _number(value)
-            # 1.2990 cannot mean 1299. An id or a title must not get the zero.
+            # Pad 1.299 to 1.2990, so that it cannot be read as 1299. Ids and titles are not padded.
             is_amount = fields and not fields & {"id", "title", "topic"}
             return f"{text}0" if is_amount and _LIKE_THOUSANDS.fullmatch(text) else text
         text = _BREAKS.sub(" ", str(value))
@@ -166,7 +166,8 @@ class _Lines:
 
 
 def _number(value: float) -> str:
-    """Without binary noise. A number that has lost digits keeps its exponent, which no id has."""
+    """Format a number without floating-point noise. A number that has lost digits keeps its
+    exponent, so that it is rejected as an id."""
     text = f"{value:.{_DIGITS}G}"
     return f"{Decimal(text):f}" if "E-" in text else text
 

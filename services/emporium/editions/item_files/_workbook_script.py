@@ -1,4 +1,4 @@
-"""A script that prints one sheet of the workbook on its standard input as JSON lines.
+"""A script that reads a workbook from standard input, and prints one sheet as JSON lines.
 
 It runs in its own process with a memory limit, because the size of a workbook says little about
 the memory it needs. The library allocates the whole rectangle around a sheet's cells (842 MB for a
@@ -25,7 +25,7 @@ from typing import Any, BinaryIO, Final
 
 MAX_FILE_BYTES: Final = 50_000_000
 MAX_UNPACKED_BYTES: Final = 250_000_000
-MAX_ROWS: Final = 500_000  # with values, in any table; an export has more rows than items
+MAX_ROWS: Final = 500_000  # non-empty rows in any table; an export has more rows than items
 MAX_CELLS: Final = 5_000_000
 MAX_TEXT_BYTES: Final = 50_000_000
 MAX_MEMORY_BYTES: Final = 1_000_000_000
@@ -66,7 +66,7 @@ _XLSX_FORMULA: Final = rb"[^>]*><(?:\w+:)?f\b"
 
 
 class Rejected(Exception):
-    """The cause, for the user."""
+    """The workbook cannot be read. The message is shown to the user."""
 
     def __init__(self, cause: str, status: int = REJECTED) -> None:
         super().__init__(cause)
@@ -174,7 +174,7 @@ def _attribute(tag: bytes, name: bytes) -> str:
 
 
 def _ods_merged(xml: bytes, sheet: int) -> Iterator[Merged]:
-    """The library reports merged cells only for .xlsx."""
+    """Find the merged cells of an .ods sheet. The library reports them only for .xlsx."""
     table, row, next_row, column = -1, 0, 0, 0
     for found in _ODS_TAG.finditer(xml if re.search(rb'rows-spanned="(?!1")', xml) else b""):
         kind, tag = found.groups()
@@ -191,7 +191,7 @@ def _ods_merged(xml: bytes, sheet: int) -> Iterator[Merged]:
 
 
 def _xlsx_empty_sheets(parts: zipfile.ZipFile) -> Iterator[str]:
-    """Loading a sheet only to see whether it is empty could exceed the memory limit."""
+    """Find the empty sheets in the XML, because loading them could exceed the memory limit."""
     with suppress(KeyError):  # an unusual layout, whose sheets then count as filled
         links = parts.read("xl/_rels/workbook.xml.rels").split(b"<")
         targets = {_attribute(tag, b"Id"): _attribute(tag, b"Target") for tag in links}
@@ -265,7 +265,8 @@ def _formats(styles: bytes) -> dict[bytes, bytes]:
 
 
 def _xlsx_shown(xml: bytes, formats: dict[bytes, bytes], *, is_stale: bool) -> bytes:
-    """Programs that cannot calculate save a formula without a result, or with 0 and `is_stale`."""
+    """Replace formatted numbers, errors and uncalculated formulas with text. Programs that cannot
+    calculate save a formula either without a result, or with 0 in a workbook that `is_stale`."""
 
     def shown(cell: re.Match[bytes]) -> bytes:
         value, style = cell["value"], re.match(rb'[^>]* s="(\d+)"', cell[0])

@@ -1,4 +1,4 @@
-"""Prices and quantities as spreadsheets format them.
+"""Parses prices and quantities as spreadsheets format them.
 
 A number has up to two readings, one for each decimal mark. `1,299.00` and `9,50` have one.
 `1,299` has two, and is accepted only if the file's other numbers or the user choose the mark.

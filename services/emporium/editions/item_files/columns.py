@@ -1,4 +1,4 @@
-"""Which column of a table holds which field of an item."""
+"""Maps the columns of a table to the fields of an item."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ Synonyms = Mapping[str, Sequence[str]]
 matches in one rank are ambiguous."""
 
 _OTHER_NAMES: Final = {"limit_per_customer": "maxpercustomer maximumpercustomer"}
-_SHORT_LABELS: Final = {"limit_per_customer": "limit"}  # in the tables of commands
+_SHORT_LABELS: Final = {"limit_per_customer": "limit"}  # as in the CLI's output
 SALE_RULES: Final[Synonyms] = {
     each.name: (
         f"{each.name.replace('_', '')} {_OTHER_NAMES.get(each.name, '')}",
@@ -146,7 +146,7 @@ def positions(
         if field not in found and not is_general and (matches := _matches(rest, ranks)):
             found[field] = _one(header, field, _rivals(field, matches, values))
     if "id" not in found and "title" in found:
-        # Beside a title, `name` or `item` is the id. `emporium export` writes such files.
+        # If there is a title column, `name` or `item` is the id, as in `emporium export`.
         rest[found["title"]] = ""
         if matches := _matches(rest, ("name", "item")):
             found["id"] = _one(header, "id", matches)
@@ -177,7 +177,7 @@ def _holds_quantities(texts: tuple[str, ...]) -> bool:
 
 
 def _price_candidates(names: Sequence[str], values: Callable[[int], tuple[str, ...]]) -> list[int]:
-    """The columns that could hold the selling price. There is one only if the choice is clear."""
+    """The columns that could hold the selling price. More than one means that it is ambiguous."""
     roles = {at: price_role(name) for at, name in enumerate(names) if name}
     named = [at for at in roles if key_of(names[at]) in _PRICE_KEYS]
 
@@ -204,7 +204,7 @@ def _price_candidates(names: Sequence[str], values: Callable[[int], tuple[str, .
         return distinct(sales)
     if listed:
         return distinct(filled("reference"))
-    # A column that is named as the price makes each of its rows an error if it has no amounts.
+    # Use a price column even if it has no amounts, so that its rows are reported as invalid.
     if empty := [at for at in named if roles[at] in {"selling", "unit"} and at not in units]:
         return empty[:1]
     doubtful = units or [at for at in named if roles[at] == "cost"]
@@ -228,7 +228,8 @@ def _is_measure(name: str, texts: tuple[str, ...]) -> bool:
 
 
 def may_mean_discounted(name: str) -> bool:
-    """Shops use "On sale" for a reduced price, so only the spelling `on_sale` is unambiguous."""
+    """Whether a column named like `on_sale` may mark discounts instead. Shops use "On sale" for a
+    reduced price, so only the spelling `on_sale` is unambiguous."""
     return key_of(name) == "onsale" and name.casefold() != "on_sale"
 
 
@@ -248,7 +249,7 @@ def _matches(header: Sequence[str], ranks: Sequence[str]) -> list[int]:
 
 
 def _rivals(field: str, matches: list[int], values: Callable[[int], tuple[str, ...]]) -> list[int]:
-    """The matches without copies and without columns that have no usable value."""
+    """The matching columns, without duplicates and columns that have no usable value."""
     if len(matches) == 1:
         return matches
     usable = readings if field in {"price", "stock"} else bool

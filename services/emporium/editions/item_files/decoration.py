@@ -1,4 +1,4 @@
-"""The notes and totals that people add to a table in a spreadsheet."""
+"""Skips the notes and totals that people add to a table in a spreadsheet."""
 
 from __future__ import annotations
 
@@ -77,7 +77,8 @@ class _Sums:
 
 
 def _is_totals_row(sheet: Sheet, row: SheetRow, above: Sequence[_Sums], *, is_last: bool) -> bool:
-    """A product can be called "Total" or "Total Recall", so a row that has a price must add up."""
+    """Whether the row is a totals row. A product can be called "Total" or "Total Recall", so a row
+    that has a price must add up."""
     cells = [sheet.field(row, field) for field in ("id", "title", "topic")]
     names = [cell.text for cell in (*cells, sheet.column(row, "handle", "urlhandle")) if cell.text]
     texts = names or [text for text in row.cells if text and not readings(text)]

@@ -47,10 +47,10 @@ class ItemFile:
     skipped: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
     warnings: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
     sources: list[ItemSource] = field(default_factory=list)  # one for each item of an import
-    inactive: dict[str, int] = field(default_factory=dict)  # id -> line, of drafts and the like
+    inactive: dict[str, int] = field(default_factory=dict)  # id -> line, of rows not for sale
     invalid: dict[int, CellError] = field(default_factory=dict)  # by line
     exported: dict[int, ExportCells] = field(default_factory=dict)  # by line
-    may_be_valuation: bool = False  # the prices may be the values of a count, such as costs
+    may_be_valuation: bool = False  # the prices may be stock valuations, such as costs
     unread_capacity: str = ""  # the name of a column `Capacity` whose values were not used
 
     def summary(self) -> list[str]:

@@ -1,4 +1,4 @@
-"""Item ids from the names and SKUs of a table."""
+"""Derives item ids from the names and SKUs in a table."""
 
 from __future__ import annotations
 

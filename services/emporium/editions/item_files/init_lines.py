@@ -1,4 +1,4 @@
-"""The bookstore's format: `init,number,stock,cost,topic,title`.
+"""Reads and writes the bookstore's format: `init,number,stock,cost,topic,title`.
 
 It is CSV with two exceptions, which is why a pattern finds the field boundaries: an unquoted title
 takes the rest of the line, commas and quotation marks included, and a line can be ambiguous or not
@@ -93,7 +93,8 @@ def _value(field: str, separator: str) -> str:
 
 
 def _check_commas(draft: Draft, raw: list[str], report: ItemFile) -> None:
-    """An unquoted comma in a number shifts the remaining fields, which makes the topic a number."""
+    """Detect a number that a comma has split. An unquoted comma in a number shifts the remaining
+    fields, which makes the topic a number."""
     _, stock, cost, topic, title = raw
     if could_be_one_number(cost, topic, 2):
         cell, joined = draft.price, f"{cost},{topic}"

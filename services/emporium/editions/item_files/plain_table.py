@@ -1,4 +1,4 @@
-"""A table with one item in each row, as kept in a spreadsheet."""
+"""Reads a plain table with one item per row, as kept in a spreadsheet."""
 
 from __future__ import annotations
 
@@ -27,7 +27,8 @@ class _Table:
     def __init__(self, sheet: Sheet) -> None:
         is_export = read_export_columns(sheet)
         self._sheet, self._offers = sheet, Offers(sheet)
-        self._is_ours = is_export or {"title", "topic"} <= {*sheet.header}  # it has no HTML
+        # The store's own tables have no HTML entities.
+        self._is_ours = is_export or {"title", "topic"} <= {*sheet.header}
         rows = list(item_rows(sheet))
         self._variants = Variants(sheet, rows)
         self._rows = []

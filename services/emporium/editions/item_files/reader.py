@@ -1,5 +1,8 @@
-"""Detects the format of an item file and validates its items. An error loads nothing, and
-lists every invalid row."""
+"""Detects the format of an item file and validates its items.
+
+Unless `skip_invalid` is set, an invalid row fails the whole file, and the error lists the invalid
+rows.
+"""
 
 from __future__ import annotations
 
@@ -59,7 +62,7 @@ MAX_TITLE_ROWS: Final = 50
 NO_STOCK: Final = (
     "missing stock is read as 0; see --column stock=NAME, or --stock N if no row has a stock"
 )
-_MAX_SHEETS: Final = 10  # that are searched for a header; each takes a process
+_MAX_SHEETS: Final = 10  # the most sheets to search for a header; each needs a subprocess
 _EMPTY_ROW: Final = f'{SEPARATORS}" \r'
 
 
@@ -77,7 +80,7 @@ def read(path: str | Path, options: ReadOptions) -> ItemFile:
 
 
 def parse(text: str, name: str, options: ReadOptions) -> ItemFile:
-    """Read the text of an item file, which errors call `name`. Raises FileError."""
+    """Parse an item file's text. `name` is the file name in errors. Raises FileError."""
     return _read(_workbook.Table(text, "", {}), name, options)
 
 
@@ -103,7 +106,8 @@ def _parse(text: str, name: str, options: ReadOptions, unused: Unused) -> ItemFi
         drafts = list(islice(_drafts(lines, options, report, unused), limit + 1))
         items = dict(_validated(drafts, limit, options, report))
         report.items = _consistent(items, options, report)
-        if "uses" in report.columns and not options.is_import:  # an import also knows the store
+        # An import checks this later, together with the store's items.
+        if "uses" in report.columns and not options.is_import:
             _check_windows(report)
     except CellError as error:
         raise FileError(f"{name}:{error}") from None
@@ -207,7 +211,8 @@ def _validated(
         try:
             _check_id(draft.item, {} if is_delivery else first_lines)
             quantity, attributes = stocks.of(draft), _attributes(draft, mark)
-            is_compared = options.is_import and draft.stock.text  # with an export's record
+            # An import needs the row's own stock, to compare it with the export's record.
+            is_compared = options.is_import and draft.stock.text
             if attributes and attributes.capacity is not None and not is_compared:
                 quantity = attributes.capacity
             item = InitialItem(
@@ -241,7 +246,8 @@ def _consistent(
     items: dict[int, InitialItem], options: ReadOptions, report: ItemFile
 ) -> tuple[InitialItem, ...]:
     """The items, given by line, without those that break a rule between attributes or items."""
-    absent = NO_ITEM_ATTRIBUTES if options.is_import else None  # the store may have it
+    # In an import, an item that the file lacks may exist in the store.
+    absent = NO_ITEM_ATTRIBUTES if options.is_import else None
 
     def stored(name: str) -> ItemAttributes | None:
         return known.get(name, absent)

@@ -1,4 +1,4 @@
-"""The optional columns `on_sale` and `limit_per_customer`."""
+"""Parses the optional columns `on_sale` and `limit_per_customer`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The header and rows of a CSV file."""
+"""Parses a CSV file into a header and rows."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ from emporium.editions.text_files import BLANKS
 from emporium.ledger.tables import from_spreadsheet
 
 SEPARATORS: Final = ",;\t|"
-MAX_CELL_CHARACTERS: Final = 1 << 26  # descriptions embed images, which pass csv's own limit
+MAX_CELL_CHARACTERS: Final = 1 << 26  # descriptions with images exceed csv's default limit
 _CURRENCY_KEYS: Final = ("currency", "currencycode")
 _BREAKS: Final = re.compile(r"[\t\r\n][ \t\r\n]*")
 
@@ -219,7 +219,8 @@ class Sheet:
         return tuple(row.cells[index] if index < len(row.cells) else "" for row in self.rows)
 
     def _check_other_headers(self) -> None:
-        """Skipping the header of a second table would read its rows by the wrong names."""
+        """Reject a second header with different columns, because the rows below it would be
+        misread."""
         amounts = {field: at for field, at in self.fields.items() if field in {"price", "stock"}}
         keys = {key_of(self.header[at]) for at in amounts.values()}
         keys.update(" ".join([*SYNONYMS["price"], *SYNONYMS["stock"]]).split())
@@ -251,8 +252,8 @@ class Sheet:
                 raise CellError(cell, f"{cell.text!r} is not {first}; a store has one currency")
 
     def _check_long_rows(self) -> None:
-        """An unquoted separator inside a value shifts the rest of its row. Unnamed columns and a
-        separator at the end of every row are harmless."""
+        """Mark rows with extra values as invalid. An unquoted separator inside a value shifts the
+        rest of its row. Unnamed columns and a separator at the end of every row are harmless."""
         width = len(self.header)
         named = self._named
         padded = len({len(row.cells) for row in self.rows}) == 1 and not all(

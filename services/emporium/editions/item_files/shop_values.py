@@ -1,4 +1,4 @@
-"""Values that Shopify's and WooCommerce's exports have in common."""
+"""Parses the values that Shopify's and WooCommerce's exports have in common."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def is_published(cell: FileCell) -> bool:
 
 
 def without_backorders(sheet: Sheet, row: SheetRow) -> FileCell:
-    """The stock in a shop's export, where backorders make it negative."""
+    """The stock in a shop's export. A negative stock, caused by backorders, is read as 0."""
     stock = sheet.field(row, "stock")
     if not (stock.text.startswith("-") and readings(stock.text[1:])):
         return stock

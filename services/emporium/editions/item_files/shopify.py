@@ -1,4 +1,4 @@
-"""Shopify's product export, with the column names of its older and newer templates.
+"""Reads Shopify's product export, with the column names of its older and newer templates.
 
 Rows with the same handle belong to one product. Only the first has the title, type and status;
 each further row is a variant or an additional image.

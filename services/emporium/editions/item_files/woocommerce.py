@@ -1,4 +1,4 @@
-"""WooCommerce's product export.
+"""Reads WooCommerce's product export.
 
 A `variable` row is the parent of `variation` rows, which name it by SKU or as `id:N` and inherit
 its categories.
@@ -74,12 +74,13 @@ def drafts(sheet: Sheet) -> Iterator[Draft]:
 
 
 def _type(sheet: Sheet, row: SheetRow) -> str:
-    """The first word of "simple, downloadable, virtual"."""
+    """The product type: the first word of a value such as "simple, downloadable, virtual"."""
     return re.split(r"\W", sheet.column(row, "type").text.lower())[0]
 
 
 def _stock(sheet: Sheet, row: SheetRow) -> FileCell:
-    """Variations can share their parent's stock. Giving it to each of them would oversell."""
+    """The row's own stock. It is empty for a variation that shares its parent's stock, because
+    giving that stock to each variation would oversell."""
     stock = without_backorders(sheet, row)
     return stock.holding("") if stock.text == "parent" else stock
 

@@ -1,13 +1,13 @@
-"""What the editions stocks and toys have in common: items that are traded by their names.
+"""The code shared by the `stocks` and `toys` editions, which identify items by name.
 
-| file | what |
+| file | contents |
 |---|---|
-| `dialects.py` | the table of the forms in which the routes answer |
+| `dialects.py` | the response formats of each dialect |
 | `routes_ROLE.py` | the routes at each role |
-| `routes_requests.py` | how purchases and order numbers are read, at every role |
+| `routes_requests.py` | request parsing and responses that the roles share |
 | `shared.yaml` | the part of the OpenAPI document that both editions have |
 
-An edition's own folder has its items, the processes of its designs, and its part of the document.
+An edition's own package has its items, the processes of its designs, and its part of the document.
 """
 
 from __future__ import annotations
@@ -30,8 +30,8 @@ _MESSAGES: Final = {"outcome-unknown": "the outcome is not known"}
 
 
 class Market(Edition):
-    """An edition whose items are traded by their names. `defaults_of` has its designs, and under an
-    empty name how a store of no design is run."""
+    """An edition that identifies items by name. `defaults_of` has the store defaults of each course
+    design, and under the empty name the defaults without a design."""
 
     defaults_of: Mapping[str, StoreDefaults]
 
@@ -50,7 +50,7 @@ class Market(Edition):
 
     @property
     def forms(self) -> Dialect:
-        """The forms of the dialect in which the store answers."""
+        """The response formats of the store's dialect."""
         return DIALECTS[self.name, self.dialect]
 
     @property
@@ -64,7 +64,7 @@ class Market(Edition):
         return self.forms.logs_frontend_cache
 
     def routes(self, role: str, dependencies: Any) -> Any:
-        """See `Edition`. Only the role's own are imported: its image has no other code."""
+        """Import only this role's routes, because its image lacks the code of the other roles."""
         if role not in ROLES:
             return None
         return import_module(f"{__name__}.routes_{role}").blueprint(dependencies, self.forms)
@@ -84,8 +84,9 @@ class Market(Edition):
         return line_of(fact, self.forms.word)
 
     def error(self, problem: dict[str, Any]) -> Reply:
-        """See `Edition`: `{"error": {"code", "message"}}`. A malformed request names the `field`;
-        an error of the store says whether it is `definite` that nothing happened."""
+        """Format an error as `{"error": {"code", "message"}}`. A malformed request adds the
+        `field`. A server error adds `definite`, which says whether the request certainly had no
+        effect."""
         special = self.forms.malformed.get(problem.get("field", ""))
         if special is not None:
             return special

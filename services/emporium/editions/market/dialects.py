@@ -1,8 +1,8 @@
-"""The forms in which stocks and toys answer: one table, so that no route asks for the dialect.
+"""Defines the response formats of the `stocks` and `toys` editions, one `Dialect` per format.
 
-`course` is the form of each edition in docs/teaching/editions.md. The others are those that the
-programs of the course designs 002 (stocks), 003 and 004 (toys) expect. All of them take the same
-requests.
+The formats are data, so that routes do not branch on the dialect's name. `course` is the format in
+docs/teaching/editions.md. The other dialects match the programs of the course designs 002 (stocks),
+003 and 004 (toys). All dialects accept the same requests.
 """
 
 from __future__ import annotations
@@ -29,46 +29,46 @@ ITEM, ORDER = "item", "order"
 
 
 def refusal(code: int, message: str, status: int = 0, **more: object) -> Reply:
-    """An error in the form of both editions. `status` is that of HTTP where it isn't the code."""
+    """An error response in the format of both editions. The HTTP `status` defaults to `code`."""
     return status or code, {"error": {"code": code, "message": message, **more}}
 
 
 def money(cents: int) -> float:
-    """Cents as a JSON number of the whole unit."""
+    """Convert cents to a JSON number in the currency's main unit."""
     return cents / 100
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Dialect:
-    """The answers of one dialect. A replica is told by its id and its public port."""
+    """A dialect's response formats. `leader` and `ping` take a replica's id and public port."""
 
     word: str  # what an item is called
-    parameter: str = "name"  # that names an item, where an error says that it is missing
-    body_field: str = "name"  # the same in the body of a request
+    parameter: str = "name"  # the query parameter that an error names if the item's name is missing
+    body_field: str = "name"  # likewise, for a request body
     sides: tuple[str, ...] = (BUY,)
     sells_within_stock: bool = False  # see `Edition`
     logs_frontend_cache: bool = False  # see `Edition`
     internal_routes: bool = False  # whether replicas serve /buy_qty and /set_leader
     item: Callable[[ItemView, int], object]
-    """An item, and the pieces that customers have traded."""
+    """Formats an item, given the number of units that customers have traded."""
     placed: Callable[[int], object]
-    """The answer to a purchase, from the order's number; a text leaves as text/html."""
+    """Formats a successful purchase, given the order number. A string is sent as text/html."""
     order: Callable[[Sale], object]
     missed: Callable[[Sale], object]
-    """An order in the list that a returning replica asks for."""
+    """Formats an order for `/orders_since`, which the designs' recovering replicas call."""
     refused: Mapping[str, Reply]
-    """The answer to a purchase without an order, by the reason of the refusal."""
+    """The response to a rejected purchase, by reason."""
     missing: Mapping[str, Reply]
-    """The answer where there is no such ITEM or ORDER."""
+    """The response for an unknown ITEM or ORDER."""
     malformed: Mapping[str, Reply] = field(default_factory=dict)
-    """The answer to a malformed field, where it isn't the usual one."""
+    """Responses that replace the default error for a malformed field, by field name."""
     leader: Callable[[int, str], object] = lambda replica, _port: {"leader": replica}
     ping: Callable[[int, str], object] = lambda replica, port: {
         "alive order server": replica,
         "port": port,
     }
     dropped: Callable[[str, bool], object]
-    """The answer to a request to drop the copy of an item; False: there was none."""
+    """Formats a cache invalidation, given the item's name and whether it was cached."""
 
     def rejection(self, reason: str) -> Reply:
         """The response to a rejected write. Course clients know no other reasons than those in
@@ -77,7 +77,8 @@ class Dialect:
 
 
 def with_lines(document: Any, sale: Sale) -> Any:
-    """Add `lines` to the document of an order with several; its other fields describe the first."""
+    """Add `lines` to the document of a multi-line order. Its other fields describe the first
+    line."""
     if isinstance(sale, Order) and len(sale.lines) > 1:
         document.get("data", document)["lines"] = [
             {"name": line.item, "price": money(line.price), "quantity": line.quantity}
@@ -230,4 +231,4 @@ DIALECTS: Final[Mapping[tuple[str, str], Dialect]] = {
     ("toys", "003"): TOYS_003,
     ("toys", "004"): TOYS_004,
 }
-"""By edition and name."""
+"""The dialects, keyed by edition and dialect name."""

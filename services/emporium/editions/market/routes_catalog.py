@@ -1,4 +1,4 @@
-"""The routes of stocks and toys at a catalog replica."""
+"""The catalog routes of the `stocks` and `toys` editions."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from emporium.ops import errors
 
 
 def blueprint(dependencies: ReplicaDependencies, forms: Dialect) -> Blueprint:
-    """The routes."""
+    """Build the catalog's routes for the dialect `forms`."""
     routes = Blueprint("market", __name__)
     requests.add_messages(routes)
 

@@ -1,5 +1,7 @@
-"""The routes of stocks and toys at a frontend (docs/teaching/editions.md). Reads are
-linearizable."""
+"""The frontend routes of the `stocks` and `toys` editions (docs/teaching/editions.md).
+
+Reads are linearizable.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +24,7 @@ GROUP = "order"
 
 
 def blueprint(dependencies: FrontendDependencies, forms: Dialect) -> Blueprint:
-    """The routes."""
+    """Build the frontend's routes for the dialect `forms`."""
     routes = Blueprint(FORM, __name__)
     _add_items(routes, dependencies, forms)
     _add_purchases(routes, dependencies, forms)
@@ -97,7 +99,8 @@ def _add_orders(routes: Blueprint, dependencies: FrontendDependencies, forms: Di
 
 
 def _add_copies(routes: Blueprint, dependencies: FrontendDependencies, forms: Dialect) -> None:
-    """`/rm` is what the bazaar calls it, `/invalidate` what the toy stores do."""
+    """Add the cache invalidation routes: the stock bazaar's `/rm`, and the toy stores'
+    `/invalidate`."""
 
     def drop(name: str) -> Response:
         return reply((200, forms.dropped(name, dependencies.reader.drop_copies(name))))

@@ -1,4 +1,4 @@
-"""The routes of stocks and toys at an order replica, as the replicas of the designs have them."""
+"""The order replica routes of the `stocks` and `toys` editions, as in the course designs."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ PAGE_LINES: Final = 20_000  # bounds the memory of one response
 
 
 def blueprint(dependencies: ReplicaDependencies, forms: Dialect) -> Blueprint:
-    """The routes."""
+    """Build the order replica's routes for the dialect `forms`."""
     routes = Blueprint("market", __name__)
     requests.add_messages(routes)
     _add_health(routes, dependencies, forms)
@@ -44,8 +44,8 @@ def blueprint(dependencies: ReplicaDependencies, forms: Dialect) -> Blueprint:
 
 
 def _add_nomination(routes: Blueprint, dependencies: ReplicaDependencies) -> None:
-    """Design 003 counts replicas from 1. Its `current_term` is a counter of its frontend, unrelated
-    to the group's epochs, so it is ignored."""
+    """Add `/set_leader`. Design 003 counts replicas from 1. Its `current_term` is a counter of its
+    frontend, unrelated to the group's epochs, so it is ignored."""
 
     @routes.post("/set_leader")
     def nominate() -> Response:
@@ -80,8 +80,8 @@ def _add_health(routes: Blueprint, dependencies: ReplicaDependencies, forms: Dia
 
 
 def _fill_page(read: Callable[[int], OrderPage], after: int) -> tuple[list[Sale], bool]:
-    """The orders after number `after`, and whether more follow. Carts shorten the replica's pages,
-    and a client may take a short page for the last."""
+    """The orders after number `after`, and whether more follow. Several of the replica's pages are
+    combined, because carts shorten them, and a client may mistake a short page for the last."""
     orders: list[Sale] = []
     lines, more = 0, True
     while more and len(orders) < PAGE_ORDERS and lines < PAGE_LINES:

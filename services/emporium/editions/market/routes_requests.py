@@ -1,4 +1,4 @@
-"""How the routes of stocks and toys read their requests and answer them, at every role."""
+"""Request parsing and responses that all roles of the `stocks` and `toys` editions share."""
 
 from __future__ import annotations
 
@@ -31,8 +31,8 @@ NUMBERS: Final = ("order_number", "order_no")
 MESSAGES: Final = (
     "set_leader,buy_qty,replicate_order,sync,append_entries,commit_entries,truncate_log"
 )
-"""What the designs' replicas ask each other by HTTP."""
-LONGEST_NUMBER: Final = 18  # digits that are read: more than the last order can have
+"""The HTTP routes that the course designs use between replicas."""
+LONGEST_NUMBER: Final = 18  # digits to parse; more than any order number has
 _WHOLE_NUMBER: Final = re.compile(r"-?[0-9]+")
 
 
@@ -40,8 +40,8 @@ _WHOLE_NUMBER: Final = re.compile(r"-?[0-9]+")
 
 
 def body_fields(*known: str) -> Mapping[str, Any]:
-    """The fields of a JSON object or of a form. Some programs send JSON without a type, or with
-    that of a form. Raises BadRequest, and the errors for 413 and 415."""
+    """The fields of a JSON object or of a form. Some programs send JSON without a Content-Type, or
+    with a form's Content-Type. Raises BadRequest, and the errors for 413 and 415."""
     content = web.body(JSON, FORM, "")
     if request.mimetype == FORM and not content.lstrip().startswith(b"{"):
         try:
@@ -55,8 +55,8 @@ def body_fields(*known: str) -> Mapping[str, Any]:
 
 
 def one_of(given: Mapping[str, Any], names: tuple[str, ...]) -> tuple[str, Any]:
-    """The field that has one of these names, and its value; None where there is none. Raises
-    BadRequest for two that differ."""
+    """The name and value of a field that has several accepted `names`. The value is None if the
+    field is absent. Raises BadRequest if two of the names have different values."""
     found = [name for name in names if name in given]
     if len({str(given[name]) for name in found}) > 1:
         raise errors.BadRequest(found[1], f"{' and '.join(found)} must be equal")
@@ -64,7 +64,7 @@ def one_of(given: Mapping[str, Any], names: tuple[str, ...]) -> tuple[str, Any]:
 
 
 def item_name(given: Mapping[str, Any], usual: str) -> str:
-    """The name of an item. Raises BadRequest; where there is none, for the `usual` field."""
+    """Parse an item's name. Raises BadRequest, which names the field `usual` if it is missing."""
     field, value = one_of(given, NAMES)
     if value is None:
         raise errors.BadRequest(usual, f"{usual} is required")
@@ -72,7 +72,7 @@ def item_name(given: Mapping[str, Any], usual: str) -> str:
 
 
 def quantity_of(given: Mapping[str, Any]) -> int:
-    """Pieces: a number, or its digits as text. Raises BadRequest."""
+    """Parse `quantity`, given as a number or a string of digits. Raises BadRequest."""
     return positive_integer(given, "quantity", QUANTITY_LIMIT)
 
 
@@ -86,8 +86,8 @@ def positive_integer(given: Mapping[str, Any], field: str, limit: int) -> int:
 
 
 def order_number(given: Mapping[str, Any]) -> int:
-    """The number of an order. One that none can have may be 0, negative, or the last of all. Raises
-    BadRequest."""
+    """Parse an order number. Zero and negative numbers are accepted, and large numbers are capped
+    at `LAST_NUMBER`. Raises BadRequest."""
     field, value = one_of(given, NUMBERS)
     if not value:
         raise errors.BadRequest(field, f"{field} is required")
@@ -110,11 +110,11 @@ def purchase_of(forms: Dialect, limits: web.Limits, in_path: str | None = None) 
     return Purchase(item, quantity, side, request_ids.of_purchase(query, limits), forwarded=False)
 
 
-# --- answers ---
+# --- responses ---
 
 
 def reply(told: Reply, headers: Mapping[str, str] | None = None) -> Response:
-    """A JSON answer of the dialect."""
+    """Convert a dialect's `Reply` to an uncacheable JSON response."""
     status, value = told
     return web.answer(value, status, {"Cache-Control": "no-store", **(headers or {})})
 
@@ -122,7 +122,7 @@ def reply(told: Reply, headers: Mapping[str, str] | None = None) -> Response:
 def purchased(
     forms: Dialect, purchase: Purchase, outcome: object, headers: Mapping[str, str]
 ) -> Response:
-    """The answer to a purchase. Raises Conflict, OutcomeUnknown."""
+    """The response to a purchase. Raises Conflict, OutcomeUnknown."""
     match outcome:
         case OrderRecorded(sale=sale):
             placed = forms.placed(sale.number)
@@ -138,8 +138,8 @@ def purchased(
 
 
 def order_found(forms: Dialect, limits: web.Limits, answer: object, shown: str) -> Response:
-    """The answer to the question for an order by a caller who has `shown` this request id. Raises
-    NotServing, Unauthorized."""
+    """The response to an order lookup. `shown` is the idempotency key that the caller presented.
+    Raises NotServing, Unauthorized."""
     if shown and limits.orders_private:
         access.reject_invalid_token(limits)
     match answer:
@@ -152,12 +152,12 @@ def order_found(forms: Dialect, limits: web.Limits, answer: object, shown: str) 
 
 
 def key_header(purchase: Purchase) -> dict[str, str]:
-    """The header with the request id."""
+    """The response header with the purchase's idempotency key."""
     return {KEY_HEADER: purchase.request_id}
 
 
 def add_messages(routes: Blueprint) -> None:
-    """The designs' messages between replicas have no routes here, and say so."""
+    """Respond to the course designs' replica-to-replica routes with a 404 and an explanation."""
 
     @routes.route(f"/<any({MESSAGES}):message>", methods=["GET", "POST"])
     def explain(message: str) -> Response:

@@ -1,8 +1,8 @@
 """The stock bazaar: the edition of the course design 002 (docs/teaching/presets.md).
 Customers buy and sell.
 
-`items_002.csv` and `config_002` are made from what the programs of that design say; its document
-has no data.
+`items_002.csv` and `config_002` are derived from that design's programs, because its document has
+no data.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ DESIGNS: Final = ("002",)
 
 
 class Stocks(Market):
-    """The stock bazaar of one design, or our own."""
+    """The stock bazaar, with the data of a course design or the default data."""
 
     name = "stocks"
     sides = (BUY, SELL)

@@ -1,7 +1,7 @@
 """The toy store: the edition of the course designs 003 and 004 (docs/teaching/presets.md).
-Customers buy.
+Customers can only buy.
 
-`items_NNN.csv` and `config_NNN` are made from what the programs of the designs say; their documents
+`items_NNN.csv` and `config_NNN` are derived from the designs' programs, because their documents
 have no data.
 """
 
@@ -17,7 +17,7 @@ DESIGNS: Final = ("003", "004")
 
 
 class Toys(Market):
-    """The toy store of one design, or our own."""
+    """The toy store, with the data of a course design or the default data."""
 
     name = "toys"
     restock_interval_ms = 10_000
