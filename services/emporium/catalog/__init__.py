@@ -1,1 +1,1 @@
-"""The catalog: items, stock, and the ledger of all sales."""
+"""The catalog role, which owns the items and their stock, decides orders, and writes the ledger."""

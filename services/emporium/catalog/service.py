@@ -1,10 +1,12 @@
-"""The catalog's rule over its log: what each request comes to, and when its reply may leave.
+"""Handles the catalog's requests, and decides when to respond.
 
-- The leading replica proposes takes, changes and registrations; `apply` decides them. A request id
-  that has an outcome gets it again at once.
-- Every reply leaves when its index is visible (PROTOCOL 4.3). The ledger is shown up to the newest
-  visible sale.
-- Every replica serves reads, at the level that the reader asks for.
+- The leader proposes orders, item changes and registrations of the order group, and `apply` decides
+  them. A retry of a decided idempotency key gets the stored outcome without a new log entry.
+- A response is held until its log index is visible, which means that no cache can still serve older
+  data (PROTOCOL 4.3). Ledger rows are streamed only up to that index.
+- Every replica serves reads, at the requested read level.
+
+In identifiers, a "take" is the stock deduction of a plain purchase.
 """
 
 from __future__ import annotations
@@ -103,10 +105,11 @@ from emporium.replication import wire
 from emporium.replication._proofs import RowProof
 from emporium.replication.effects import Answer, CallReply, Event, Pushed, Request, Seen
 
-OPEN_LIMIT = 4_096  # requests that wait for the log, the state or the leader
-LEAST_WAIT_MS = 1_000.0  # for the decision about a take that comes too late
+OPEN_LIMIT = 4_096  # the maximum number of requests that wait for a commit, a read or the leader
+LEAST_WAIT_MS = 1_000.0  # the minimum wait for an outcome, even if the attempt has expired
 REFUSAL_BYTES = 64 << 20
-_MAX_USED_LINES = 4_096  # in undecided orders; the order group cannot count them
+# The limit on used-item lines in undecided orders, which the order group cannot count.
+_MAX_USED_LINES = 4_096
 
 ItemWrite = shop.CreateItems | shop.EditItems
 PushedWrite = RequestTake | shop.SubmitOrder
@@ -115,7 +118,7 @@ _stock_checked = lru_cache(1_024)(StockChecked)
 
 
 class _Attempt(Struct):
-    """An order replica's attempt to place or settle an order."""
+    """An order replica's attempt to place, confirm or cancel an order."""
 
     pushed: Pushed
     message: Any  # a PushedWrite
@@ -127,7 +130,7 @@ class _Attempt(Struct):
 
 
 class CatalogService:
-    """`node.node.Service` of the catalog."""
+    """The catalog's implementation of `node.node.Service`."""
 
     def __init__(
         self,
@@ -141,36 +144,41 @@ class CatalogService:
         archived: StoreInfo | None = None,
         follow_clocks: bool = False,
     ) -> None:
-        """`sides`: what the edition's customers may do. `refusal_bytes`: the memory for refusals
-        that last 24 hours; further ones last at least `brief_refusal_ms`. `restock`: the automatic
-        one; None: only operators restock.
-        `max_batched`: orders in flight beyond it are rejected, however few entries they take.
-        `archived` describes a store that has an archive.
-        `follow_clocks`: reset cluster time without an operator."""
+        """Configure the service.
+
+        - `sides` tells whether the edition's customers may buy, or also sell.
+        - `refusal_bytes` is the memory for rejections that are kept for 24 hours. Further
+          rejections are kept for at least `brief_refusal_ms`.
+        - `restock` configures the automatic restock. With None, only operators restock.
+        - `max_batched` limits the orders in flight, however few log entries they need.
+        - `archived` describes the store, if it has an archive.
+        - `follow_clocks` resets cluster time without an operator."""
         self._max_batched = min(max_batched, OPEN_LIMIT)
         self.state = state
         self._sides = sides
         self._refusal_bytes = refusal_bytes
         kept = refusal_bytes // COST_BYTES
         self._limits = LimitRejections(kept, max(kept, overflow.MAX_BRIEF), brief_refusal_ms)
-        self._limiting = False  # they are proposed
-        self._early = False  # an order came before its sale, so the second table is needed
+        self._limiting = False  # whether `_limits` is being committed
+        self._early = False  # an order came before its sale, so the overflow table is needed
         self._shares = Shares(10 * shop_limits.MAX_CREATED_ITEMS)
         self._orders_seen = 0
         self._pending = PendingRequests(OPEN_LIMIT, self._shares)
         self._batcher = OrderBatcher(self._pending, self._propose, self._keys_of)
         self._stop = SalesStop(state, self._pending)
         self._feed = LedgerFeed()
-        self._push_clock = 0  # the group's time, computed once for all messages of a push
+        self._push_clock = 0  # the log time, computed once for all messages of a push
         self._under_way: dict[str, int] = {}  # units in undecided orders, by item
         self._used_lines = 0
-        self._newest_take: dict[tuple[str, int], int] = {}  # its number, by order group and replica
+        # The highest attempt number received, by order group and replica.
+        self._newest_take: dict[tuple[str, int], int] = {}
         self._restock = restock
         self._restocker = Restocker(restock, state, self._pending) if restock else None
         self._expirer = Expirer(state, self._pending)
         self._clock_follower = ClockFollower(state, self._pending) if follow_clocks else None
         self._settled: Counter[str] = Counter()  # confirmations and cancellations, by result
-        # Serial numbers of proposals: the newest, the newest applied, the newest that changes keys.
+        # The serial numbers of the newest proposal, the newest applied proposal, and the newest
+        # proposal that changes which cache keys an order invalidates.
         self._proposed = self._applied = self._keys_changed = 0
         self._handlers: dict[type, Handler] = {
             ChangeItem: self._change_or_forward,
@@ -203,15 +211,15 @@ class CatalogService:
     # --- node.node.Service ---
 
     def request(self, context: Context, request: Request) -> None:
-        """Begin to work on a request."""
+        """Dispatch a request to its handler."""
         self._pending.serve(context, request, self._handlers.get(released_type(request.payload)))
 
     def answered(self, context: Context, answer: Answer) -> None:
-        """Go on with the request whose command or read this answers."""
+        """Resume the request that waits for this result of a commit or a read."""
         self._pending.resume(context, answer.correlation_id, answer)
 
     def called(self, context: Context, reply: CallReply) -> None:
-        """Go on with the change that was forwarded to the leader."""
+        """Resume the request that was forwarded to the leader."""
         self._pending.resume(context, reply.correlation_id, reply.payload)
 
     def pushed(self, context: Context, pushed: Pushed) -> None:
@@ -227,7 +235,7 @@ class CatalogService:
         self._push_clock = 0
 
     def seen(self, context: Context, seen: Seen) -> None:
-        """Ignore other groups: the catalog calls none."""
+        """Ignore news of other groups, because the catalog never calls them."""
 
     def tick(self, context: Context) -> None:
         """Propose what is due, time out requests, and stream the newly visible ledger rows."""
@@ -245,7 +253,7 @@ class CatalogService:
             self._shares.selling(context)
         self._pending.tick(context)
         if self._batcher.open:
-            if leading and self._needs_limits():  # before the orders that could exceed them
+            if leading and self._needs_limits():  # log the limits before orders can exceed them
                 self._pending.run(context, self._limit_rejections(), math.inf)
             self._batcher.tick(context)
         if leading:
@@ -255,13 +263,12 @@ class CatalogService:
             self._feed.stop()
 
     def reported(self, context: Context, report: Event) -> None:
-        """Log that a replica got what it had missed from this one."""
+        """Log that this replica has sent missed entries to another replica."""
         if report.name == "resync":
             context.log_activity(ReplicaResynced(report.detail))
 
     def status(self) -> dict[str, object]:
-        """Return how much was sold and when last, how many refusals are kept, and which part of
-        their memory they take."""
+        """Return the metrics of orders, items, holds, stored rejections and the archive."""
         refusals, ledger = self.state.refusals, self.state.ledger
         last = self.state.ordering.book.placement(ledger.orders)
         is_rebuilt = ledger.orders and not self.state.order_group
@@ -287,14 +294,15 @@ class CatalogService:
         }
 
     def wake_at(self) -> float:
-        """Return the next deadline, or the time of the next restock."""
+        """Return the time of the next deadline, order batch, hold expiry or restock."""
         due = min(self._pending.wake_at(), self._expirer.due, self._batcher.wake_at())
         return due if self._restocker is None else min(due, self._restocker.due)
 
     # --- orders, changes, registrations ---
 
     def _take(self, context: Context, attempt: _Attempt) -> HeldReply | None:
-        """Commit a plain purchase. Its retry needs no read, because it reports no state."""
+        """Commit a plain purchase. A retry needs no linearizable read, because the response does
+        not include the order's current state."""
         take: TakeStock = attempt.message.take
         if problem := limits.purchase_problem(take, self._sides):
             return HeldReply(problem)
@@ -303,7 +311,8 @@ class CatalogService:
         )
 
     def _order(self, context: Context, attempt: _Attempt) -> HeldReply | None:
-        """Commit a cart, confirmation or cancellation. One that changes nothing is a read."""
+        """Commit a cart, confirmation or cancellation. A request that would change nothing is
+        served as a linearizable read."""
         submitted: shop.SubmitOrder = attempt.message
         request = submitted.request
         if problem := shop_limits.problem(request):
@@ -336,8 +345,9 @@ class CatalogService:
         if isinstance(request, shop.PlaceOrder):
             return self._place(context, attempt, command, request, BUY)
         items = self.state.ordering.items_of(request.number)
-        # A release can change other items too. A confirmation cannot expire a hold that outlasts
-        # the attempt's deadline, because a later attempt is fenced (PROTOCOL 4.3).
+        # Invalidate early only for a confirmation that cannot release the order, because a release
+        # can change other items too. A confirmation cannot expire a hold that outlasts the
+        # attempt's deadline, because the attempt is fenced after that deadline (PROTOCOL 4.3).
         is_open = self.state.holds.open_at(request.number, submitted.deadline_stamp)
         sure = items if is_open and request.state == CONFIRMED else ()
         done = partial(self._settlement_done, attempt)
@@ -440,7 +450,8 @@ class CatalogService:
         return (yield from self._commit(context, command, write.request_id))
 
     def _needs_limits(self) -> bool:
-        """A store has no limits in its log until it needs the second table."""
+        """Whether to propose `LimitRejections`. The limits are first logged when the store needs
+        the overflow table."""
         state = self.state
         logged = state.overflow.limits
         has_room = len(state.refusals) + self._batcher.open <= self._limits.max_kept
@@ -456,14 +467,15 @@ class CatalogService:
         self._limiting = False
 
     def _room_in_ms(self, context: Context) -> int:
-        """When there is room for another refusal; 0 or less: now. Refusals that are old enough
-        don't count: `apply` deletes them, and in a shop that has sold out it gets no other command
-        than takes to refuse."""
+        """The time in ms until the rejection table has space; 0 or less if it has space now.
+
+        Expired rejections do not count. Only `apply` deletes them, and a sold-out shop has no
+        commands to apply except orders that will be rejected."""
         most = self._refusal_bytes // COST_BYTES
         return self.state.refusals.room_at(most) - self._stamp(context)
 
     def _change_or_forward(self, context: Context, request: Request) -> HeldReply | Steps:
-        """Forward a change from a backup to the leader, once."""
+        """Commit an item change at the leader. A follower forwards it, at most once."""
         change: ChangeItem = request.payload
         if _has_other_leader(context):
             return self._forward(context, ForwardChange(change), change.request_id)
@@ -505,8 +517,8 @@ class CatalogService:
         return reply
 
     def _known(self, context: Context, asked: KeyedRequest) -> HeldReply | None:
-        """The reply that needs no entry: this replica doesn't lead, or the request id has an
-        outcome."""
+        """The response if no log entry is needed, because this replica does not lead or the
+        idempotency key already has an outcome. Otherwise None."""
         if not context.leading:
             return not_leader(context)
         known = self.state.known(asked)
@@ -515,7 +527,7 @@ class CatalogService:
     def _commit(
         self, context: Context, command: object, request_id: str, keys: Sequence[str] = ()
     ) -> Steps:
-        """Commit a command and reply with what `apply` decided. `keys`: see `_propose`."""
+        """Commit a command, and respond with its outcome. `keys` is as in `_propose`."""
         return self._reply(context, (yield from self._propose(command, keys)), request_id)
 
     def _commit_order(self, context: Context, order: QueuedOrder) -> None:
@@ -535,7 +547,8 @@ class CatalogService:
         except (ValueError, wire.Unsupported) as error:
             return Answer(None, fx.DONE, 0, Malformed("command", str(error)))
         self._proposed = serial = self._proposed + 1
-        # Behind an unapplied change of `topic` or `uses`, only apply knows the keys (PROTOCOL 6.6).
+        # While a change of `topic` or `uses` is in flight, only `apply` knows which keys to
+        # invalidate (PROTOCOL 6.6).
         early = merged(keys) if keys and self._applied >= self._keys_changed else ()
         # A registration adds no ledger row, and the order group needs it to serve reads.
         answer: Answer = yield CommitCommand(text, early, exempt=type(command) is Register)
@@ -561,7 +574,7 @@ class CatalogService:
                 return HeldReply(OutcomeUnknown(request_id))
 
     def _decided(self, answer: Answer) -> HeldReply:
-        """The outcome of a command that is applied."""
+        """The outcome of an applied command, held until its log index is visible."""
         return HeldReply(answer.fact, answer.index)
 
     def _stamp(self, context: Context) -> int:
@@ -569,10 +582,10 @@ class CatalogService:
         return max(self.state.stamp, self._push_clock or context.clock)
 
     def _repeat_index(self, context: Context) -> int:
-        """What must be visible before a known outcome is sent once more."""
+        """The log index that must be visible before a stored outcome is sent to a retry."""
         return context.applied
 
-    # --- what order replicas push ---
+    # --- attempts that order replicas push ---
 
     def _requested_take(self, context: Context, pushed: Pushed, request: PushedWrite) -> None:
         """Start an attempt, unless the network has duplicated it.
@@ -585,7 +598,8 @@ class CatalogService:
             return
         self._newest_take[sender] = request.number
         remaining_ms = min(take.deadline_stamp - self._stamp(context), TAKE_LIFE_MS)
-        # An expired attempt is committed too, so that it is fenced and learns the newest stamp.
+        # An expired attempt is committed too, so that it is fenced and its sender learns the
+        # current log time.
         deadline = context.now + max(remaining_ms, LEAST_WAIT_MS)
         attempt = _Attempt(pushed, request, deadline)
         if self._pending.full or self._batcher.open >= self._max_batched:
@@ -627,13 +641,13 @@ class CatalogService:
         return outcome
 
     def _visible_length(self, context: Context) -> int:
-        """The number of the newest sale that may be shown."""
+        """The number of ledger rows up to the visible index."""
         return self.state.ledger.visible(context.visible_index)
 
     # --- reads ---
 
     def _read(self, context: Context, request: Request) -> Steps:
-        """Reply to a query when the state may be read at its level."""
+        """Respond to a query once the state is fresh enough for its read level."""
         query: Query = request.payload
         level = getattr(query, "read", LINEARIZABLE)
         problem = limits.level_problem(level)
@@ -677,7 +691,7 @@ class CatalogService:
         return ItemFound(self.state.view(item, applied), item.bought - item.held + item.sold_back)
 
     def _read_index(self, context: Context, level: str) -> int:
-        """What must be visible before a read may be shown; the lower levels may be early."""
+        """The log index that must be visible before responding. Only linearizable reads wait."""
         return context.applied if level == LINEARIZABLE else 0
 
     def _found(self, query: Query, applied: int) -> object:

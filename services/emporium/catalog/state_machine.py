@@ -1,15 +1,16 @@
-"""The rule of the catalog: what a committed command does (PROTOCOL 3).
+"""The catalog's replicated state machine, which applies committed commands (PROTOCOL 3).
 
-Only `apply` decides. Two takes of the last piece are both proposed, and the first one in the log
-gets it. `apply` depends on the log alone: even the time is the stamp of the command.
+Only `apply` decides an order. Two orders for the last unit are both proposed, and the first in the
+log gets it. `apply` depends only on the log: even the time comes from the command's `stamp`.
 
 Invariants
-- A request id has one outcome: a sale for ever, a refusal or a change for 24 hours. A refusal
-  beyond the table lasts less long (`_overflow.py`).
-- The number of a new sale is the number of orders + 1: no gap, no duplicate.
-- A fenced take changes nothing but the stamp. Its request id stays free.
-- The pieces of every item balance after every command (`inventory.py`).
-- The stamp, which is log time, never goes back. Ledger rows and sale windows use `cluster_time`.
+- An idempotency key has one outcome. An order or a written item batch is kept forever, and a
+  rejection or a `ChangeItem` for 24 hours. Rejections in the overflow table can expire sooner
+  (`_idempotency/overflow.py`).
+- A new order's number is the number of orders + 1, so there are no gaps or duplicates.
+- A fenced attempt only advances log time. Its idempotency key stays unused.
+- Every item's stock matches its totals after every command (`_items/inventory.py`).
+- `stamp`, the log time, never decreases. Ledger rows and sale windows use `cluster_time`.
 """
 
 from __future__ import annotations
@@ -90,28 +91,29 @@ __all__ = ["CatalogState", "data_set", "fingerprint_of"]
 
 
 class CatalogState:
-    """The replicated state of the catalog: items, ledger, other outcomes, the registered order
-    group. The sales are its rows, all else is its head."""
+    """The catalog's replicated state: items, ledger, holds, stored outcomes and the registered
+    order group. The ledger is stored as `rows`, and everything else in the snapshot (`head`)."""
 
     stamp: int  # newest log time, in ms
     level: int  # the feature level
     inventory: Inventory
-    sells_within_stock: bool  # a sale back of more pieces than the stock is refused, as in seed 002
+    sells_within_stock: bool  # reject selling back more units than are in stock, as in preset 002
     ledger: Ledger
     refusals: Refusals
     outcomes: Outcomes
     holds: Holds
     ordering: Ordering
-    order_group: str  # the registered one; empty before the first
-    order_epoch: int  # of its newest leader that has registered or taken
-    former_groups: list[str]  # registered before it; never again
+    order_group: str  # the id of the registered order group; empty before the first registration
+    order_epoch: int  # the highest epoch in that group's accepted registrations and attempts
+    former_groups: list[str]  # replaced order groups, which can never register again
     overflow: Overflow
     _used_units: UsedUnits  # counted ahead of `SetLevel`; not replicated
-    _aged_at: int  # no rejection in the first table and no outcome is due at this stamp
-    _decoded: tuple[str, wire.Record] | None  # a leader applies the command that it has checked
+    _aged_at: int  # a log time at which nothing is left to expire in `refusals` and `outcomes`
+    # The last decoded command, because a leader validates a command before applying it.
+    _decoded: tuple[str, wire.Record] | None
 
     def __init__(self, table: RowTable | None = None) -> None:
-        """`table` has the sales that are on the disk; None: all stay in memory."""
+        """`table` stores the ledger's rows on disk. With None, they stay in memory."""
         self.rows = Rows(NoTable() if table is None else table, keys_of_rows)
         self._handlers: dict[type, Callable[[int, Any], Outcome]] = {
             Take: self._apply_take,
@@ -128,15 +130,17 @@ class CatalogState:
             SetLevel: self._apply_level,
             MigratedCommand: self._apply_migrated,
         }
-        self.orders_seen = 0  # by this process, whatever their outcome
+        self.orders_seen = 0  # the new orders that this process has decided, including rejections
         self._clear("")
 
     # --- the state machine ---
 
     def start(self, data: str) -> tuple[InitialItem, ...]:
-        """Load a data set {"items": [{item, title, topic, price, stock}], "ledger_chain": text,
-        "sells_within_stock": bool}, its prices in cents, or a backup {"restored": a snapshot}.
-        Return the items as facts for the activity log. Raises BadState, Unsupported."""
+        """Load the bootstrap state, and return its items for the activity log.
+
+        `data` is a backup, {"restored": snapshot}, or a data set. A data set has "items", a list of
+        {item, title, topic, price, stock} with prices in cents, and optionally "level",
+        "ledger_chain" and "sells_within_stock". Raises BadState, Unsupported."""
         try:
             plain = load_object(data)
             if "restored" in plain:
@@ -179,8 +183,8 @@ class CatalogState:
         return Outcome(outcome.fact, keys, outcome.activity)
 
     def decode(self, command: str) -> wire.Record:
-        """The record of a command that `apply` accepts. Raises Unsupported, also for a value
-        outside the limits: a release with wider limits would have applied it."""
+        """Decode and validate a command. Raises Unsupported if it is unknown. A value outside the
+        limits raises it too, because a release with wider limits would have applied the command."""
         if self._decoded is not None and self._decoded[0] == command:
             return self._decoded[1]
         record = unsupported.decode(command)
@@ -198,12 +202,12 @@ class CatalogState:
         return record
 
     def head(self) -> str:
-        """The state but for its sales as JSON text, the same for equal states."""
+        """The snapshot as JSON text, without the ledger's rows. Equal states give equal text."""
         head, sections = self.sections(())
         return joined([head, *[text for _, text in sections]])
 
     def sections(self, stored: Container[str]) -> tuple[str, Sequence[Section]]:
-        """The same text in parts: the large tables follow, in pages."""
+        """The snapshot in parts: its opening text, and the pages of the large tables."""
         return snapshots.encode(self, stored)
 
     def changed_sections(self, stored: Container[str]) -> Iterator[Section]:
@@ -213,8 +217,8 @@ class CatalogState:
             yield from self.holds.changed_sections(stored)
 
     def resume(self, head: str) -> None:
-        """Replace the whole state by one that had this `head`, whose sales are in the table. Raises
-        BadState, Unsupported."""
+        """Replace the state with the snapshot `head`, whose ledger rows must already be in the row
+        table. Raises BadState, Unsupported."""
         try:
             self._load(load_object(head))
         except (ValueError, TypeError, KeyError, LookupError, RuntimeError) as error:
@@ -224,10 +228,10 @@ class CatalogState:
 
     @classmethod
     def check_snapshot(cls, head: str) -> None:
-        """Raise Unsupported if `resume` would, without needing the snapshot's sales."""
+        """Raise Unsupported if `resume` would, without needing the ledger's rows."""
         cls().load_without_sales(load_object(head))
 
-    # --- reads of the service and of the checks ---
+    # --- queries for the service and for consistency checks ---
 
     @property
     def has_events(self) -> bool:
@@ -267,8 +271,8 @@ class CatalogState:
         return hashlib.sha256(data).hexdigest()[:32]
 
     def known(self, request: KeyedRequest) -> object | None:
-        """The outcome of the request's id; TakeConflict when that was used for another request;
-        None for a new id."""
+        """The stored outcome of the request's idempotency key. Returns TakeConflict if the key was
+        used for a different request, and None if it is unused."""
         sale = self.ledger.find(request.request_id)
         if sale is not None:
             same = caused_by(sale, fingerprint_of(request))
@@ -301,7 +305,8 @@ class CatalogState:
         return StockTaken(record)
 
     def outcome(self, request_id: str) -> object | None:
-        """The StockTaken or TakeRefused of the take under this id; None without one."""
+        """StockTaken if the key has a ledger row, TakeRefused if its order was rejected, and
+        otherwise None."""
         sale = self.ledger.find(request_id)
         if sale is not None:
             return StockTaken(sale)
@@ -309,7 +314,7 @@ class CatalogState:
         return TakeRefused(table.rejection(request_id).reason) if table else None
 
     def refusal(self, request: TakeStock) -> TakeRefused | None:
-        """The refusal that a take would get now; None: it would be a sale."""
+        """The rejection that a plain purchase would get now, or None if it would succeed."""
         cart = as_cart(request)
         basket = self._rule.basket(cart, self.cluster_time)
         return as_refusal(self._rejection(cart, basket, request.side))
@@ -339,7 +344,7 @@ class CatalogState:
         return Outcome(command)
 
     def _apply_shift(self, index: int, command: ShiftClock) -> Outcome:
-        """The fact is how far cluster time has moved."""
+        """Apply a clock reset. The outcome is how far cluster time has moved, in ms."""
         self._advance(command.stamp)
         step = command.shift - self.clock_shift
         if abs(step) < MIN_RESET_MS:
@@ -357,7 +362,8 @@ class CatalogState:
     # --- orders ---
 
     def _apply_take(self, index: int, take: Take) -> Outcome:
-        """A plain purchase. Unlike a cart's, its retry is not fenced."""
+        """Apply a plain purchase. Unlike for a cart, a stored outcome is returned even if the
+        attempt would be fenced."""
         request = take.request
         self._advance(take.stamp)
         if done := self.known(request) or self._fenced(request):
@@ -386,7 +392,7 @@ class CatalogState:
         basket = self._rule.basket(cart, time := self.cluster_time)
         rejection = self._rejection(cart, basket, side)
         if rejection is None:
-            # The row of a plain purchase is its own fingerprint.
+            # A plain purchase stores no fingerprint, because its row has all the request's fields.
             digest = fingerprint_digest(fingerprint_of(cart)).hex() if request is cart else ""
             append = None if self.has_events else self._earlier.add_sale
             if basket.old:
@@ -398,7 +404,7 @@ class CatalogState:
         if self.overflow.table_with_room(early=is_early(rejection)) is None:
             return Outcome(Overloaded())
         self._record_rejection(request, stored := ranked(rejection, cart))
-        if rejection.reason == shop.PRICE_CHANGED:  # of several lines, the one that a retry names
+        if rejection.reason == shop.PRICE_CHANGED:  # name the same line as a retry would
             rejection = located(stored, cart)
         return Outcome(rejection)
 
@@ -415,7 +421,8 @@ class CatalogState:
         return Outcome(command)
 
     def _fenced(self, request: TakeStock | shop.SubmitOrder) -> TakeFenced | None:
-        """The response to an outdated attempt (PROTOCOL 3.3). Any other fences earlier epochs."""
+        """TakeFenced if the attempt's group, epoch or deadline is outdated (PROTOCOL 3.3).
+        Otherwise record its epoch, which fences earlier epochs, and return None."""
         if not self.order_group or request.order_group != self.order_group:
             return TakeFenced(GROUP, self.stamp)
         if request.order_epoch < self.order_epoch:
@@ -566,7 +573,7 @@ class CatalogState:
         match plain["sales"]:
             case [int(length), str(chain)]:
                 self.ledger.resume(length, chain)
-            case rows:  # of a backup of version 2
+            case rows:  # a backup of version 2 includes the rows
                 self.ledger.load(rows)
 
     def load_without_sales(self, plain: dict[str, Any]) -> None:

@@ -1,4 +1,4 @@
-"""A catalog replica as a process: its parts, made from settings in the worker."""
+"""Builds a catalog replica and its WSGI app from the settings, in the worker process."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def build(
     edition: Edition,
     items: Callable[[], Sequence[InitialItem]] | None = None,
 ) -> Flask:
-    """The running replica behind its app. `items` supplies the items of a new group in place of
+    """Start the replica, and return its app. `items` supplies the items of a new group in place of
     the edition's. Raises SettingsError, FatalError."""
     service = partial(
         CatalogService,
@@ -61,7 +61,7 @@ def _store_info(own: CatalogSettings) -> StoreInfo:
 
 
 def restock_plan(settings: CatalogSettings, edition: Edition) -> RestockPlan | None:
-    """The automatic restock by the settings, and where they are silent by the edition."""
+    """The automatic restock, or None if it is off. The interval defaults to the edition's."""
     interval_ms = settings.restock_interval_ms
     if interval_ms == AS_THE_EDITION:
         interval_ms = edition.restock_interval_ms

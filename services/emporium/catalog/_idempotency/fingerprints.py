@@ -1,4 +1,4 @@
-"""What an idempotency key stands for (PROTOCOL 3.1).
+"""Request fingerprints, which tell a retry from another request with its key (PROTOCOL 3.1).
 
 The order of a cart's lines, and how a quantity is split over them, do not matter. A stored
 rejection therefore names its line by the item's rank among the cart's sorted item ids.
@@ -48,7 +48,7 @@ def fingerprint_of(request: KeyedRequest) -> Fingerprint:
 
 
 def ranked(rejection: Rejection, cart: PlaceOrder) -> Rejection:
-    """The rejection as it is stored."""
+    """The rejection in its stored form, whose `line` is the item's rank among the sorted ids."""
     if rejection.line < 0 or len(cart.lines) == 1:
         return rejection
     item = cart.lines[rejection.line].item

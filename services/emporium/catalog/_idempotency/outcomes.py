@@ -1,8 +1,8 @@
-"""The outcomes of the operator's changes, by request id.
+"""Stores the outcomes of item changes and of rejected item batches, by idempotency key.
 
-They age out after 24 hours of stamped time, never by count (PROTOCOL 3.3). While the table is full,
-a change gets `Overloaded` and its id stays free. Customers can't fill the table: their refused
-purchases are in `Refusals`.
+An outcome expires after 24 hours of log time, and is never evicted earlier (PROTOCOL 3.3). While
+the table is full, a request that needs it gets `Overloaded`, and its key stays unused. Customers
+cannot fill the table, because rejected orders are stored in `Refusals`.
 """
 
 from __future__ import annotations
@@ -32,13 +32,13 @@ Fingerprint = tuple[object, ...]  # kind and fields of a request
 
 
 class Outcomes:
-    """Outcomes by ascending stamp, as rows of compact JSON. `digest` is that of the set."""
+    """The outcomes as rows of compact JSON, oldest first. `digest` is the sum of their hashes."""
 
     def __init__(self, limit: int = LIMIT) -> None:
         self.limit = limit
         self.digest = 0
-        self.deleted = 0  # so many were there before these
-        # Request id to (stamp, row). A plain dict is slow to return its oldest entry.
+        self.deleted = 0  # the number of outcomes that have expired so far
+        # Idempotency key to (log time, row). A plain dict is slow to return its oldest entry.
         self._rows: OrderedDict[str, tuple[int, str]] = OrderedDict()
 
     def __len__(self) -> int:
@@ -52,11 +52,11 @@ class Outcomes:
 
     @property
     def next_free(self) -> int:
-        """The stamped time at which the oldest outcome is deleted; 0 without one."""
+        """The log time at which the oldest outcome expires, or 0 if the table is empty."""
         return next(iter(self._rows.values()))[0] + KEEP_MS if self._rows else 0
 
     def find(self, request_id: str) -> tuple[Fingerprint, object] | None:
-        """The fingerprint and the outcome of a request id; None for a new id."""
+        """The fingerprint and the outcome of an idempotency key, or None for an unused key."""
         found = self._rows.get(request_id)
         if found is None:
             return None
@@ -64,11 +64,11 @@ class Outcomes:
         return tuple(fingerprint), wire.from_plain(fact)
 
     def add(self, request_id: str, stamp: int, fingerprint: Fingerprint, fact: object) -> None:
-        """Add an outcome. Stamps never go back, so that the first entry is the oldest."""
+        """Add an outcome. Log time never decreases, so the first row is always the oldest."""
         self._add(request_id, stamp, dump([request_id, stamp, fingerprint, wire.to_plain(fact)]))
 
     def age(self, stamp: int) -> None:
-        """Delete outcomes that are 24 hours old at `stamp`, the oldest first."""
+        """Delete up to `MOST_AGED` outcomes that are 24 hours old at the log time `stamp`."""
         for _ in range(MOST_AGED):
             if not self._rows or self.next_free > stamp:
                 return
@@ -77,7 +77,7 @@ class Outcomes:
             self.digest = add_hash(self.digest, -text_hash(row))
 
     def pages(self, stored: Container[str]) -> list[Section]:
-        """The rows in pages, with commas between them. Pages in `stored` have no text."""
+        """The snapshot pages, each with comma-separated rows. Pages in `stored` have no text."""
         return pages("outcomes", self.deleted, list(self._rows.values()), _text, stored)
 
     def load(self, rows: Iterable[list[Any]], deleted: int) -> None:

@@ -1,4 +1,4 @@
-"""Rejections beyond the 24-hour table (PROTOCOL 3.3).
+"""A second table for the rejections that do not fit in the 24-hour table (PROTOCOL 3.3).
 
 A sold-out store rejects more keys than any table can keep for a day. Once the table is full, a
 rejection is kept only until every other attempt with its key must have ended. Memory then depends
@@ -14,9 +14,9 @@ from emporium.contracts._messages.housekeeping import LimitRejections
 from emporium.contracts._messages.shop_requests import NOT_ON_SALE, TOO_EARLY, Rejection
 
 BRIEF_MS: Final = 60_000
-"""In addition to the request timeout."""
+"""The second table keeps a rejection for at least this long plus the request timeout."""
 MAX_BRIEF: Final = 500_000
-"""Enough for 7,500 rejections per second, in 40 MiB."""
+"""The minimum capacity of the second table: enough for 7,500 rejections per second, in 40 MiB."""
 
 
 def is_early(rejection: Rejection) -> bool:
@@ -25,7 +25,8 @@ def is_early(rejection: Rejection) -> bool:
 
 
 class Overflow:
-    """The second table, and the limits of both. Without limits, the first table takes all."""
+    """The second table (`brief`) and the limits of both tables. Until limits are set, every
+    rejection goes to the first table (`kept`)."""
 
     def __init__(self, kept: Refusals) -> None:
         self.limits: LimitRejections | None = None
@@ -33,15 +34,16 @@ class Overflow:
         self._kept = kept
 
     def age(self, stamp: int) -> None:
-        """Delete old rejections. As many as the first table holds stay for up to 24 hours."""
+        """Expire rejections in the second table after `brief_ms`. The newest rejections, up to the
+        capacity of the first table, stay for up to 24 hours."""
         if self.limits is not None and self.brief:
             self.brief.age(stamp)
             spared = min(self.limits.max_kept, self.limits.max_brief - 1)
             self.brief.age(stamp, self.limits.brief_ms, spared)
 
     def table_with_room(self, *, early: bool = False) -> Refusals | None:
-        """Where the next rejection goes; None if rejections arrive too fast. One from before a sale
-        starts leaves the first table to the sale."""
+        """The table for the next rejection, or None if there is no space. An `early` rejection,
+        from before a sale starts, goes to the second table to save the first for the sale."""
         if self.limits is None or (not early and len(self._kept) < self.limits.max_kept):
             return self._kept
         return self.brief if len(self.brief) < self.limits.max_brief else None

@@ -1,7 +1,7 @@
-"""Tables whose records leave them in the order in which they came, as sections of a head.
+"""Stores FIFO tables as pages of the snapshot.
 
-A page ends at a multiple of PAGE_RECORDS, counted from the first record that ever was. So from one
-head to the next only the outer pages change, and the disk has the others already.
+A page ends at a multiple of PAGE_RECORDS, counted from the first record ever added. Between two
+snapshots, only the pages at both ends of a table change. The others are already on disk.
 """
 
 from __future__ import annotations
@@ -23,8 +23,8 @@ def pages(
     text_of: Callable[[Sequence[Record]], str],
     stored: Container[str],
 ) -> list[Section]:
-    """The `records` that are left after the first `deleted` ones. The name of a page tells which
-    ones it has."""
+    """Split `records` into pages, where `deleted` records have already left the table. A page is
+    named by its range of records, and has no text if that name is in `stored`."""
     found, first, end = [], deleted, deleted + len(records)
     while first < end:
         last = min(first - first % PAGE_RECORDS + PAGE_RECORDS, end)

@@ -1,15 +1,16 @@
-"""The refused purchases by request id, in as few bytes as possible.
+"""A compact table of rejected orders, by idempotency key.
 
-A refused id gets the same refusal again for 24 hours of stamped time (PROTOCOL 3.3); other refusals
-never push it out. `_overflow.py` bounds the table. Below feature level 5 the service does: while
-the table is full, it proposes no take that would be refused.
+A rejected key gets the same rejection for 24 hours of log time, and is never evicted earlier
+(PROTOCOL 3.3). `overflow.py` bounds the table. Below feature level 5 the service bounds it instead:
+while the table is full, it proposes no order that would be rejected.
 
-A record has the digest of the request id as key, the stamp, a digest of the fingerprint and the
-reason. Two ids with the same 128 bit digest can't be told apart, nor two purchases under one id
-with the same 64 bit digest; the first is less likely than guessing another client's random id.
+A row has a 128-bit digest of the key, the log time, a 64-bit digest of the request's fingerprint,
+and the reason. Collisions of either digest go undetected. A collision of keys is less likely than
+guessing another client's random key.
 
-From feature level 3 on, a record may continue with a line and a value, flagged in its reason. From
-level 5 on, the place of a used item in the inventory may follow them, with another flag.
+From feature level 3 on, the rejection's `line` and `value` may follow. From level 5 on, the
+inventory position (`place`) of a used item may follow them. Two flags in the reason byte tell which
+fields are present.
 """
 
 from __future__ import annotations
@@ -32,13 +33,14 @@ from emporium.replication.state_machine import Section
 
 KEEP_MS: Final = 24 * 60 * 60 * 1000
 COST_BYTES: Final = 224
-"""Of the memory setting, for each refusal: 80 in the table, and its text in a snapshot."""
+"""Charged to the memory setting per rejection: 80 bytes in the table, plus its snapshot text."""
 MOST_AGED: Final = 64
-"""Deleted by one command, at most: after a quiet day very many are due at once."""
-_RECORD: Final = struct.Struct(">q8sB")  # stamp, digest of the fingerprint, position in REASONS
+"""The maximum number of rows that one call of `age` deletes. After a quiet day, very many are due
+at once."""
+_RECORD: Final = struct.Struct(">q8sB")  # log time, fingerprint digest, index of the reason
 _KEY_BYTES: Final = 16
-_DETAILED: Final = 0x80  # added to a position in ALL_REASONS
-_NAMES_ITEM: Final = 0x40  # likewise
+_DETAILED: Final = 0x80  # flag: a line and a value follow, and the reason indexes ALL_REASONS
+_NAMES_ITEM: Final = 0x40  # flag: the position of a used item follows
 _FLAGS: Final = _DETAILED | _NAMES_ITEM
 _PLACE_BYTES: Final = 3
 _DETAILS: Final = struct.Struct(">hI")  # line, value; a multiple of 3 bytes (see `_text`)
@@ -47,40 +49,40 @@ _SLOT_BYTES: Final = _ROW.size + _DETAILS.size + _PLACE_BYTES
 _ROW_BYTES: Final = {0: _ROW.size, _DETAILED: _ROW.size + _DETAILS.size, _FLAGS: _SLOT_BYTES}
 _ENTRY: Final = struct.Struct(
     f">{_KEY_BYTES}sQ"
-)  # key, and the row's position counted from the first ever
+)  # key, and the row's position counted from the first row ever added
 
 
 class Refusals:
-    """Refusals by ascending stamp. `digest` is that of the set.
+    """The rejections, oldest first. `digest` is the sum of their hashes.
 
     The rows are in one buffer, and their keys in buckets: a dict would take three times the memory.
     """
 
     def __init__(self, name: str = "refusals") -> None:
-        """`name` is that of its pages in a snapshot."""
+        """`name` is the prefix of the table's page names in a snapshot."""
         self.digest = 0
-        self.deleted = 0  # so many were there before these
+        self.deleted = 0  # the number of rejections that have expired so far
         self._name = name
         self._rows = bytearray()  # key and record, padded to _SLOT_BYTES
         self._buckets: dict[int, bytearray] = {}  # _ENTRY for each row, the oldest first
 
     def __len__(self) -> int:
-        """The number of refusals."""
+        """The number of rejections."""
         return len(self._rows) // _SLOT_BYTES
 
     @property
     def cost_bytes(self) -> int:
-        """The memory of all refusals."""
+        """The memory that the table is charged for."""
         return len(self) * COST_BYTES
 
     def room_at(self, most: int) -> int:
-        """The stamped time from which there is room for another one among `most` refusals, when all
-        that are old enough are deleted; 0: there is room now."""
+        """The log time at which expiry leaves fewer than `most` rejections, or 0 if the table
+        already has fewer."""
         surplus = len(self) - most
         return self._stamp(surplus) + KEEP_MS if surplus >= 0 else 0
 
     def find(self, request_id: str) -> tuple[bytes, str] | None:
-        """The digest of the fingerprint, and the reason; None for an id without a refusal."""
+        """The fingerprint's digest and the reason, or None if the key has no rejection."""
         row = self._find(_key(request_id)) if self._rows else None
         if row is None:
             return None
@@ -88,7 +90,7 @@ class Refusals:
         return fingerprint, ALL_REASONS[reason & ~_FLAGS]
 
     def rejection(self, request_id: str) -> Rejection:
-        """The rejection of a key that has one."""
+        """The stored rejection of a key. Raises KeyError."""
         row = self._find(_key(request_id))
         if row is None:
             raise KeyError(request_id)
@@ -97,7 +99,7 @@ class Refusals:
         return Rejection(ALL_REASONS[reason & ~_FLAGS], *details)
 
     def used_place(self, request_id: str) -> int | None:
-        """The place of the used item that the key's rejection concerns."""
+        """The inventory position of the used item that caused the key's rejection, if any."""
         place = (self._find(_key(request_id)) or b"")[_ROW_BYTES[_DETAILED] :]
         return int.from_bytes(place) if place else None
 
@@ -109,7 +111,7 @@ class Refusals:
         rejection: Rejection,
         used_place: int | None = None,
     ) -> None:
-        """Like `add`, with the line and the value, and the place of a used item."""
+        """Like `add`, but also stores the line, the value and the position of a used item."""
         place = b"" if used_place is None else used_place.to_bytes(_PLACE_BYTES)
         reason = (_FLAGS if place else _DETAILED) | ALL_REASONS.index(rejection.reason)
         record = _RECORD.pack(stamp, fingerprint_digest(fingerprint), reason)
@@ -118,13 +120,13 @@ class Refusals:
         )
 
     def add(self, request_id: str, stamp: int, fingerprint: Sequence[object], reason: str) -> None:
-        """Add a refusal. Stamps never go back, so that the first entry is the oldest."""
+        """Add a rejection. Log time never decreases, so the first row is always the oldest."""
         record = _RECORD.pack(stamp, fingerprint_digest(fingerprint), REASONS.index(reason))
         self._add(_key(request_id) + record)
 
     def age(self, stamp: int, keep_ms: int = KEEP_MS, spared: int = 0) -> None:
-        """Delete refusals that are `keep_ms` old at `stamp`, the oldest first, except the newest
-        `spared` ones."""
+        """Delete up to `MOST_AGED` rejections that are `keep_ms` old at the log time `stamp`,
+        oldest first. The newest `spared` rejections are always kept."""
         for _ in range(MOST_AGED):
             if len(self._rows) <= spared * _SLOT_BYTES or self._stamp(0) + keep_ms > stamp:
                 return
@@ -134,11 +136,11 @@ class Refusals:
             self.digest = add_hash(self.digest, -_hash(row))
 
     def pages(self, stored: Container[str]) -> list[Section]:
-        """The table as text, in pages: the same for equal tables. Those in `stored` have none."""
+        """The snapshot pages, which are equal for equal tables. Pages in `stored` have no text."""
         return pages(self._name, self.deleted, range(len(self)), self._text, stored)
 
     def load(self, text: str, deleted: int) -> None:
-        """Load the text of another table into this empty one. Raises ValueError, Unsupported."""
+        """Load a snapshot's joined pages into this empty table. Raises ValueError, Unsupported."""
         self.deleted = deleted
         rows = base64.b64decode(text, validate=True)
         start = 0
@@ -177,7 +179,8 @@ class Refusals:
         self.digest = add_hash(self.digest, _hash(row))
 
     def _text(self, positions: Sequence[int]) -> str:
-        """33 bytes give 44 characters without padding, so that the texts of pages can be joined."""
+        """The rows in base64. Each row's size is a multiple of 3 bytes, so the text has no padding
+        and pages can be concatenated."""
         page = bytes(self._rows[positions[0] * _SLOT_BYTES : (positions[-1] + 1) * _SLOT_BYTES])
         reasons = zip(itertools.count(0, _SLOT_BYTES), page[_ROW.size - 1 :: _SLOT_BYTES])
         rows = [page[at : at + _ROW_BYTES[reason & _FLAGS]] for at, reason in reasons]

@@ -10,7 +10,7 @@ from operator import attrgetter
 from emporium.catalog._items.inventory import Item
 from emporium.contracts._messages.cache_requests import LISTS, item_key, topic_key
 
-_FEW_ITEMS = 4  # orders repeat such combinations, as of a ticket and its hall
+_FEW_ITEMS = 4  # the keys of small combinations, such as a ticket and its hall, are memoized
 _id_and_topic = attrgetter("item", "topic")
 
 

@@ -1,6 +1,7 @@
-"""Accounts for orders that were placed before a change of `uses` (PROTOCOL 6.11).
+"""Accounts for orders that were placed before a change of an item's `uses` (PROTOCOL 6.11).
 
-For an item T and an item H that it uses or has used, over the held and confirmed orders:
+For an item T (such as a ticket) and an item H that it uses or has used (such as a hall), over the
+held and confirmed orders:
 
     T.balances[H] = T.uses[H] * T.bought - (the units of H that those orders took for T)
     H.uncounted_units + H.deducted_units = the sum of the positive balances for H
@@ -8,7 +9,8 @@ For an item T and an item H that it uses or has used, over the held and confirme
 A new order changes no balance. With `deduct_earlier_sales`, H has no stock while it has uncounted
 units. All three counts are attributes, so snapshots, digests and item events carry them.
 
-An item with a capacity has no deducted units, and another rule replaces the second (PROTOCOL 6.14):
+An item with a capacity has no deducted units, and this invariant replaces the second equation
+(PROTOCOL 6.14):
 
     H.stock - H.uncounted_units = H.capacity - occupied, where one of the first two is 0
 """
@@ -29,12 +31,14 @@ from emporium.contracts._rules.used_items import uses_of
 from emporium.ledger._live_orders import UsedUnits
 
 MAX_BALANCES: Final = 4 * MAX_USES
-"""Per item. Forgetting what it took of an item that it no longer uses can only overstate a later
-shortfall. From level 7, that item keeps the sum as `forgotten_balance`, so `occupied` is exact."""
+"""The maximum number of balances per item. Dropping the balance for a formerly used item can only
+overstate a later shortfall. From level 7, the used item keeps the sum of dropped balances as
+`forgotten_balance`, so `occupied` is exact."""
 
 
 class Capacity:
-    """Collects what a command changes. The command ends with `adjust` if anything is `pending`."""
+    """Collects a command's changes to balances. If any are `pending`, the command must end by
+    calling `adjust`."""
 
     def __init__(self, inventory: Inventory, level: Callable[[], int] = lambda: 0) -> None:
         self._inventory, self._level = inventory, level
@@ -42,7 +46,7 @@ class Capacity:
 
     @property
     def enabled(self) -> bool:
-        """Whether the store's feature level has these rules."""
+        """Whether the store's feature level tracks balances."""
         return self._level() >= CAPACITY_LEVEL
 
     def order_changed(self, order: OrderChange, sign: int) -> None:
@@ -61,16 +65,17 @@ class Capacity:
                 self.pending[user][used] += sign * units
 
     def uses_changed(self, item: Item, former: tuple[tuple[str, int], ...]) -> None:
-        """Note that an item may have other `uses` now."""
+        """Note that an item's `uses` may have changed from `former`."""
         if item.bought and former != item.attributes.uses and self.enabled:
             changes = self.pending[item.item]
             changes.update({used: units * item.bought for used, units in item.attributes.uses})
             changes.subtract({used: units * item.bought for used, units in former})
 
     def count_ledger(self, taken: UsedUnits) -> None:
-        """Note the orders that the balances lack. This reads every row that is not counted yet.
-        Level 6 treats a store in which no item has `uses` or balances as if none had ever
-        had any."""
+        """Recompute the balances from the ledger, and add the differences to `pending`. This reads
+        every row that is not counted yet.
+
+        At level 6, if no item has `uses` or balances, it assumes that no item ever had them."""
         items = self._inventory.all()
         users = [item for item in items if item.attributes.uses or item.attributes.balances]
         for item in users:
@@ -82,7 +87,8 @@ class Capacity:
                 self.pending[user][used] -= units
 
     def recount(self, taken: UsedUnits) -> list[Item]:
-        """Like `adjust`, for a ledger that may lack the last rows of its last command."""
+        """Recompute all counts and `adjust`, for a recovered ledger that may lack the last rows of
+        its last command."""
         self.count_ledger(taken)
         gaps: Counter[str] = Counter()
         forgotten: Counter[str] = Counter()
@@ -96,8 +102,8 @@ class Capacity:
         return self._adjust(gaps, forgotten)
 
     def adjust(self, written: Iterable[Item] = ()) -> list[Item]:
-        """Update the counts and deductions, also of the `written` items. Returns the items that
-        this has changed, which the caller must record and invalidate."""
+        """Apply the pending changes, and restore the invariants of the affected and the `written`
+        items. Returns the changed items, which the caller must record and invalidate."""
         return self._adjust(Counter({item.item: 0 for item in written}), Counter())
 
     def lend(self, needed: Mapping[str, int], returned: Mapping[str, int]) -> list[Item]:
@@ -113,8 +119,8 @@ class Capacity:
         return lent
 
     def _adjust(self, gaps: Counter[str], forgotten: Counter[str]) -> list[Item]:
-        """The arguments have the change of each shortfall and `forgotten_balance`, apart from what
-        is pending."""
+        """`gaps` and `forgotten` have the changes to each item's shortfall and `forgotten_balance`,
+        in addition to the changes that follow from `pending`."""
         inventory, changed = self._inventory, {}
         moved: dict[str, int] = {}
         for name, changes in self.pending.items():
@@ -143,7 +149,8 @@ class Capacity:
         return list(changed.values())
 
     def _settle(self, item: Item, added: int) -> bool:
-        """Restore the item's rule after `added` units of shortfall. Returns whether it changed."""
+        """Restore the item's invariant after its shortfall has grown by `added` units. Returns
+        whether the item changed."""
         before = item.attributes
         if before.capacity is None:
             gap = before.uncounted_units + before.deducted_units + added

@@ -24,7 +24,7 @@ Pause = TypeVar("Pause")
 
 
 class _Summary:
-    """A block of items, at the times from `since` to just before `until`."""
+    """The summary of a block of items, valid from the time `since` to just before `until`."""
 
     def __init__(self, items: Sequence[Item], now: int) -> None:
         opened, scheduled = [], []
@@ -44,7 +44,7 @@ class _Summary:
 
 
 class CurrentSalesIndex:
-    """Reads an inventory's own list of `items` and its set of `overfull` ids."""
+    """Caches the block summaries. `items` and `overfull` are the inventory's live collections."""
 
     def __init__(self, items: Sequence[Item], overfull: Collection[str]) -> None:
         self._items, self._overfull = items, overfull

@@ -1,4 +1,4 @@
-"""The data set from which a new catalog starts."""
+"""Encodes and validates the data set: the initial items and options of a new catalog."""
 
 from __future__ import annotations
 
@@ -23,8 +23,7 @@ _LATER_NAMES = [each.name for each in ITEM_ATTRIBUTES if each.level >= EXTENDED_
 def data_set(
     items: Sequence[InitialItem], *, sells_within_stock: bool = False, level: int = levels.BASE
 ) -> str:
-    """The data set of a new catalog, which its bootstrap entry carries: the same text for the same
-    items."""
+    """Encode the data set for a new catalog's bootstrap entry. Equal items give equal text."""
     plain: dict[str, Any] = {
         **levels.key_for(level),
         "items": [_first_item(item) for item in items],
@@ -33,7 +32,7 @@ def data_set(
 
 
 def sells_within_stock_of(plain: dict[str, Any]) -> bool:
-    """That option of a data set or snapshot. Raises Unsupported."""
+    """The option `sells_within_stock` of a data set or snapshot. Raises Unsupported."""
     value = plain.get("sells_within_stock", False)
     if not isinstance(value, bool):
         raise unsupported.unknown("sells_within_stock", value)
@@ -47,7 +46,7 @@ def _first_item(item: InitialItem) -> dict[str, Any]:
 
 
 def check_items(items: Sequence[Item]) -> None:
-    """Raises BadState if the first items break a rule between attributes."""
+    """Raise BadState if the attributes of the initial items contradict each other."""
     if found := first_problem({each.item: each.attributes for each in items}):
         raise BadState(f"item {items[found.position].item}: {found.field} {found.rule}")
 

@@ -1,4 +1,4 @@
-"""What staff see of an item besides its fields."""
+"""Computes the sales figures and the revision of an item, for the staff's reports."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def revision_of(item: Item) -> str:
 def figures_of(
     inventory: Inventory, names: tuple[str, ...], index: int, *, occupancy: bool = False
 ) -> FiguresReport | ItemMissing:
-    """The items at the log index `index`, and then those that they use."""
+    """The figures of the named items and of the items that they use, at log index `index`."""
     for name in names:
         if inventory.get(name) is None:
             return ItemMissing(name, index)

@@ -1,4 +1,4 @@
-"""The inventory: every item of the catalog, its stock and how it came about.
+"""The inventory: every item of the catalog, with its stock and the totals that explain it.
 
 Invariant, checked at every change of an item (PROTOCOL 3.6):
 stock = initial + restocked + sold_back - bought >= 0
@@ -34,17 +34,18 @@ from emporium.ledger.totals_digest import add_totals
 from emporium.replication import unsupported
 
 LIST_BYTES = 64 * 1024
-"""Of one page of a list. Anybody can ask for many, and each keeps the driver busy."""
+"""The size limit of a list page. Anyone can request many pages, and each occupies the driver."""
 MOST_RESTOCKED = 256
-"""By one entry: it invalidates copies of each. The next automatic restock takes the others."""
+"""The maximum number of items that one log entry restocks, because each item's cache entries must
+be invalidated. The next automatic restock handles the rest."""
 COUNTS = ("initial", "restocked", "sold_back", "bought", "stock", "price")
 """The attributes of an item in a StateDigest."""
 _COLUMNS = (
     *("item", "title", "topic", "price", "initial", "restocked", "sold_back", "bought"),
     *("held", "on_sale", "limit_per_customer"),
 )
-_ATTRIBUTES = "attributes"  # a further column, while any item has some
-_BYTES_AROUND = 120  # per item in addition to its texts, whose characters may be escaped
+_ATTRIBUTES = "attributes"  # an extra column, present while any item has extended attributes
+_BYTES_AROUND = 120  # an item's size in a page without its strings, which may need escaping
 _ITEM_FIELDS = 9  # see `Item.row`
 _DIGEST_BYTES = 16
 _new_hash = hashlib.blake2b(digest_size=_DIGEST_BYTES).copy  # faster than the constructor
@@ -64,7 +65,7 @@ def text_hash(text: str) -> int:
 
 
 def add_hash(total: int, number: int) -> int:
-    """The digest `total` with the hash `number` added; a negative one removes a member."""
+    """Add the hash `number` to the set digest `total`. A negated hash removes a member."""
     return (total + number) % _MODULUS
 
 
@@ -74,7 +75,8 @@ class Inventory:
     def __init__(self) -> None:
         self._digest = 0
         self._totals_digest = 0
-        # The items whose changes the digests and `_low` lack, by place, with their former totals.
+        # The changed items that the digests and `_low` do not reflect yet. Maps an item's position
+        # to its former (bought, sold_back, held).
         self._stale: dict[int, tuple[int, int, int]] = {}
         self._items: dict[str, Item] = {}
         self._all: list[Item] = []
@@ -87,8 +89,8 @@ class Inventory:
         self.moved = MovedUnits(self.attributes_of)
         self.current_sales = CurrentSalesIndex(self._all, self.overfull)
         self.columns = Columns(self._all, self._column_names)
-        self._threshold = 0  # of the last call of `below`
-        self._low = bytearray()  # by place: whether the item is below that threshold
+        self._threshold = 0  # the argument of the last call of `below`
+        self._low = bytearray()  # by position: whether the item is below that threshold
 
     def __len__(self) -> int:
         """The number of items."""
@@ -107,7 +109,8 @@ class Inventory:
         return self._totals_digest
 
     def _refresh(self) -> None:
-        """Update what derives from the changed items, once for all orders of an item."""
+        """Update the digests and `_low`. This is deferred, so an item is hashed once for many
+        orders."""
         for place, (bought, sold_back, held) in self._stale.items():
             item = self._all[place]
             new = text_hash(dump(item.row()))
@@ -201,7 +204,8 @@ class Inventory:
         self.moved.update(item.item, former, attributes)
 
     def occupied(self, name: str) -> int:
-        """The held and confirmed units of an item and of its users, under the current `uses`."""
+        """The units that held and confirmed orders occupy of an item, either directly or through
+        the current `uses` of other items."""
         return self[name].bought + self.moved[name]
 
     def occupied_by(self, lines: Iterable[Line]) -> Counter[str]:
@@ -213,11 +217,11 @@ class Inventory:
         return occupied
 
     def problem(self, written: Mapping[str, ItemAttributes]) -> ItemProblem | None:
-        """What would be wrong if these new or existing items had these later attributes."""
+        """The first validation error if these new or existing items had these attributes."""
         return first_problem(written, self.attributes_of, self.use_counts)
 
     def attributes_of(self, name: str) -> ItemAttributes | None:
-        """None for an unknown item."""
+        """The item's extended attributes, or None for an unknown item."""
         return getattr(self.get(name), _ATTRIBUTES, None)
 
     def allocate(self, item: Item, bought: int, held: int) -> None:
@@ -241,7 +245,7 @@ class Inventory:
         return self._items.get(item)
 
     def with_used(self, name: str) -> list[str]:
-        """The id and those of the items that it uses, as far as they exist."""
+        """The item's id, followed by the ids of the items that it uses. Omits unknown items."""
         if (item := self._items.get(name)) is None:
             return []
         return [name, *[used for used, _ in item.attributes.uses if used in self._items]]
@@ -255,9 +259,10 @@ class Inventory:
         return self._topics.get(topic, ()) if topic else self._all
 
     def page(self, topic: str, after: str, limit: int) -> tuple[list[Item], str] | None:
-        """A page of a topic that follows item `after`, and `ItemList.next`; None if `after` is
-        unknown. It may have left the topic since. A page has at least one item if any is left, and
-        fits into one message."""
+        """The page of a topic that follows the item `after`, and the cursor `ItemList.next`.
+
+        Returns None if `after` is unknown, but accepts an item that has since left the topic. A
+        page has at least one item if any is left, and fits into one message."""
         start = self._place_after(after)
         if start is None:
             return None
@@ -306,7 +311,8 @@ class Inventory:
         return None if last is None else last.place + 1
 
     def below(self, stock: int) -> list[Item]:
-        """The first items, up to `MOST_RESTOCKED`, on sale with fewer than `stock` unsold units."""
+        """The first `MOST_RESTOCKED` items that are on sale, have no capacity, and have fewer than
+        `stock` unsold units."""
         self._refresh()
         if stock != self._threshold:
             self._threshold = stock
@@ -322,18 +328,18 @@ class Inventory:
         return is_low and item.on_sale and item.attributes.capacity is None
 
     def buy(self, item: Item, quantity: int) -> None:
-        """Take `quantity` pieces out of the stock. Raises BrokenInventory when there are fewer."""
+        """Deduct `quantity` units from the stock. Raises BrokenInventory if there are fewer."""
         self.allocate(item, quantity, 0)
 
     def sell_back(self, item: Item, quantity: int) -> None:
-        """Add `quantity` pieces that a customer sells."""
+        """Add `quantity` units that a customer sells to the store."""
         item.sold_back += quantity
         item.stock += quantity
         self.columns.changed(item.place, "sold_back", "stock")
         self._changed(item, 0, quantity, 0)
 
     def change(self, item: Item, price: int | None, restock: int | None) -> None:
-        """Set the price, and add `restock` pieces; a negative number takes them away."""
+        """Set the price, and add `restock` units (negative to remove units). None keeps a value."""
         if price is not None:
             item.price = price
             self.columns.changed(item.place, "price")
@@ -348,11 +354,12 @@ class Inventory:
         return [item.row() for item in self._items.values()]
 
     def text(self) -> str:
-        """The pieces and the price of every item as JSON text, for `StateDigest`."""
+        """The `COUNTS` of every item as JSON text, for `StateDigest`."""
         return dump({b.item: {n: getattr(b, n) for n in COUNTS} for b in self.all()})
 
     def _changed(self, item: Item, bought: int = 0, sold_back: int = 0, held: int = 0) -> None:
-        """Check and note a change, which has added these units to the item's totals."""
+        """Check the item's invariants, and mark its hash as stale. The arguments are the units that
+        the change has added to its totals."""
         expected = item.initial + item.restocked + item.sold_back - item.bought
         if item.stock != expected or item.stock < 0 or not 0 <= item.held <= item.bought:
             raise BrokenInventory(

@@ -18,8 +18,8 @@ _DEFAULT_DETAILS: Final = (0, True, 0)  # held, on_sale, limit_per_customer
 
 
 class Item(Struct, gc=False):
-    """One item and its history in units; `price` in cents. `attributes` has those from feature
-    level 5 on, and is NO_ITEM_ATTRIBUTES itself if none is set."""
+    """An item and its stock totals. `price` is in cents. `attributes` has the extended attributes
+    (feature level 5 and above), and is the object NO_ITEM_ATTRIBUTES if none is set."""
 
     item: str
     title: str
@@ -31,7 +31,7 @@ class Item(Struct, gc=False):
     bought: int
     stock: int
     hash: int = 0
-    place: int = 0  # position in the data set
+    place: int = 0  # position in the inventory
     held: int = 0
     on_sale: bool = True
     limit_per_customer: int = 0
@@ -62,7 +62,7 @@ class Item(Struct, gc=False):
         return extended(state, self.attributes)
 
 
-for _attribute in ITEM_ATTRIBUTES:  # a table reads every column as a field of the item
+for _attribute in ITEM_ATTRIBUTES:  # `Columns` reads every column as a field of the item
     if _attribute.level >= EXTENDED_LEVEL:
         setattr(Item, _attribute.name, property(attrgetter(f"attributes.{_attribute.name}")))
 

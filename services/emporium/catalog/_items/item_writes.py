@@ -142,8 +142,8 @@ class ItemWrites:
             self._add(index, stamp, ItemBatch(CHANGED, states))
 
     def record_baseline(self, index: int, stamp: int) -> None:
-        """Add the first events. The feed shows them before any earlier sales, so their stock
-        leaves those sales out."""
+        """Add the baseline events, which list all existing items. The feed shows them before any
+        earlier sales, so they state the stock before those sales."""
         items = self._inventory.all()
         unsold = (replace(item.state(), stock=item.initial + item.restocked) for item in items)
         *rows, last = list(_rows(unsold)) or [()]

@@ -1,4 +1,7 @@
-"""How far the units that occupy an item differ from those that orders took of it (PROTOCOL 6.14).
+"""Tracks the ordered units that changes of `uses` have moved between items (PROTOCOL 6.14).
+
+After such a change, the units that occupy an item H differ from the units that orders took of it.
+`capacity.py` defines the balances.
 
     net[H]      = H.forgotten_balance + the sum of T.balances[H] over all items T
     occupied[H] = H.bought + net[H] - the sum of T.uses[H] * max(0, -net[T])
@@ -25,18 +28,18 @@ class MovedUnits:
         self._attributes_of = attributes_of
         self._net: Counter[str] = Counter()
         self._balance_counts: Counter[str] = Counter()
-        self._doubled: Counter[str] = Counter()  # the last term
+        self._doubled: Counter[str] = Counter()  # the last term of the formula for `occupied`
         self._doubled_by: dict[str, dict[str, int]] = {}
 
     def __getitem__(self, name: str) -> int:
         return self._net.get(name, 0) - self._doubled.get(name, 0)
 
     def __contains__(self, name: str) -> bool:
-        """Whether any order has moved into or out of the item, even if they cancel out."""
+        """Whether any orders have moved into or out of the item, even if the moves cancel out."""
         return bool(self._balance_counts.get(name) or self[name])
 
     def update(self, name: str, former: ItemAttributes, new: ItemAttributes) -> None:
-        """Note that an item has got `new` attributes."""
+        """Update the sums after an item's attributes have changed from `former` to `new`."""
         if change := new.forgotten_balance - former.forgotten_balance:
             self._net[name] += change
         for sign, attributes in ((-1, former), (1, new)):

@@ -1,8 +1,8 @@
-"""The automatic restock: the leading replica proposes it, and `apply` decides what it adds.
+"""Proposes automatic restocks at the catalog's leader.
 
-Every `interval_ms` the leader looks for an item below the threshold, and proposes one command when
-there is one: a store that sells nothing writes nothing. A purchase may come before the command in
-the log, or another restock by an operator; so the command names the rule and not the items.
+Every `interval_ms`, the leader proposes one command if any item is below the threshold, so an idle
+store writes nothing. A purchase or an operator's restock may precede the command in the log. The
+command therefore carries only the threshold and the target, and `apply` selects the items.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from emporium.replication.effects import Answer
 
 @dataclass(frozen=True, slots=True)
 class RestockPlan:
-    """An item with fewer than `below` pieces gets as many as `level`, every `interval_ms`."""
+    """Every `interval_ms`, items with fewer than `below` units are refilled to `level` units."""
 
     below: int
     level: int
@@ -28,8 +28,8 @@ class RestockPlan:
 
 
 class Restocker:
-    """Proposes the restocks of one catalog replica while that leads. `due` is the time of its next
-    look at the stock, ms of `now`; infinite while it doesn't lead."""
+    """Proposes restocks while this replica leads. `due` is the time of the next stock check, in ms
+    on the clock of `context.now`, and is infinite at a follower."""
 
     def __init__(self, plan: RestockPlan, state: CatalogState, pending: PendingRequests) -> None:
         self.due = math.inf
@@ -38,7 +38,7 @@ class Restocker:
         self._pending = pending
 
     def tick(self, context: Context) -> None:
-        """Look at the stock when it is time; once in every step."""
+        """Check the stock if a check is due. Called once in every step."""
         if not context.leading:
             self.due = math.inf
             return
@@ -50,7 +50,7 @@ class Restocker:
             self._pending.run(context, self._restock(context), self.due)
 
     def _restock(self, context: Context) -> Background:
-        """Commit one restock. Where that fails, the next look proposes it again."""
+        """Commit one restock. If that fails, the next check proposes it again."""
         plan, stamp = self._plan, max(self._state.stamp, context.clock)
         command = wire.encode(RestockItems(plan.below, plan.level, stamp))
         try:

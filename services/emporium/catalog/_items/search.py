@@ -17,7 +17,8 @@ PENDING_EDITS: Final = 32
 MAX_WORK: Final = 30_000_000
 """The bytes that one query may scan: several passes over 100,000 typical items."""
 _LINE_WORK: Final = 16  # the overhead of testing one line, in bytes
-# Other marks distinguish letters, as in Cyrillic, kana, Thai and Indic scripts.
+# The accents that a search ignores. Other combining marks distinguish letters, as in Cyrillic,
+# kana, Thai and Indic scripts.
 _ACCENTS: Final = re.compile(
     r"[\u0300-\u036f\u0591-\u05c7\u064b-\u0652](?:"  # a mark comes first, for speed
     r"(?<=[a-z\u00e0-\u02af\u03b1-\u03c9].)[\u0300-\u036f]*"  # on Latin and Greek letters
@@ -25,7 +26,7 @@ _ACCENTS: Final = re.compile(
     r"|(?<=[\u05d0-\u05ea\u0621-\u064a].)[\u0591-\u05c7\u064b-\u0652]*)"  # Hebrew, Arabic vowels
 )
 _PLAIN: Final = dict(zip("øłđðħ\u0131æœþ", [*"olddhi", "ae", "oe", "th"], strict=True))
-"""The letters that Unicode does not decompose."""
+"""ASCII replacements for the letters that Unicode does not decompose."""
 
 
 class SearchIndex:

@@ -1,4 +1,4 @@
-"""Edits of an item's stock or capacity."""
+"""Validates and applies edits of an item's stock or capacity."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ from emporium.contracts._rules.extended import attributes_of, editing
 def supply_rejection(
     inventory: Inventory, edit: ItemEdit, position: int = 0, moving: Container[str] = ()
 ) -> Rejection | None:
-    """Why an existing item cannot get the units that the edit gives it. `moving` has the
-    `moving_rooms` of its batch."""
+    """The rejection of an edit's stock, restock or capacity, or None if it is valid. The item must
+    exist. `moving` is the result of `moving_rooms` for the edit's batch."""
     name, item = edit.item, inventory[edit.item]
     capacity = _capacity_after(item, edit)
     if capacity is not None and edit.stock is not None:
@@ -43,7 +43,7 @@ def supply_rejection(
 
 
 def moving_rooms(inventory: Inventory, edits: Iterable[ItemEdit]) -> set[str]:
-    """The items into or out of which these edits move existing orders."""
+    """The used items, such as halls, into or out of which these edits move existing orders."""
     return {
         used
         for edit in edits

@@ -14,13 +14,14 @@ from emporium.replication import wire
 from emporium.replication.effects import Answer
 
 MIN_INTERVAL_MS: Final = 20.0
-"""Between two scans, so that holds with close expiry times share an entry."""
+"""The minimum time between scans, so that holds with close expiry times share a log entry."""
 _ENTRY_LINES: Final = 256
-_SAMPLE_MS: Final = 100.0  # reading log time compares all voters' clocks, too much for every step
+# Log time is sampled, because comparing all voters' clocks in every step costs too much.
+_SAMPLE_MS: Final = 100.0
 
 
 class Expirer:
-    """Keeps at most one ExpireHolds in flight, so a backlog cannot crowd out purchases. `due` is
+    """Keeps at most one expiry command in flight, so a backlog cannot crowd out purchases. `due` is
     when the next `tick` is needed."""
 
     def __init__(self, state: CatalogState, pending: PendingRequests) -> None:

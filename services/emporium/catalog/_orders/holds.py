@@ -1,4 +1,4 @@
-"""The expiry times of the open holds, in log time. Their lines stay in the ledger.
+"""Tracks when each open hold expires, in log time. The holds' order lines stay in the ledger.
 
 Holds end in any order, so they are paged by order number. A page's section is named by its digest,
 and a snapshot rewrites only the pages that changed.
@@ -23,7 +23,7 @@ PAGE_ORDERS: Final = 2_048
 @dataclass(slots=True)
 class _Page:
     expiry: dict[int, int] = field(default_factory=dict)  # by ascending order number
-    earliest: float = math.inf  # a lower bound
+    earliest: float = math.inf  # a lower bound of the expiry times
     digest: int = 0
 
     @property

@@ -27,14 +27,14 @@ from emporium.node.pending_requests import (
 from emporium.replication import effects as fx
 
 MAX_BATCH_LINES: Final = 256
-"""Bounds the step that applies an entry. A larger cart is an entry of its own."""
+"""Bounds the work of applying one log entry. A larger cart gets an entry of its own."""
 
 Propose = Callable[[object, Sequence[str]], Generator[Need, Any, fx.Answer]]
 """Commits a command, and invalidates the given cache entries meanwhile."""
 
 
 class OrderBatcher:
-    """The commands that wait at a leader."""
+    """Queues order commands at the leader, and proposes them in batches."""
 
     def __init__(
         self,
@@ -45,11 +45,11 @@ class OrderBatcher:
         """`keys_of` gives the cache entries for the items of an order, when it is proposed."""
         self._pending, self._propose, self._keys_of = pending, propose, keys_of
         self._waiting: deque[QueuedOrder] = deque()
-        self.open = 0  # commands without an answer
+        self.open = 0  # the number of commands without a result
         self._lines = 0
-        self._uncommitted = 0  # entries
+        self._uncommitted = 0  # the number of log entries in flight
         self._awaited: dict[QueuedOrder, None] = {}  # open, and not past their deadline
-        self._deadline = math.inf  # a lower bound of theirs
+        self._deadline = math.inf  # a lower bound of the deadlines in `_awaited`
 
     def add(self, order: QueuedOrder) -> None:
         """Queue an order for the next entry."""
@@ -71,11 +71,11 @@ class OrderBatcher:
     def commit(
         self, command: Take | OrderCommand, lines: int, items: Sequence[str]
     ) -> Generator[Need, Any, fx.Answer]:
-        """`add`, and wait for the answer. Kept for programs written against earlier releases."""
+        """`add`, and wait for the result. Kept for programs written against earlier releases."""
         waiters: list[CorrelationId] = []
 
         def resume(context: Context, answer: fx.Answer, fact: object) -> None:
-            for waiter in waiters:  # none after its deadline
+            for waiter in waiters:  # empty after the caller's deadline
                 own = fx.Answer(waiter, answer.status, answer.index, fact)
                 self._pending.resume(context, waiter, own)
 
@@ -84,7 +84,7 @@ class OrderBatcher:
         return answer or fx.Answer(None, fx.UNKNOWN)
 
     def tick(self, context: Context) -> None:
-        """Propose what is due. Without the leadership, that rejects the commands."""
+        """Propose the batches that are due. A replica that does not lead rejects them instead."""
         if self._deadline <= context.now:
             self._time_out(context)
         while self._waiting and (self._due() or not context.leading):

@@ -1,7 +1,7 @@
-"""The life cycle of every order, as `apply` decides it (PROTOCOL 6.2 and 6.3).
+"""Applies the placement, confirmation, cancellation and expiry of orders (PROTOCOL 6.2 and 6.3).
 
-Each transition of `contracts/_rules/transitions.py` is one ledger record. Stamps here are cluster
-time.
+Each transition of `contracts/_rules/transitions.py` is one ledger record. Small holds that expire
+together share a record. Every `stamp` here is in cluster time.
 """
 
 from __future__ import annotations
@@ -96,9 +96,9 @@ class Ordering:
         append: _Append | None = None,
         basket: Basket | None = None,
     ) -> Outcome:
-        """Place an order that has no `rejection`. A plain purchase has no `fingerprint`, and its
-        fact is StockTaken. `append` replaces `Ledger.add_event`, and `basket` saves computing
-        it again."""
+        """Place an order that has no `rejection`. A plain purchase has an empty `fingerprint`, and
+        its result is StockTaken. `append` replaces `Ledger.add_event`. Pass `basket` if it is
+        already computed."""
         inventory, hold_ms = self._inventory, 1000 * cart.hold_seconds
         basket = basket or self.rule.basket(cart, stamp)
         customer, old, number = basket.customer, basket.old, self._ledger.orders + 1
@@ -145,10 +145,10 @@ class Ordering:
         return _result(self.book.as_of(placed, latest), latest, repeated=True)
 
     def settled(self, request: SettleOrder) -> OrderResult | OrderMissing | None:
-        """The response if the request would change nothing."""
+        """The response if the request would change nothing, or None if it needs a log entry."""
         is_held = request.number in self._holds
         if is_held and not isinstance(request, KeyedConfirmation):
-            return None  # without reading the row
+            return None  # decided without reading the order's row
         placed = self._named(request)
         if placed is None:
             return OrderMissing(request.number)
@@ -166,7 +166,8 @@ class Ordering:
         return placed if matches and (not request.carts_only or is_cart(order_of(placed))) else None
 
     def line_count(self, number: int) -> int:
-        """The number of lines of an order; 1 if there is none. Kept for earlier programs."""
+        """The number of lines of an order, or 1 for an unknown order. Kept for programs written
+        against earlier releases."""
         return len(self.items_of(number)) or 1
 
     def items_of(self, number: int) -> tuple[str, ...]:
@@ -202,8 +203,9 @@ class Ordering:
         return self._ledger.shifts.moved(order_change_of(placed), placed.number)
 
     def expire(self, index: int, stamp: int, lines: int = 0) -> Outcome:
-        """Expire a bounded number of the holds that have run out. The fact is their count. `lines`
-        replaces both limits, and makes small holds share one row."""
+        """Expire a bounded number of overdue holds, and return their count as the outcome. A
+        nonzero `lines` replaces both `MAX_EXPIRED_` limits, and makes small holds share one ledger
+        row."""
         due: list[LedgerRecord] = []
         room = lines or MAX_EXPIRED_LINES
         numbers = self._holds.due(stamp - self._ledger.shifts.current, lines or MAX_EXPIRED_HOLDS)
@@ -240,7 +242,7 @@ class Ordering:
         return [ItemUpdated(item, None, count) for item, count in batch.units]
 
     def prefetch(self, requests: Iterable[object]) -> None:
-        """Read at once which of these small carts come from customers new to their items."""
+        """For the small carts, look up in bulk which customers have never ordered their items."""
         self.book.prefetch_units(
             (cart.customer, item)
             for cart in requests
@@ -275,7 +277,8 @@ class Ordering:
         return self._ledger.add_event(index, stamp, change, key), updates
 
     def _with_customer_units(self, customer: str, lines: list[Line], sign: int) -> tuple[Line, ...]:
-        """The lines of the next event, which adds `sign` times their quantities."""
+        """The lines with `customer_units` set, for an event that adds `sign` times their quantities
+        to the customer's totals."""
         if not customer:
             return tuple(lines)
         units, counted = self.book.customer_units(customer, map(_ITEM, lines)), []
@@ -289,7 +292,8 @@ class Ordering:
         added = move_stock(self._inventory, self._holds, change, self._ledger.shifts.current)
         if not added:
             return ()
-        if added > 0 or later_of(change).replaces:  # any other order has the current `uses`
+        # Only releases and replacements can differ from the current `uses`.
+        if added > 0 or later_of(change).replaces:
             self._capacity.order_changed(change, -added)
         return tuple(
             [_item_updated(line.item, None, added * line.quantity) for line in change.lines]

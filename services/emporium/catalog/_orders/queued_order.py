@@ -13,7 +13,7 @@ from emporium.node.node import Context
 from emporium.replication.effects import Answer
 
 Done: TypeAlias = Callable[[Context, Answer, object], None]
-"""Receives the answer to the order's log entry, and the order's own fact."""
+"""Receives the result of the whole log entry, and the outcome of this order within it."""
 
 
 class QueuedOrder(Struct, eq=False):
@@ -22,6 +22,6 @@ class QueuedOrder(Struct, eq=False):
 
     command: Take | OrderCommand
     lines: int
-    items: Sequence[str]  # that it is expected to change; empty if unknown
+    items: Sequence[str]  # the items that it is expected to change; empty if unknown
     deadline: float
     done: Done

@@ -1,4 +1,4 @@
-"""What a cart takes, and why it would be rejected (PROTOCOL 6.2, 6.8 to 6.10, 6.14)."""
+"""Computes the units that a cart needs, and checks the cart (PROTOCOL 6.2, 6.8 to 6.10, 6.14)."""
 
 from __future__ import annotations
 
@@ -50,33 +50,35 @@ class Predecessor:
         self.lines = {line.item: line for line in order.lines}
         change = order_change_of(placed)
         self.returned = {} if order.state == EXPIRED else shop_limits.summed(change.lines)
-        self.uses: dict[str, list[tuple[str, int]]] = {}  # per unit, as they were then
+        self.uses: dict[str, list[tuple[str, int]]] = {}  # per unit, when the order was placed
         for user, item, units in uses_of(change):
             self.uses.setdefault(user, []).append((item, units // self.lines[user].quantity))
         self._occupied = inventory.occupied_by(order.lines if self.returned else ())
 
     def freed(self, item: Item) -> int:
-        """The units of an item that its release frees."""
+        """The units of an item that releasing this order frees."""
         units = self.returned if item.attributes.capacity is None else self._occupied
         return units.get(item.item, 0)
 
     def keeps_claim(self, item: Item) -> bool:
-        """Whether the successor may have the freed units beyond the item's capacity and limit."""
+        """Whether the replacement may reuse the freed units even if that exceeds the item's
+        capacity or its limit per customer."""
         return not self.lapsed or item.attributes.capacity is None
 
     def reusable(self, item: Item) -> int:
-        """The freed units that the successor may have in addition to the stock."""
+        """The freed units that the replacement may take in addition to the stock."""
         freed = self.freed(item)
         return freed if self.keeps_claim(item) else max(freed - item.attributes.uncounted_units, 0)
 
     def kept(self, item: str, quantity: int) -> Line | None:
-        """The item's line, unless this quantity increases it."""
+        """This order's line for the item, or None if it has none or `quantity` exceeds it."""
         line = self.lines.get(item)
         return line if line is not None and quantity <= line.quantity else None
 
 
 class Basket(Struct, gc=False):
-    """The units of a cart by item. `needed` has the ordered items first, and includes `uses`."""
+    """A cart's units by item. `ordered` has the requested units. `needed` adds the units of used
+    items, and lists the ordered items first."""
 
     stamp: int  # cluster time
     customer: str
@@ -84,11 +86,11 @@ class Basket(Struct, gc=False):
     needed: dict[str, int]
     uses: Sequence[Use]
     replaces: int
-    old: Predecessor | None  # the order with that number
+    old: Predecessor | None  # the order with the number `replaces`
 
 
 class SaleRule:
-    """Decides carts and changes nothing."""
+    """Decides whether a cart is accepted, without changing any state."""
 
     def __init__(
         self, inventory: Inventory, book: OrderBook, holds: Holds, capacity: Capacity
@@ -97,7 +99,7 @@ class SaleRule:
         self._capacity = capacity
 
     def basket(self, cart: PlaceOrder, stamp: int) -> Basket:
-        """What the cart would take at `stamp`."""
+        """The units that the cart would take at the cluster time `stamp`."""
         ordered = needed = shop_limits.summed(cart.lines)
         replaces = 0 if type(cart) is PlaceOrder else later_of(cart).replaces
         old = self._predecessor(replaces, stamp) if replaces else None
@@ -112,8 +114,9 @@ class SaleRule:
         return Basket(stamp, customer, ordered, needed, uses, replaces, old)
 
     def _uses(self, name: str, quantity: int, old: Predecessor | None) -> Iterable[tuple[str, int]]:
-        """A line that does not grow keeps its `uses`, unless its hold has run out. Items with
-        a capacity always follow the current `uses`."""
+        """The items that one unit of a line uses. In a replacement, a line that does not grow keeps
+        its former `uses`, unless its hold has run out. Used items with a capacity always follow the
+        current `uses`."""
         item = self._inventory.get(name)
         current = () if item is None else item.attributes.uses
         if old and old.kept(name, quantity) and not (old.lapsed and self._capacity.enabled):
@@ -158,7 +161,7 @@ class SaleRule:
     def _used_short(
         self, position: int, cart: PlaceOrder, basket: Basket, owned: dict[str, int], side: str
     ) -> Rejection | None:
-        """Whether the items that a line uses allow it."""
+        """The rejection of a line because of an item that it uses, or None."""
         item = self._inventory[cart.lines[position].item]
         for used, _ in self._uses(item.item, basket.ordered[item.item], basket.old):
             other = self._inventory.get(used)  # a recovered ledger can end inside an item batch
@@ -172,8 +175,10 @@ class SaleRule:
         return len(self._holds) - bool(old and old.order.state == HELD)
 
     def _owned(self, basket: Basket) -> dict[str, int]:
-        """The customer's units, if an item is limited. The ledger's totals do not follow seats that
-        have moved, so those are counted from the customer's orders, if these are few enough."""
+        """The customer's units by item, or nothing if no item has a limit per customer.
+
+        The ledger's totals ignore seats that a change of `uses` has moved. Those are recounted from
+        the customer's orders, unless the orders have more than `MAX_RECOUNTED_LINES` lines."""
         inventory, limited, rooms = self._inventory, False, []
         for name in basket.needed:
             item = inventory.get(name)
@@ -183,7 +188,8 @@ class SaleRule:
                     rooms.append(name)
         if not limited:
             return {}
-        owned = self._book.customer_units(basket.customer, basket.needed)  # placing needs them all
+        # Includes the items without a limit, because placing the order needs all totals.
+        owned = self._book.customer_units(basket.customer, basket.needed)
         if rooms:
             lines = self._book.live_lines(basket.customer, shop_limits.MAX_RECOUNTED_LINES)
             if lines is not None:
@@ -192,14 +198,15 @@ class SaleRule:
         return owned
 
     def _is_invalid(self, item: Item) -> bool:
-        """Level 5 was released without this check, and must replay as it was."""
+        """Whether the item's attributes are invalid. Always false at feature level 5, which was
+        released without this check and must replay unchanged."""
         return self._capacity.enabled and bool(
             self._inventory.problem({item.item: item.attributes})
         )
 
     def explained(self, rejection: Rejection, cart: PlaceOrder, used: str = "") -> Rejection:
-        """The rejection with the item that it concerns, if that is a used one, and with the details
-        that the rejection table does not store. These are current."""
+        """Add the `used` item that caused a rejection, or the details that the rejection table does
+        not store. The details come from the current state."""
         reason, line, value = rejection.reason, rejection.line, rejection.value
         if used:
             return _ExplainedRejection(reason, line, value, used)
@@ -229,7 +236,7 @@ def _irreplaceable(cart: PlaceOrder, old: Predecessor | None) -> Rejection | Non
 def _unoffered(
     item: Item, position: int, cart: PlaceOrder, basket: Basket, stamp: int
 ) -> Rejection | None:
-    """Whether the item can be ordered now, and at this price."""
+    """The rejection if the item is not on sale now or not at the expected price, or None."""
     old, window = basket.old, item.attributes
     price = price_of(item, old)
     is_kept = old and old.kept(item.item, basket.ordered[item.item])
@@ -241,7 +248,7 @@ def _unoffered(
                 return Rejection(shop.NOT_ON_SALE, position, TOO_EARLY)
             if 0 < window.sale_ends_at <= stamp:
                 return Rejection(shop.NOT_ON_SALE, position, TOO_LATE)
-        if price != item.price:  # a line has one price
+        if price != item.price:  # a line that grows cannot mix the old and the new price
             return Rejection(shop.PRICE_CHANGED, position, item.price)
     if cart.lines[position].price not in (shop.ANY_PRICE, price):
         return Rejection(shop.PRICE_CHANGED, position, price)
@@ -249,14 +256,14 @@ def _unoffered(
 
 
 def price_of(item: Item, old: Predecessor | None) -> int:
-    """The price of an ordered item. A replacement keeps it."""
+    """The unit price of an ordered item. A replacement keeps the replaced order's price."""
     return old.lines[item.item].price if old and item.item in old.lines else item.price
 
 
 def _short(
     item: Item, position: int, basket: Basket, owned: dict[str, int], side: str
 ) -> Rejection | None:
-    """Whether the stock and the customer's limit allow the needed units."""
+    """The rejection if the needed units violate the stock or the customer's limit, or None."""
     quantity, old = basket.needed[item.item], basket.old
     if side == SELL:
         room = MOST_STOCK - item.stock - item.held if item.attributes.capacity is None else 0

@@ -1,1 +1,1 @@
-"""A catalog replica's other duties: snapshots, ledger streams, audits and cluster time."""
+"""A catalog replica's supporting tasks: snapshots, ledger streams, audits and clock resets."""

@@ -52,14 +52,15 @@ class ArchiveFeed:
     def __init__(self, state: CatalogState, store: StoreInfo) -> None:
         self._state, self._store = state, store
         self._leader: Context | None = None  # while this replica leads
-        self._archived = 0  # rows; 0: unknown
+        self._archived = 0  # the number of archived rows; 0 if unknown
         self._succeeded_at = 0.0
         self._reports: dict[str, tuple[ReadRows, float]] = {}  # by archiver, oldest first
-        self._began = self._verified = 0  # log times of the leadership and the latest check
+        # The log times at which the leadership began and the archive was last verified.
+        self._began = self._verified = 0
         self._failures = 0
 
     def tick(self, context: Context) -> None:
-        """Start measuring with each leadership."""
+        """Reset the measurements when this replica becomes leader."""
         if not context.leading:
             self._leader = None
         elif self._leader is None:
@@ -67,8 +68,8 @@ class ArchiveFeed:
             self._reports, self._began, self._verified = {}, context.clock, 0
 
     def serve(self, context: Context, request: Request) -> Steps:
-        """Answer `ReadRows`. The read is linearizable, so a row that the archive has and this
-        ledger lacks proves another history."""
+        """Serve `ReadRows`. The read is linearizable, so if the archive has a row that this ledger
+        lacks, their histories have diverged."""
         query: ReadRows = request.payload
         if not context.leading:
             return not_leader(context)
@@ -83,7 +84,7 @@ class ArchiveFeed:
         return HeldReply(replace(page, silent_ms=silent_ms), context.applied)
 
     def _record(self, report: ReadRows, now: float) -> None:
-        if report.problem and not report.uploading:  # another archiver may be further
+        if report.problem and not report.uploading:  # another archiver may be further ahead
             self._archived = max(self._archived, report.after)
         else:
             self._archived, self._succeeded_at = report.after, now
@@ -102,9 +103,9 @@ class ArchiveFeed:
         }
 
     def status(self) -> dict[str, object]:
-        """The lag is the age of the oldest row that the archive lacks. While no archiver succeeds,
-        it is at least the time since one did. Followers have only the counter, so that Prometheus
-        sees its first increase after a failover."""
+        """The archive's metrics. The lag is the age of the oldest row that the archive lacks. While
+        no archiver succeeds, it is at least the time since the last success. Followers report only
+        the failure counter, so that Prometheus sees its first increase after a failover."""
         if (context := self._leader) is None:
             return {"archive_failures": self._failures}
         ledger, silent_ms = self._state.ledger, context.now - self._succeeded_at

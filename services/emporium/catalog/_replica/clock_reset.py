@@ -36,19 +36,19 @@ from emporium.replication.effects import DONE, READY, Answer
 
 MAX_NAMED: Final = 20
 AGREED_MS: Final = 15_000.0
-"""How long the clocks must agree on another time before the leader follows them."""
+"""How long the clocks must agree on an offset from cluster time before the leader resets it."""
 SAMPLE_MS: Final = 200.0
 MAX_OFFSET_MS: Final = 1_000 * MAX_CLOCK_OFFSET_S
 
 
 class ClockFollower:
-    """Resets cluster time at the leader after a lasting step of every reachable voter's clock.
-    It needs no timer, because a leader steps for each heartbeat."""
+    """Resets cluster time at the leader after a lasting jump of every reachable voter's clock. It
+    needs no timer, because a leader runs `tick` for each heartbeat."""
 
     def __init__(self, state: CatalogState, pending: PendingRequests) -> None:
         self._state, self._pending = state, pending
         self._sample_at = -math.inf
-        self._offset_ms, self._since = 0, math.inf  # of the step that is being watched
+        self._offset_ms, self._since = 0, math.inf  # the observed offset, and when it began
 
     def tick(self, context: Context) -> None:
         """Compare the clocks with cluster time, and commit a reset if one is due."""
@@ -60,7 +60,8 @@ class ClockFollower:
 
     def _sample(self, context: Context, agreed: int, clocks: dict[int, int]) -> None:
         time = _log_time(self._state, context) + self._state.clock_shift
-        # Every clock counts, including the leader's, so delayed heartbeats are not a step back.
+        # Every clock must be off, including the leader's own. Otherwise delayed heartbeats would
+        # look like a backward jump.
         if not agreed or any(abs(clock - time) <= MAX_OFFSET_MS for clock in clocks.values()):
             self._since = math.inf
         elif self._since == math.inf or abs(agreed - time - self._offset_ms) > MAX_OFFSET_MS:

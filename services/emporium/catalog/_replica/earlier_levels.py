@@ -1,4 +1,4 @@
-"""Where the catalog's rules differ below feature level 3, and for commands of journal format 1.
+"""The catalog's legacy behavior below feature level 3, and for commands of journal format 1.
 
 Replicas must repeat the decisions of the release that logged a command, so none of this can change.
 """
@@ -20,7 +20,7 @@ from emporium.migrations import commands
 
 
 class EarlierLevels:
-    """The older rules over one catalog's tables."""
+    """Applies the legacy behavior to one catalog's tables."""
 
     def __init__(self, ledger: Ledger, refusals: Refusals, outcomes: Outcomes) -> None:
         self._ledger, self._refusals, self._outcomes = ledger, refusals, outcomes
@@ -50,7 +50,8 @@ class EarlierLevels:
 
     @contextmanager
     def format_1(self, stamp: int) -> Iterator[None]:
-        """Apply a migrated command with this stamp. Its release expired all due keys at once."""
+        """The context for applying a migrated command at the log time `stamp`. It first expires all
+        due keys at once, as the release that logged the command did."""
         before = None
         while before != self._settled:
             before = self._settled
@@ -63,12 +64,12 @@ class EarlierLevels:
             self._format_1 = False
 
     def waives(self, reason: str) -> bool:
-        """Whether this is no reason for a rejection. Format 1 had no stock limit."""
+        """Whether to ignore this rejection reason. Format 1 had no stock limit."""
         return self._format_1 and reason == STOCK_LIMIT
 
     @property
     def table_full(self) -> bool:
-        """Format 1 limited rejections and item changes together."""
+        """Whether a format 1 command has reached the joint limit of rejections and item changes."""
         return self._format_1 and self._settled >= commands.MAX_SETTLED
 
     @property

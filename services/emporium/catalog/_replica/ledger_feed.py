@@ -1,8 +1,8 @@
-"""Sends the ledger to the replicas that follow it, as its sales become visible (PROTOCOL 3.2).
+"""Streams ledger rows to the order group's leader as they become visible (PROTOCOL 3.2).
 
-The leader of the orders follows: there is one, and perhaps a deposed one. Each step sends the new
-sales in one message. A message may be lost. Then the follower sees a gap, or asks again after a
-while, and gets the sales from there on.
+A "follower" here is a subscriber to the ledger: the order leader, and perhaps a deposed leader too.
+Each step sends the new rows in batches. If a message is lost, the subscriber sees a gap or renews
+its subscription after a while, and gets the rows from its position on.
 """
 
 from __future__ import annotations
@@ -22,7 +22,8 @@ FOLLOWERS_LIMIT = 16
 
 @dataclass(slots=True)
 class LedgerReader:
-    """How far the ledger was sent to a replica, and how far and how long it may be sent."""
+    """A subscription. Rows up to `sent` were sent. It covers the rows up to `last`, lasts until the
+    time `until`, and has a remaining budget of `room_bytes`."""
 
     sent: int
     last: int
@@ -31,18 +32,18 @@ class LedgerReader:
 
 
 class LedgerFeed:
-    """The followers of one catalog replica, by role and id."""
+    """The ledger subscriptions at one catalog replica, by the subscriber's role and id."""
 
     def __init__(self) -> None:
         self._followers: dict[tuple[str, int], LedgerReader] = {}
 
     @property
     def followed(self) -> bool:
-        """Whether an order leader is asking for the ledger, as it does while it can sell."""
+        """Whether an order leader is subscribed, as it is whenever it can sell."""
         return bool(self._followers)
 
     def follow(self, context: Context, follower: tuple[str, int], request: FollowLedger) -> None:
-        """Send the sales after `request.after` from now on."""
+        """Start or renew a subscription to the rows after `request.after`."""
         if follower in self._followers or len(self._followers) < FOLLOWERS_LIMIT:
             after = max(request.after, 0)
             until = context.now + FOLLOWED_MS
@@ -51,10 +52,10 @@ class LedgerFeed:
     def send(
         self, context: Context, ledger: Ledger, length: int, stamp: int, *, as_text: bool = False
     ) -> None:
-        """Send the sales up to number `length`: as stored, or else decoded."""
+        """Send the rows up to number `length`: as stored text if `as_text`, otherwise decoded."""
         for (role, replica), follower in tuple(self._followers.items()):
             if context.now > follower.until:
-                del self._followers[role, replica]  # after what is there now
+                del self._followers[role, replica]  # it still gets this step's rows
             last = min(length, follower.last)
             while follower.sent < last and follower.room_bytes > 0:
                 after = follower.sent
@@ -70,5 +71,5 @@ class LedgerFeed:
                 follower.room_bytes -= sum(sizes)
 
     def stop(self) -> None:
-        """Send nothing more: this replica doesn't lead."""
+        """End all subscriptions, because this replica does not lead."""
         self._followers.clear()

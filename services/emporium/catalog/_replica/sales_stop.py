@@ -46,14 +46,14 @@ _NEEDS_RECOVERY: Final = Unavailable(
 
 
 class SalesStop:
-    """Sets the `rejection` of `pending`, through which the catalog proposes every command."""
+    """Blocks writes by setting `pending.rejection`. All proposals pass through `pending`."""
 
     def __init__(self, state: CatalogState, pending: PendingRequests) -> None:
         self._state, self._pending = state, pending
         self._missing: list[RowProof] = []
         self._checking = False
         self._order_group = ""  # registered during this leadership
-        self._order_rows = 0  # of an order group whose orders are not in the ledger
+        self._order_rows = 0  # the row count of an order group whose orders this ledger lacks
 
     def tick(self, context: Context) -> None:
         """Compare the proofs with the ledger. It runs before anything is proposed."""
@@ -89,7 +89,7 @@ class SalesStop:
             self._order_group, self._order_rows = request.order_group, 0
 
     def take_proof(self, context: Context, request: Request) -> HeldReply:
-        """Serve a `RowProof`. The response tells its witness whether the row was abandoned."""
+        """Serve a `RowProof`. The response tells the sender whether the row was abandoned."""
         proof: RowProof = replace(request.payload, state=UNCHECKED)
         proofs = _proofs_of(context)
         if proofs.is_abandoned(proof):
@@ -117,8 +117,9 @@ class SalesStop:
         return HeldReply(AbandonedSources(sources))
 
     def _check(self, context: Context, received: list[RowProof]) -> Background:
-        """The read begins after the proofs were received, so it sees every row that they name,
-        unless the group has lost that row. A deposed leader's read fails."""
+        """Mark the rows that the ledger lacks after a linearizable read as missing. The read begins
+        after the proofs were received, so it sees every row that they name, unless the group has
+        lost that row. A deposed leader's read fails."""
         self._checking = True
         answer: Answer = yield ReadState(LINEARIZABLE)
         if answer.status == READY:
@@ -135,7 +136,8 @@ class SalesStop:
         return proofs.outstanding()
 
     def _is_obsolete(self, group: str, proof: RowProof) -> bool:
-        """A restore and `force-new` form another group."""
+        """Whether a proof can be discarded: it belongs to another group, as after a restore or
+        `force-new`, or the ledger has its row and it was not abandoned."""
         if not (proof.group and group.startswith(proof.group)):
             return True
         return proof.state != ABANDONED and self._state.ledger.holds(proof.row, proof.chain)

@@ -1,4 +1,4 @@
-"""The text of a catalog snapshot, which has the whole state except the ledger's rows."""
+"""Encodes and loads catalog snapshots, which contain the whole state except the ledger's rows."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _OUTCOMES, _COMMA, _END = ("outcomes", '","outcomes":['), (",", ","), ("end", "]
 _REFUSALS = ("refusals", ',"refusals":"')
 _BRIEF, _QUOTE = ("brief", ',"brief":"'), ("quote", '"')
 _HOLDS = ("holds", '],"holds":[')
-"""Sections that are between the others."""
+"""Constant sections with the JSON keys and punctuation between the tables' pages."""
 
 
 class Contents(Protocol):
