@@ -1,13 +1,13 @@
-"""The facts of the activity log: what a replica or a cache did.
+"""The events ("facts") that replicas, caches and frontends write to their activity logs.
 
-The edition of the store makes a line of each fact (`Edition.activity_line`), outside the replicated
-state machine. Besides the records below these are facts:
+The store's edition formats each fact as a line (`Edition.activity_line`), outside the replicated
+state machine. Besides the classes below, these messages are logged as facts:
 
 | fact | what happened |
 |---|---|
-| `QueryItem`, `QueryTopic` | this catalog replica answered the query |
-| `OrderRecorded` | this order replica took a purchase from a client, and there is its order |
-| `LookupCache`, `SearchCache`, `PutCache` | the cache answered the request |
+| `QueryItem`, `QueryTopic` | this catalog replica served the query |
+| `OrderRecorded` | a purchase that this order replica received from a client succeeded |
+| `LookupCache`, `SearchCache`, `PutCache` | the cache served the request |
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from emporium.contracts._rules.attributes import ItemAttributes
 
 @dataclass(frozen=True, slots=True)
 class InitialItem:
-    """An item that a new store begins with. `price` in cents."""
+    """An initial item of a new store. `price` is in cents."""
 
     item: str
     stock: int
@@ -28,13 +28,13 @@ class InitialItem:
     title: str
     on_sale: bool = True
     limit_per_customer: int = 0  # 0: no limit
-    attributes: ItemAttributes | None = field(default=None, repr=False)  # see `_extended.py`
+    attributes: ItemAttributes | None = field(default=None, repr=False)  # see `_rules/extended.py`
 
 
 @dataclass(frozen=True, slots=True)
 class ItemUpdated:
-    """A sale or an operator changed the item, at every replica that applied the entry. `price` in
-    cents; `pieces` were added, or taken away where it is negative; None: as before."""
+    """An order or an operator changed the item. Every replica that applies the entry logs this.
+    `price` is in cents, `pieces` is the signed change in stock, and None means unchanged."""
 
     item: str
     price: int | None
@@ -43,15 +43,16 @@ class ItemUpdated:
 
 @dataclass(frozen=True, slots=True)
 class StockChecked:
-    """The leading catalog replica looked whether there is enough of the item for a purchase."""
+    """The catalog's leader checked the item's stock for a purchase."""
 
     item: str
 
 
 @dataclass(frozen=True, slots=True)
 class ReplicaResynced:
-    """Missed entries were sent. In the catalog's log `replica` got them from this one, as in seed
-    000; in that of an order replica it is the leader that sent them, as in the seeds 002 to 004."""
+    """A replica was sent the entries that it had missed. In a catalog replica's log, `replica` is
+    the receiver, as in course design 000. In an order replica's log, it is the leader that sent
+    them, as in designs 002 to 004."""
 
     replica: str
 
@@ -73,6 +74,6 @@ class CacheRead:
 
 @dataclass(frozen=True, slots=True)
 class CopyInvalidated:
-    """The cache dropped its copies that show the item."""
+    """The cache invalidated its entries that contain the item."""
 
     item: str

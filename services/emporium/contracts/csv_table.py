@@ -11,15 +11,15 @@ from typing import Any
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """One file: its name, and its columns by the names that `ITEM_COLUMNS` or `ORDER_COLUMNS`
-    has."""
+    """A CSV file's name and columns. The columns are keys of `ITEM_COLUMNS` or `ORDER_COLUMNS` in
+    `ledger/tables.py`."""
 
     file: str
     columns: tuple[str, ...]
 
     @property
     def header(self) -> str:
-        """The first line."""
+        """The header row."""
         return csv_lines([self.columns])
 
 

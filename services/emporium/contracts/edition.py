@@ -1,4 +1,4 @@
-"""An edition: everything that one kind of store has of its own.
+"""The interface of an edition, which defines the items, routes and formats of one kind of store.
 
 An edition is a package with a function `edition(design)`, which returns an `Edition`, and a file
 `openapi.yaml`. `emporium.editions` finds it by name and passes it to the role that starts, so that
@@ -27,7 +27,7 @@ COURSE: Final = "course"
 
 @dataclass(frozen=True, slots=True)
 class ConfiguredProcess:
-    """One process of a design: a line of its config file. `where` is file and line, for errors."""
+    """A process in a course design's config file. `where` is its file and line, for errors."""
 
     role: str
     host: str
@@ -37,58 +37,60 @@ class ConfiguredProcess:
 
 @dataclass(frozen=True, slots=True)
 class StoreDefaults:
-    """How a design runs its store; `up` does so too where the command line says nothing else."""
+    """A course design's settings, which `emporium up` uses unless an option overrides them."""
 
-    order_mode: str = "primary-backup"  # of the order group; the catalog's is always this one
-    cache_mode: str = ""  # empty: server where there is a cache process, else off
-    cache_items: int = 0  # copies of one lease holder; 0: as the setting's default
+    # The order group's mode. The catalog's default is always primary-backup.
+    order_mode: str = "primary-backup"
+    cache_mode: str = ""  # empty means `server` if there is a cache process, otherwise `off`
+    cache_items: int = 0  # cache entries per lease holder; 0 means the setting's default
     dialect: str = COURSE
 
 
 class Edition(Protocol):
-    """One edition, as one of its designs has it."""
+    """An edition, configured for one of its course designs."""
 
     name: str
-    """As in the setting EMPORIUM_EDITION and in `/v1/cluster`."""
+    """The name in the setting EMPORIUM_EDITION and in `/v1/cluster`."""
     items: tuple[InitialItem, ...]
-    """What a new store begins with."""
+    """The initial items of a new store."""
     items_file: str = ""
-    """The file that they come from, as the setting of that name takes it; empty without one."""
+    """The file that `items` come from, as a value of the setting `items_file`, or empty."""
     processes: tuple[ConfiguredProcess, ...] = ()
-    """The processes of the design; none: the default numbers on the default ports."""
+    """The course design's processes. If empty, the default counts and ports apply."""
     sides: tuple[str, ...] = (BUY,)
     """What customers may do: buy, or buy and sell."""
     sells_within_stock: bool = False
-    """Whether a sale back of more pieces than the stock is refused. A new store's log keeps it."""
+    """Whether to reject selling back more units than are in stock. A new store records this option
+    in its log."""
     defaults: StoreDefaults = StoreDefaults()
-    """Those of the design."""
+    """The course design's settings."""
     dialects: tuple[str, ...] = (COURSE,)
-    """The forms in which its routes can answer."""
+    """The response formats that the edition's routes support."""
     dialect: str = COURSE
-    """The one in which they do (the setting EMPORIUM_DIALECT)."""
+    """The response format in use (the setting EMPORIUM_DIALECT)."""
 
     logs_frontend_cache: bool = False
     """Whether a frontend logs the hits, misses and invalidations of its own cache."""
 
     restock_interval_ms: int = 0
-    """How often items that are sold out get new pieces by themselves; 0: never."""
+    """The interval of the automatic restock, or 0 to disable it."""
 
     items_table: Table = Table("catalog.csv", ("name", "price", "stock"))
     orders_table: Table = Table("orders.csv", ("order_no", "name", "quantity", "price"))
-    """The files that each replica writes beside its activity log, for people to compare."""
+    """The CSV files that each replica writes next to its activity log, for people to compare."""
 
     def routes(self, role: str, dependencies: Any) -> Blueprint | None:
-        """The edition's routes at a process of `role`; None without any. `dependencies` are those
-        of the role: FrontendDependencies, CacheDependencies, or ReplicaDependencies."""
+        """The edition's routes for a process of `role`, or None. Depending on the role,
+        `dependencies` is FrontendDependencies, CacheDependencies or ReplicaDependencies."""
 
     def openapi(self) -> str:
         """The `paths` of the frontend's routes and their `components`, as YAML. A response
-        component `Error` describes the errors of an edition that has its own form of them."""
+        component `Error` describes the errors of an edition that has its own error format."""
         folder = resources.files(type(self).__module__)
         return (folder / OPENAPI).read_text(encoding="utf-8")
 
     def activity_line(self, fact: object) -> str:
-        """The line of the activity log for a fact of `contracts.activity`; empty for none."""
+        """Format a fact of `contracts.activity` for the activity log. Empty omits the fact."""
         del fact
         return ""
 

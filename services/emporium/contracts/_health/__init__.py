@@ -1,1 +1,1 @@
-"""The one list of problems behind every verdict on the health of a store."""
+"""Diagnoses a store's health problems, with their severities and remedies."""

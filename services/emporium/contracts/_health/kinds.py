@@ -1,13 +1,13 @@
-"""The kinds of problem, their severities, and what each severity fails."""
+"""The kinds of health problem, their severities, and the checks that each severity fails."""
 
 from typing import Final
 
 SEVERITIES: Final = ("critical", "error", "warning", "pending", "notice")
 CRITICAL, ERROR, WARNING, PENDING, NOTICE = SEVERITIES
 NEEDS_OPERATOR: Final = (CRITICAL, ERROR, WARNING)
-"""These fail `emporium status` and raise an alert."""
+"""The severities that fail `emporium status` and raise an alert."""
 BLOCKS_ROLLOUT: Final = (CRITICAL, ERROR, PENDING)
-"""The smoke test waits for these to end, and fails if they outlast its deadline."""
+"""The smoke test waits for problems of these severities to end, and fails at its deadline."""
 
 SEVERITY: Final = {
     "missing_orders": CRITICAL,
@@ -34,13 +34,14 @@ SEVERITY: Final = {
     "slow_disk": NOTICE,
     "low_disk": NOTICE,
 }
-"""In the order in which an operator should address them."""
+"""The severity of each kind, in the order in which an operator should address them."""
 
 LINKS_AND_DISKS: Final = ("link_down", "slow_link", "slow_disk")
-"""These name only running processes."""
+"""Problems of these kinds name only running processes."""
 SEEN_BY_FRONTENDS: Final = (
     *LINKS_AND_DISKS,
     *("failed_entry", "voter_down", "voter_without_address", "replica_without_vote"),
     *("reload_failed", "not_selling"),
 )
-"""These do not follow from the current status of the processes."""
+"""The kinds that only frontends detect, because the processes' current status does not show
+them."""

@@ -1,4 +1,4 @@
-"""Who leads, as heartbeats tell it. It decides which replica is asked, never what is safe."""
+"""Finds a group's leader from heartbeats. Routing uses the result; safety never depends on it."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ from collections.abc import Iterable
 from emporium.replication.messages import Heartbeat
 
 NO_REPLICA = -1
-"""In place of a replica's id: none is known."""
+"""The replica id that means "unknown"."""
 
 
 def newest_leader(heartbeats: Iterable[Heartbeat]) -> Heartbeat | None:
-    """Return the heartbeat of the newest epoch that leads and reaches a majority; None without one.
-    Of two that claim one epoch, the one that doesn't give way."""
+    """The heartbeat of the newest leader that reaches a majority, or None. Within one epoch, a
+    leader that is not stepping down (`gives_way`) is preferred."""
     leading = [
         heartbeat for heartbeat in heartbeats if heartbeat.leading and heartbeat.reaches_majority
     ]
@@ -22,7 +22,7 @@ def newest_leader(heartbeats: Iterable[Heartbeat]) -> Heartbeat | None:
 
 
 class LeaderWatch:
-    """The leader of one group, for a process that needs to know nothing else of the cluster."""
+    """Tracks one group's leader, for a process that needs no other cluster state."""
 
     def __init__(self, role: str, failure_timeout_ms: float) -> None:
         self._role = role
@@ -30,7 +30,7 @@ class LeaderWatch:
         self._observed: dict[int, tuple[Heartbeat, float]] = {}
 
     def observe(self, heartbeat: Heartbeat, now: float) -> None:
-        """Take a heartbeat of any role in."""
+        """Record a heartbeat. Heartbeats of other roles are ignored."""
         if heartbeat.role == self._role:
             self._observed[heartbeat.replica] = (heartbeat, now)
 

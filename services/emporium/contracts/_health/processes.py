@@ -1,4 +1,4 @@
-"""The facts about a process from which problems follow."""
+"""The status fields of a process from which health problems are diagnosed."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from emporium.contracts._health.store_health import FrontendHealth
 
 @dataclass(frozen=True, slots=True)
 class Process:
-    """The fields are named as in a replica's status. Older releases lack some, and the defaults
-    raise no problem."""
+    """One process. The fields are named as in a replica's status. Older releases lack some, and the
+    defaults raise no problem."""
 
     role: str
     id: int
@@ -52,7 +52,7 @@ class Process:
 
     @property
     def may_lead(self) -> bool:
-        """Whether it leads, or may run without reporting its role."""
+        """Whether it leads, or might be running and has not reported whether it leads."""
         runs = self.state in ("up", "silent") and not self.halted
         return runs and (not self.starting if self.leading is None else self.leading)
 
@@ -61,20 +61,21 @@ _FIELDS: Final = tuple(each.name for each in fields(Process))
 
 
 def process_of(facts: Mapping[str, Any]) -> Process:
-    """Unknown and null fields are ignored."""
+    """Build a `Process` from status fields, ignoring unknown and null fields."""
     return Process(**{name: facts[name] for name in _FIELDS if facts.get(name) is not None})
 
 
 def source_of_missing_orders(processes: Sequence[Process]) -> str:
-    """The replica or history that has stopped sales; empty if there is none. Followers may be out
-    of date, so they count only if no leader has reported."""
+    """The replica or archived history that has orders which the catalog lacks; empty if there is
+    none. Followers may be out of date, so they count only if no leader has reported."""
     replicas = [each for each in processes if each.role == "catalog"]
     leaders = [each for each in replicas if each.leading and each.voter is not None]
     return max((each.missing_orders for each in leaders or replicas), default="")
 
 
 def current_facts(row: Mapping[str, Any], health: FrontendHealth | None) -> dict[str, Any]:
-    """A row of `/v1/cluster` with its `state`, and without what a silent process last reported."""
+    """A process's row of `/v1/cluster` with `state` added. Stale fields are dropped if the process
+    is not healthy."""
     faults = {each["kind"] for each in row.get("faults", ())}
     stopped = faults & {"dead", "paused"}
     facts = {"state": "up", "active_faults": len(faults - stopped)}

@@ -77,7 +77,7 @@ class Remedies:
         }
 
     def of(self, problem: HealthProblem) -> str:
-        """Empty for a kind that this release does not know."""
+        """The remedy for a problem; empty for a kind that this release does not know."""
         is_archived = problem.kind == "archive" and ROLLED_BACK in problem.text
         if self._source and (is_archived or problem.kind in _OF_A_ROLLBACK):
             return self._recover_orders()
@@ -149,7 +149,7 @@ class Remedies:
         return self._heal() or "Check the logs, disks and network links of both leaders."
 
     def _elect(self) -> str:
-        """How every group gets a leader; empty if each has one."""
+        """The remedy for groups without a leader; empty if every group has a leader."""
         if not (replicas := [each for group in self._leaderless.values() for each in group]):
             return ""
         if "failed_entry" in self._kinds:
@@ -172,7 +172,8 @@ class Remedies:
         return self._force_new("catalog")
 
     def _force_new(self, *also: str) -> str:
-        """One procedure for all groups that need it, because the store starts only with both."""
+        """The advice to run `force-new`. It covers all groups that need it at once, because the
+        store starts only with both groups."""
         lost = (role for role, group in self._leaderless.items() if _has_lost_majority(group))
         roles = sorted({*also, *lost})
         if not self._local:
@@ -192,7 +193,8 @@ class Remedies:
         return self._start_all()
 
     def _start_all(self) -> str:
-        """All processes in one command, because it waits for a majority."""
+        """The advice to start the stopped processes. They are named together, because the command
+        waits for a majority."""
         down = [each for each in self._processes if each.down]
         if not self._local or not down:
             return (
@@ -232,7 +234,7 @@ class Remedies:
         return self._heal() or f"Check the {causes} where the processes run."
 
     def _heal(self) -> str:
-        """Empty unless faults were injected."""
+        """The advice to remove injected faults; empty if there are none."""
         if not any(each.active_faults for each in self._processes):
             return ""
         how = "`emporium heal`" if self._local else "the heal action of /v1/cluster/faults"

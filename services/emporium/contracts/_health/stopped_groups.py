@@ -1,4 +1,4 @@
-"""What a frontend remembers of the log entries that have stopped a group."""
+"""Tracks, at a frontend, the groups that have stopped at a log entry which they cannot apply."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from emporium.replication.messages import Heartbeat
 
 
 class StoppedGroups:
-    """Safe for several threads."""
+    """The `failed_entry` problem of each group. Thread-safe."""
 
     def __init__(self) -> None:
         self._problems: dict[str, HealthProblem] = {}
 
     def observe(self, role: str, message: object) -> None:
-        """A report lasts until the group has a leader that has applied its log."""
+        """Record an `EntryFailed`, or clear it once the group's leader has applied its log."""
         if isinstance(message, EntryFailed):
             text = f"the {role} group {message}"
             self._problems[role] = HealthProblem("failed_entry", (role,), None, text)
@@ -22,5 +22,5 @@ class StoppedGroups:
             self._problems.pop(role, None)
 
     def problems(self) -> tuple[HealthProblem, ...]:
-        """One for each stopped group."""
+        """One problem for each stopped group."""
         return tuple(self._problems.copy().values())

@@ -17,9 +17,10 @@ from emporium.contracts.roles import GROUPS
 
 MAX_CLOCK_OFFSET_S: Final = 10
 LOW_FRACTION: Final = 0.5
-"""A rebuild keeps the old journal beside the new one."""
+"""Disk space is low below this free fraction, because a rebuild keeps both the old and the new
+journal."""
 LOW_BYTES: Final = 10 * 2**30
-"""More free space is never low, because other files may fill most of a laptop's disk."""
+"""Free space above this size is never low, because other files may fill most of a laptop's disk."""
 _DOWN: Final = {
     "dead": "is not running",
     "paused": "is paused",
@@ -73,7 +74,8 @@ def diagnose(
 
 
 def _outages(processes: Sequence[Process]) -> Iterator[str]:
-    """These overrule a frontend, which notices them only after a delay."""
+    """The outages that the processes' status shows. They override a frontend's report, because a
+    frontend notices them only after a delay."""
     candidates = [each for each in processes if each.may_lead]
     for role in GROUPS:
         if all(each.role != role for each in candidates):
@@ -87,7 +89,8 @@ def _outages(processes: Sequence[Process]) -> Iterator[str]:
 
 
 def _leaders_obstacle(processes: Sequence[Process]) -> str:
-    """A deposed leader may not know it yet, so all leaders of a group must agree."""
+    """Why the leaders cannot sell, or an empty string. A deposed leader may still claim to lead, so
+    all leaders of a group must agree."""
     catalog, order = (
         [each for each in processes if each.leading and each.role == role]
         for role in ("catalog", "order")
@@ -103,8 +106,8 @@ def _leaders_obstacle(processes: Sequence[Process]) -> str:
 
 
 def _different_groups(processes: Sequence[Process], role: str) -> str:
-    """The voters of each group id, if there are several. A removed replica is no voter, and a
-    restore stops all replicas before it starts any."""
+    """Lists the voters by group id, if a role has several ids. This raises no false alarm: a
+    removed replica is not a voter, and a restore stops all replicas before it starts any."""
     members: dict[str, list[str]] = {}
     for each in processes:
         if each.role == role and each.group and each.voter:

@@ -1,1 +1,1 @@
-"""The records that roles exchange and store. Their class names are their stored tags."""
+"""The records that roles exchange and store. A record's class name is its encoded type tag."""

@@ -1,4 +1,4 @@
-"""What an archiver and the catalog's leader exchange over HTTP."""
+"""The messages that an archiver and the catalog's leader exchange over HTTP."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ LATE_S: Final = 5
 """An archive is expected to have every row within this time."""
 MAX_PROBLEM: Final = 200
 ROLLED_BACK: Final = "the store may be missing orders"
-"""Begins the one problem of an archive that has its own remedy."""
+"""The prefix of the archive problem that reports a rollback, which has its own remedy."""
 
 
 class StoreInfo(Struct, frozen=True):
@@ -26,7 +26,7 @@ class StoreInfo(Struct, frozen=True):
     base: str = ""  # the hash before row 1
     sells_within_stock: bool = False
     like: str = ""
-    settings: dict[str, str] = {}  # that `emporium up` remembers
+    settings: dict[str, str] = {}  # the settings that `emporium up` remembers
 
 
 class ReadRows(Struct, frozen=True):
@@ -40,27 +40,28 @@ class ReadRows(Struct, frozen=True):
     archiver: str = ""  # identifies the process; 0.3.0 lacks this field and those below
     uploading: bool = False  # the archive grows despite the `problem`
     verified: int = 0  # log time of the archiver's last successful check; 0: none yet
-    failures: int = 0  # of this archiver since its start, including objects that it has repaired
+    failures: int = 0  # this archiver's failures since its start, including repaired objects
     counted: int = 0  # the `failures` that a leader has already received; set by `CatalogLeader`
     proof: str = ""  # an encoded `RowProof`; releases before 0.6.0 lack this field
 
 
 class RowPage(Struct, frozen=True):
-    """The response to `ReadRows`, which may have only the first of the rows."""
+    """The response to `ReadRows`. It may have only a prefix of the requested rows."""
 
     group: str
     now: int  # cluster time
-    length: int  # of the ledger
+    length: int  # the number of rows in the ledger
     previous: str | None  # the hash after row `after`; None if the ledger is shorter
     rows: list[str]
     inherited: int  # the rows that a restored group began with; 0 if they are only initial items
     began: int  # the time of the group's first own row, or `now`
     store: StoreInfo
-    silent_ms: int | None = None  # since any archiver succeeded at this leader; None from 0.3.0
+    # The time since any archiver succeeded at this leader; None from a 0.3.0 leader.
+    silent_ms: int | None = None
     clock_shift: int = 0
-    reset_row: int = 0  # of the newest clock reset
+    reset_row: int = 0  # the row of the newest clock reset
 
     @property
     def log_time(self) -> int:
-        """Unlike `now`, it measures durations across a clock reset."""
+        """The log time. Unlike `now`, it can measure durations across a clock reset."""
         return self.now - self.clock_shift

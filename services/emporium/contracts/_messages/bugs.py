@@ -1,5 +1,7 @@
-"""How a replica reports an unexpected error to the frontends. Its text stays in the replica's log,
-because it may quote a customer's data."""
+"""The messages with which a replica reports an unexpected error to the frontends.
+
+The error's text stays in the replica's log, because it may quote a customer's data.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The requests of a frontend to a cache, its answers, and the keys of copies."""
+"""A frontend's requests to a cache, their responses, and the keys of cache entries."""
 
 from __future__ import annotations
 
@@ -12,17 +12,17 @@ LISTS = "lists"  # the key of the list of all items
 
 
 def item_key(item: str) -> str:
-    """The key of one item's copy."""
+    """The cache key of an item."""
     return f"item:{item}"
 
 
 def topic_key(topic: str) -> str:
-    """The key of the list of one topic; of all items when `topic` is empty."""
+    """The cache key of a topic's item list, or of the list of all items if `topic` is empty."""
     return f"topic:{topic}" if topic else LISTS
 
 
 def keys_showing(item: str, copies: Mapping[str, object]) -> list[str]:
-    """The keys of the item, of the list of all items, and of each list in `copies` that has it."""
+    """The keys of the item, the list of all items, and each cached list that contains the item."""
     lists = [
         key
         for key, value in copies.items()
@@ -32,26 +32,27 @@ def keys_showing(item: str, copies: Mapping[str, object]) -> list[str]:
 
 
 class LookupCache(Record, frozen=True):
-    """Get the copy of an item. Answers: CacheHit with an ItemFound, CacheMiss."""
+    """Look up an item in the cache. Responses: CacheHit with an ItemFound, CacheMiss."""
 
     item: str
 
 
 class SearchCache(Record, frozen=True):
-    """Get the copy of a topic's list (empty: of all items). Answers: CacheHit with an ItemList,
-    CacheMiss."""
+    """Look up a topic's item list, or all items if `topic` is empty. Responses: CacheHit with an
+    ItemList, CacheMiss."""
 
     topic: str
 
 
 class CacheHit(Record, frozen=True):
-    """The copy of the catalog's answer, as current as a linearizable read."""
+    """A cached response of the catalog, as current as a linearizable read."""
 
     value: object
 
 
 class CacheMiss(Record, frozen=True):
-    """There is no copy. `PutCache` needs the `session`; without a `lease` nothing can be stored."""
+    """The entry is not cached. Pass `session` to `PutCache` to fill it. If `lease` is false, the
+    cache cannot store anything."""
 
     session: str
     lease: bool
@@ -59,7 +60,7 @@ class CacheMiss(Record, frozen=True):
 
 class PutCache(Record, frozen=True):
     """Store `value`: the ItemFound or ItemList of a linearizable read that began after `session`
-    was returned. Answer: Stored."""
+    was returned. Response: Stored."""
 
     key: str
     value: object
@@ -67,37 +68,38 @@ class PutCache(Record, frozen=True):
 
 
 class Stored(Record, frozen=True):
-    """Whether the copy was stored. One of another session, or an old one, isn't."""
+    """Whether the entry was stored. A stale value or a fill from another session is rejected."""
 
     stored: bool
 
 
 class DropCopies(Record, frozen=True):
-    """Drop the copies that show an item. Answer: CopiesDropped."""
+    """Invalidate the cache entries that contain an item. Response: CopiesDropped."""
 
     item: str
 
 
 class CopiesDropped(Record, frozen=True):
-    """The keys that had a copy."""
+    """The keys of the entries that were removed."""
 
     keys: tuple[str, ...]
 
 
 class LeasedCopies(Protocol):
-    """The copies of a lease holder, as frontends and caches use them."""
+    """The cache entries of a lease holder, which is a frontend or a cache process."""
 
     def get(self, key: str) -> object | None:
-        """Return the copy of `key`; None without one that may be used."""
+        """Return the entry for `key`, or None if there is no valid entry."""
 
     def session(self) -> str:
         """Return the session that a fill must name; empty without a lease."""
 
     def put(self, key: str, value: object, index: int, session: str) -> bool:
-        """Store a copy that was read at `index` under `session`. False: refused."""
+        """Store a value that was read at log index `index` during `session`. Returns False if the
+        fill is rejected."""
 
     def copies(self) -> dict[str, object]:
-        """Return all copies by key."""
+        """Return all entries by key."""
 
     def drop(self, keys: Iterable[str]) -> list[str]:
-        """Drop the copies of these keys and return the keys that had one."""
+        """Remove the entries with these keys, and return the keys that were cached."""

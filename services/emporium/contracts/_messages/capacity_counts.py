@@ -1,4 +1,4 @@
-"""The capacities in an audit."""
+"""The audit response that includes the items' capacities."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The trace of a purchase, beside the messages that are about it."""
+"""The message that propagates a purchase's trace context between replicas."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ from emporium.replication.wire import Record
 
 
 class CarriedTrace(Record, frozen=True):
-    """What the receiver does for this request id belongs to the trace `context` (a W3C
-    `traceparent`). It is pushed before the message that it is about, and rules ignore it."""
+    """Assigns the receiver's work for this idempotency key to the trace `context`, a W3C
+    `traceparent`. It is pushed before the traced message, and the services ignore it."""
 
     request_id: str
     context: str

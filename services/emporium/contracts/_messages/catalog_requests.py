@@ -1,4 +1,7 @@
-"""The requests to the catalog, its answers, and the commands in its log."""
+"""The requests to the catalog, their responses, and the commands in its log.
+
+A "take" is the stock deduction of a plain purchase, and `request_id` is an idempotency key.
+"""
 
 from __future__ import annotations
 
@@ -11,13 +14,13 @@ from emporium.replication.wire import Int64, Record
 BUY, SELL = "buy", "sell"
 SIDES = (BUY, SELL)
 REASONS = UNKNOWN_ITEM, OUT_OF_STOCK, STOCK_LIMIT = "unknown_item", "out_of_stock", "stock_limit"
-"""Why there is no sale."""
+"""The basic reasons for a rejection. `shop_requests.ALL_REASONS` has the complete list."""
 MOST_STOCK = 1_000_000_000
-"""Pieces of one item: a sale back or a restock above it is refused."""
+"""The maximum stock of an item. Selling back or restocking beyond it is rejected."""
 
 
 class ItemView(Record, frozen=True):
-    """One item as a reader sees it. `price` in cents; `commit_index` is the applied index at
+    """One item as a reader sees it. `price` is in cents, and `commit_index` is the applied index at
     which it was read."""
 
     item: str
@@ -45,16 +48,16 @@ _Item: TypeAlias = ItemView | ItemDetails | _ExtendedItemDetails
 
 
 class Sale(Record, frozen=True):
-    """A committed take of stock: one line of the ledger. `number` starts at 1 and has no gap.
-    `chain` is the hash of the ledger up to this sale (PROTOCOL 3.4)."""
+    """A committed plain purchase, which is a ledger row below feature level 3. Numbers start at 1
+    and have no gaps. `chain` is the hash of the ledger up to this sale (PROTOCOL 3.4)."""
 
     number: Int64
     request_id: str
     item: str
     quantity: Int64
     side: str  # BUY or SELL
-    price: Int64  # of one piece, in cents
-    stamp: Int64  # when it was committed, ms since 1970, by the leader that stamped it
+    price: Int64  # per unit, in cents
+    stamp: Int64  # the leader's timestamp of the sale, in ms since 1970
     chain: str
 
 
@@ -81,12 +84,12 @@ class _ExtendedOrder(Order, frozen=True):
 AnyOrder: TypeAlias = Order | _ExtendedOrder
 
 
-# --- requests, each with its answers ---
+# --- requests and their responses ---
 
 
 class TakeStock(Record, frozen=True):
-    """Take `quantity` pieces of `item`, or sell them back, exactly once per request id. Answers:
-    StockTaken, TakeRefused, TakeConflict, TakeFenced, and those of `failures`."""
+    """Deduct `quantity` units of `item`, or sell them back, exactly once per idempotency key.
+    Responses: StockTaken, TakeRefused, TakeConflict, TakeFenced, or a record of `failures.py`."""
 
     item: str
     quantity: Int64
@@ -98,40 +101,41 @@ class TakeStock(Record, frozen=True):
 
 
 class StockTaken(Record, frozen=True):
-    """The sale, new or repeated."""
+    """The purchase succeeded, in this attempt or an earlier one. `sale` is its ledger row."""
 
     sale: LedgerRecord
 
 
 class TakeRefused(Record, frozen=True):
-    """There is no sale, and there will be none under this request id. `reason`: unknown_item,
-    out_of_stock, or stock_limit where a sale back exceeds MOST_STOCK."""
+    """The request was rejected, and a retry with its key gets the same rejection. `reason` is a
+    code such as unknown_item, out_of_stock, or stock_limit if the stock would exceed MOST_STOCK."""
 
     reason: str
 
 
 class TakeConflict(Record, frozen=True):
-    """The request id was used for another purchase (422)."""
+    """The idempotency key was used for a different request. HTTP 422."""
 
 
 class TakeFenced(Record, frozen=True):
-    """Nothing was decided, and the request id stays free. `reason`: epoch, group or deadline.
-    `stamp` is the catalog's stamped time."""
+    """The attempt is outdated, so it decided nothing and did not use its idempotency key. `reason`
+    is epoch, group or deadline. `stamp` is the catalog's log time."""
 
     reason: str
     stamp: Int64
 
 
 class RequestTake(Record, frozen=True):
-    """`TakeStock`, pushed by the leader of the orders. A sale comes back with the ledger; what else
-    comes of the take, as TakeDecided with this number."""
+    """A `TakeStock` that the order leader pushes. A new sale gets no separate response, because it
+    arrives in the ledger stream. Any other outcome returns as TakeDecided with this `number`."""
 
     number: Int64
     take: TakeStock
 
 
 class TakeDecided(Record, frozen=True):
-    """What came of the take with this number, unless it is a new sale: see `TakeStock`."""
+    """The outcome of the RequestTake or SubmitOrder with this `number`. It is not sent for a new
+    plain sale. `TakeStock`, `PlaceOrder` and `SettleOrder` describe the outcomes."""
 
     number: Int64
     request_id: str
@@ -139,15 +143,16 @@ class TakeDecided(Record, frozen=True):
 
 
 class FollowLedger(Record, frozen=True):
-    """Push the sales after number `after` as LedgerPart, as soon as they are visible. The catalog
-    sends up to `limits.FOLLOWED_SALES` of them, for `limits.FOLLOWED_MS`; then it needs another
-    FollowLedger."""
+    """Subscribe to the ledger rows after number `after`. The catalog pushes them as LedgerPart or
+    LedgerRows once they are visible. The subscription must be renewed after `FOLLOWED_SALES` rows,
+    `FOLLOWED_BYTES` or `FOLLOWED_MS` (see `_rules/limits.py`)."""
 
     after: Int64
 
 
 class LedgerPart(Record, frozen=True):
-    """Sales that follow number `after`. `length` counts all sales."""
+    """The ledger rows after number `after`. `length` counts all visible rows, and `stamp` is the
+    catalog's log time."""
 
     after: Int64
     sales: tuple[LedgerRecord, ...]
@@ -156,15 +161,16 @@ class LedgerPart(Record, frozen=True):
 
 
 class LedgerMismatch(Record, frozen=True):
-    """The caller's newest sale isn't in this ledger: one of the two groups has lost data."""
+    """The caller's newest row is not in the catalog's ledger, so one of the groups has lost
+    data."""
 
     length: Int64
     chain: str
 
 
 class RegisterOrders(Record, frozen=True):
-    """Register the leader of an order group that has the orders up to `watermark`. Answers:
-    OrdersRegistered, OrdersBehind, LedgerMismatch, TakeFenced."""
+    """Register the leader of an order group that has the ledger up to row `watermark`, whose hash
+    is `chain`. Responses: OrdersRegistered, OrdersBehind, LedgerMismatch, TakeFenced."""
 
     order_group: str
     order_epoch: Int64
@@ -173,26 +179,26 @@ class RegisterOrders(Record, frozen=True):
 
 
 class OrdersRegistered(Record, frozen=True):
-    """The catalog accepts the takes of this group from this epoch on."""
+    """The catalog accepts orders from this order group, from this epoch on."""
 
     stamp: Int64
 
 
 class OrdersBehind(Record, frozen=True):
-    """A new order group must first rebuild its orders from the ledger of `length` sales."""
+    """A new order group must first copy the catalog's ledger, which has `length` rows."""
 
     length: Int64
 
 
 class QueryItem(Record, frozen=True):
-    """Read one item at the read level `read`. Answers: ItemFound, ItemMissing."""
+    """Read one item at the read level `read`. Responses: ItemFound, ItemMissing."""
 
     item: str
     read: str
 
 
 class ItemFound(Record, frozen=True):
-    """The item; `traded` are the pieces of it that customers have bought and sold so far."""
+    """The item. `traded` counts the units that customers have bought or sold back so far."""
 
     view: _Item
     traded: Int64 = 0
@@ -206,9 +212,10 @@ class ItemMissing(Record, frozen=True):
 
 
 class QueryTopic(Record, frozen=True):
-    """Read the items of one topic (exact match; empty: of all) that follow item `after` (empty:
-    from the first), at most `limit` (0: as many as fit into an answer). Answers: ItemList;
-    Malformed when `after` isn't one of them."""
+    """Read up to `limit` items of exactly this topic, following the item `after`.
+
+    An empty `topic` matches all items, an empty `after` starts at the first item, and a `limit` of
+    0 fills the page. Responses: ItemList, or Malformed if `after` is an unknown item."""
 
     topic: str
     read: str
@@ -217,8 +224,8 @@ class QueryTopic(Record, frozen=True):
 
 
 class ItemList(Record, frozen=True):
-    """The items in the data set's order, read at `commit_index`. `next` is the `after` of the next
-    page; empty in the last one."""
+    """A page of items in order of creation, read at `commit_index`. `next` is the `after` of the
+    next page, or empty on the last page."""
 
     topic: str
     items: tuple[_Item, ...]
@@ -227,15 +234,16 @@ class ItemList(Record, frozen=True):
 
 
 class ExportItems(Record, frozen=True):
-    """Read the items that follow item `after`, as this replica has applied them, for its table.
-    No activity. Answer: ItemList."""
+    """Read the items that follow the item `after` from this replica's applied state, for its CSV
+    file. The activity log omits this read. Response: ItemList."""
 
     after: str
 
 
 class ChangeItem(Record, frozen=True):
-    """Set the price in cents, add `restock` pieces (negative: take away), or both, once per request
-    id. Answers: ItemChanged, ItemMissing, TakeRefused (below zero), TakeConflict."""
+    """Set the price in cents, add `restock` units (negative to remove units), or both, once per
+    idempotency key. Responses: ItemChanged, ItemMissing, TakeConflict, or TakeRefused if the stock
+    would be negative or exceed MOST_STOCK."""
 
     item: str
     price: Int64 | None
@@ -244,7 +252,7 @@ class ChangeItem(Record, frozen=True):
 
 
 class ForwardChange(Record, frozen=True):
-    """`ChangeItem`, forwarded by a backup. The receiver doesn't forward it again."""
+    """A `ChangeItem` that a follower forwards. The receiver does not forward it again."""
 
     change: ChangeItem
 
@@ -256,36 +264,39 @@ class ItemChanged(Record, frozen=True):
 
 
 class FindOutcome(Record, frozen=True):
-    """Find the outcome of a request id, linearizable. Answers: StockTaken, TakeRefused,
+    """Read the outcome of an idempotency key, linearizably. Responses: StockTaken, TakeRefused,
     NoOutcome."""
 
     request_id: str
 
 
 class NoOutcome(Record, frozen=True):
-    """The request id has no outcome."""
+    """The idempotency key has no stored outcome."""
 
     request_id: str
 
 
 class AskLedgerLength(Record, frozen=True):
-    """Count the sales, linearizable. Answer: LedgerLength."""
+    """Count the ledger's rows, linearizably. Response: LedgerLength."""
 
 
 class LedgerLength(Record, frozen=True):
-    """There were so many sales after the question came: all that anybody may know of."""
+    """The number of ledger rows. In response to AskLedgerLength, it includes every row that anyone
+    could have seen before the query arrived."""
 
     length: Int64
 
 
 class AskDigest(Record, frozen=True):
-    """Read the digest of the state at this replica (`emporium verify`). Answer: StateDigest."""
+    """Read the digest of the state at this replica (`emporium verify`). Response: StateDigest."""
 
 
 class StateDigest(Record, frozen=True):
-    """`digest` is equal at equal `applied`; `items` is JSON by item: initial,
-    restocked, sold_back, bought, stock, price in cents; `length`, `chain`: the ledger's.
-    `restock_below`, `restock_level`: the rule of the automatic restock; 0: there is none."""
+    """A catalog replica's state. Replicas at the same `applied` index have the same `digest`.
+
+    `length` counts the orders, and `chain` is the ledger's hash at the newest order. `items` is a
+    JSON object with each item's initial, restocked, sold_back, bought, stock and price in cents.
+    `restock_below` and `restock_level` describe the automatic restock, and are 0 if it is off."""
 
     applied: Int64
     digest: str
@@ -300,29 +311,29 @@ class StateDigest(Record, frozen=True):
 
 
 class Take(Record, frozen=True):
-    """`TakeStock` as an entry."""
+    """The log command for `TakeStock`."""
 
     request: TakeStock
     stamp: Int64
 
 
 class Change(Record, frozen=True):
-    """`ChangeItem` as an entry."""
+    """The log command for `ChangeItem`."""
 
     request: ChangeItem
     stamp: Int64
 
 
 class Register(Record, frozen=True):
-    """`RegisterOrders` as an entry."""
+    """The log command for `RegisterOrders`."""
 
     request: RegisterOrders
     stamp: Int64
 
 
 class RestockItems(Record, frozen=True):
-    """The automatic restock as an entry: the items that have fewer than `below` pieces when it is
-    applied get as many as `level`. Outcome: ItemsRestocked."""
+    """The log command for an automatic restock. Items that have fewer than `below` units when it is
+    applied are refilled to `level` units. Outcome: ItemsRestocked."""
 
     below: Int64
     level: Int64
@@ -330,6 +341,6 @@ class RestockItems(Record, frozen=True):
 
 
 class ItemsRestocked(Record, frozen=True):
-    """So many items got new pieces; 0 when another entry was faster."""
+    """The number of restocked items. It is 0 if an earlier entry has already refilled them."""
 
     count: Int64

@@ -12,7 +12,8 @@ MIN_RESET_MS: Final = 1_000
 
 
 class ResetClock(Record, frozen=True):
-    """The catalog's leader responds with ClockReport or ClocksDiffer."""
+    """Set cluster time to the voters' wall clocks. The catalog's leader responds with ClockReport
+    or ClocksDiffer."""
 
     min_level: ClassVar[int] = CLOCK_LEVEL
     dry_run: bool
@@ -21,7 +22,7 @@ class ResetClock(Record, frozen=True):
 
 class ClockReport(Record, frozen=True):
     """The effect of a reset. The two cluster times are equal if it changes nothing. `opening` and
-    `closing` name only the first of the counted items."""
+    `closing` name the first few items whose sale windows it opens or closes."""
 
     before: Int64
     after: Int64

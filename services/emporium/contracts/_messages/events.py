@@ -13,7 +13,7 @@ from emporium.contracts._rules.transitions import transition
 from emporium.replication.wire import Int64, Record
 
 EVENTS_LEVEL: Final = 3
-"""The feature level of events, carts, holds and the live catalog."""
+"""The feature level that adds events, carts, holds, and creating and editing items at run time."""
 
 OrderStatus = Literal["held", "confirmed", "cancelled", "expired"]
 HELD: Final = "held"

@@ -1,48 +1,48 @@
-"""Answers that any request may get instead of its own. Each says whether it is definite."""
+"""The errors that any request can get. After a definite failure, that attempt had no effect."""
 
 from __future__ import annotations
 
 from emporium.replication.wire import Int64, Record
 
 RETRY_AFTER_MS = 1_000
-"""After which a refused caller may come back, unless its error says otherwise. Clients read it in
-whole seconds, in the header `Retry-After`."""
+"""The default time that a rejected caller should wait before a retry. Clients receive it in whole
+seconds, in the header `Retry-After`."""
 
 
 class NotLeader(Record, frozen=True):
-    """Surely not done: this replica doesn't lead. `leader` (-1: unknown) led in `epoch`. HTTP
-    421."""
+    """A definite failure: this replica does not lead. `leader` is the leader of `epoch`, or -1 if
+    it is unknown. HTTP 421."""
 
     leader: Int64
     epoch: Int64
 
 
 class Overloaded(Record, frozen=True):
-    """Surely not done: a bounded queue is full. HTTP 503 + Retry-After."""
+    """A definite failure: a bounded queue or table is full. HTTP 503 with Retry-After."""
 
     retry_after_ms: Int64 = RETRY_AFTER_MS
 
 
 class OutcomeUnknown(Record, frozen=True):
-    """It may or may not be done: ask again under the same request id. HTTP 503."""
+    """The request may have taken effect. Retry it with the same idempotency key. HTTP 503."""
 
     request_id: str
 
 
 class Unavailable(Record, frozen=True):
-    """Surely not done: this replica can't serve now, for this `reason`. HTTP 503."""
+    """A definite failure: this replica cannot serve now, for this `reason`. HTTP 503."""
 
     reason: str
 
 
 class Malformed(Record, frozen=True):
-    """Surely not done: `field` breaks the rule that `reason` states. HTTP 400."""
+    """A definite failure: `field` is invalid, and `reason` says why. HTTP 400."""
 
     field: str
     reason: str
 
 
 class LevelTooLow(Record, frozen=True):
-    """Not executed: the request needs the feature level `required`. HTTP 409."""
+    """A definite failure: the request needs the feature level `required`. HTTP 409."""
 
     required: Int64

@@ -9,11 +9,12 @@ from emporium.replication.wire import Int64, Record
 DISK_FAULTS_VERSION: Final = 6
 """The first message version that knows `SlowDisk` and `DiskAndLinkFaults`."""
 MAX_DISK_DELAY_MS: Final = 2_000
-"""A replica may finish several delayed writes before it reads the request that heals it."""
+"""The delay is bounded, because a replica may finish several delayed writes before it reads the
+request that removes the fault."""
 
 
 class StreamFault(Record, frozen=True):
-    """Messages to `to` (role-id, or * for all) are dropped, or come later."""
+    """Drops (`cut`) or delays the messages to the process `to`, which is ROLE-ID, or * for all."""
 
     to: str
     cut: bool
@@ -21,14 +22,14 @@ class StreamFault(Record, frozen=True):
 
 
 class ChangeFaults(Record, frozen=True):
-    """A replica adds these rules for what it sends; none at all: it removes every rule and its disk
-    delay. Answer: FaultsInForce."""
+    """Add these faults to a replica's outgoing messages. Empty `rules` remove all of its link
+    faults and its disk delay. Response: FaultsInForce."""
 
     rules: tuple[StreamFault, ...]
 
 
 class FaultsInForce(Record, frozen=True):
-    """The rules of a replica, which it reports to the frontends while there are any."""
+    """A replica's active link faults, which it reports to the frontends while there are any."""
 
     role: str
     replica: Int64
@@ -36,7 +37,7 @@ class FaultsInForce(Record, frozen=True):
 
 
 class SlowDisk(Record, frozen=True):
-    """Add `delay_ms` to each durable write of a replica. Answer: DiskAndLinkFaults."""
+    """Add `delay_ms` to each durable write of a replica. Response: DiskAndLinkFaults."""
 
     delay_ms: float
 

@@ -1,4 +1,4 @@
-"""What frontends tell each other, so that every viewer sees the same store, whichever he asks.
+"""The messages that frontends exchange, so that all show the same sales and cluster history.
 
 All times are milliseconds since 1970, by the clock of the frontend that has measured them.
 """
@@ -9,9 +9,11 @@ from emporium.replication.wire import Int64, Record
 
 
 class SalesSecond(Record, frozen=True):
-    """The purchases of one second at one frontend. `latencies` has (bucket, count) pairs of
-    `frontend.latencies`. `decided` has moments at which a purchase was decided, each with the start
-    of the longest wait that it ended; those that follow closely are left out."""
+    """The purchases of one second at one frontend.
+
+    `latencies` has (bucket, count) pairs; see `frontend.monitor.latencies`. `decided` pairs the
+    time at which a purchase was decided with the start of the longest wait that this ended. It
+    omits decisions that closely follow another."""
 
     at: Int64
     purchases: Int64
@@ -23,10 +25,12 @@ class SalesSecond(Record, frozen=True):
 
 
 class FrontendReport(Record, frozen=True):
-    """A frontend's heartbeat to the others. `started` decides who keeps the history: the oldest.
-    `waiting_since` is 0 while no purchase waits, `decided_at` 0 before the first purchase; `lost`
-    counts the purchases that it has acknowledged and, at `checked_at`, hasn't found in the ledger;
-    `seconds` are the last ones, so that a lost report loses none."""
+    """A frontend's heartbeat to the other frontends.
+
+    - The frontend with the earliest `started` maintains the cluster history.
+    - `waiting_since` is 0 while no purchase waits, and `decided_at` is 0 before the first purchase.
+    - `lost` counts the acknowledged purchases that were missing from the ledger at `checked_at`.
+    - `seconds` repeats the last few seconds, so that a lost report loses no data."""
 
     replica: Int64
     started: Int64
@@ -40,7 +44,7 @@ class FrontendReport(Record, frozen=True):
 
 
 class HistoryChange(Record, frozen=True):
-    """One change in the history, numbered from 1. `replica` is -1 for a whole role."""
+    """One change in the cluster history, numbered from 1. `replica` is -1 for a whole role."""
 
     number: Int64
     at: Int64
@@ -52,15 +56,15 @@ class HistoryChange(Record, frozen=True):
 
 
 class ShowHistory(Record, frozen=True):
-    """Ask the frontend that keeps the history for the changes after a number. Answer:
-    HistoryPart."""
+    """Ask the frontend that maintains the cluster history for the changes after number `after`.
+    Response: HistoryPart."""
 
     after: Int64
 
 
 class HistoryPart(Record, frozen=True):
-    """The changes after a number. An answer to `after` 0 also has `began` and `known`, what was so
-    before the first change, and the seconds so far, of all frontends together."""
+    """The requested `changes` of the history that started at `began`. If `after` was 0, `known` has
+    the state before the first change, and `seconds` has the sales of all frontends so far."""
 
     began: Int64
     known: tuple[HistoryChange, ...]

@@ -12,13 +12,14 @@ class LimitRejections(Record, frozen=True):
     have the same tables whatever their settings are."""
 
     min_level: ClassVar[int] = 5
-    max_kept: Int64  # for 24 hours
-    max_brief: Int64  # further ones
-    brief_ms: Int64  # for which those are kept at least
+    max_kept: Int64  # the capacity of the table that keeps rejections for 24 hours
+    max_brief: Int64  # the capacity of the overflow table
+    brief_ms: Int64  # the minimum time that the overflow table keeps a rejection
 
 
 class ExpireBatch(Record, frozen=True):
-    """Replaces ExpireHolds, and writes one row. It stops when the holds have this many lines."""
+    """Expire overdue holds until their order lines add up to `lines`. Unlike with ExpireHolds,
+    which it replaces, small holds share one ledger row."""
 
     min_level: ClassVar[int] = 5
     stamp: Int64

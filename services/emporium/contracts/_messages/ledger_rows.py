@@ -15,7 +15,7 @@ ROWS_LEVEL: Final = 5
 
 
 class LedgerRows(Record, frozen=True):
-    """Replaces LedgerPart."""
+    """Like LedgerPart, with the rows as text."""
 
     after: Int64
     rows: tuple[str, ...]
@@ -24,13 +24,13 @@ class LedgerRows(Record, frozen=True):
 
 
 class RowTaken(StockTaken, frozen=True):
-    """Replaces StockTaken in responses."""
+    """A StockTaken response that includes the row's text."""
 
     row: str
 
 
 class RecordRows(Record, frozen=True):
-    """Replaces RecordSales."""
+    """Like RecordSales, with the rows as text."""
 
     min_level: ClassVar[int] = ROWS_LEVEL
     rows: tuple[str, ...]

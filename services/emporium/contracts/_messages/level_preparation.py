@@ -24,5 +24,6 @@ class CountProgress(Record, frozen=True):
 
 
 def counting_levels(former: int, level: int) -> list[int]:
-    """The levels of an upgrade that count the earlier orders. Levels without `uses` need none."""
+    """The feature levels above `former`, up to `level`, that recount the existing orders. There are
+    none if `former` predates `uses`."""
     return [n for n in (CAPACITY_LEVEL, OCCUPANCY_LEVEL) if EXTENDED_LEVEL <= former < n <= level]

@@ -13,15 +13,15 @@ from emporium.replication.wire import Record
 ORDERS_MISSING: Final = Unavailable(
     "the store accepts no writes, because committed orders or changes are missing"
 )
-"""The response to every write. It is no record of its own, so that earlier releases can read it.
-Other processes recognize it by its text, which must therefore never change."""
+"""The response to every write. It is not a record type of its own, so that earlier releases can
+read it. Other processes recognize it by its text, which must therefore never change."""
 ARCHIVE: Final = "archive"
 """The source of a proof if no single history has all changes."""
 PROCEDURE: Final = "see docs/operating/missing-orders.md"
 
 
 class ResumeSales(Record, frozen=True):
-    """Asks the catalog's leader to sell without the missing rows. Answer: `AbandonedSources`."""
+    """Asks the catalog's leader to sell without the missing rows. Response: `AbandonedSources`."""
 
     min_version = PROOFS_VERSION
 
@@ -52,7 +52,7 @@ def history_option(source: str) -> str:
 
 
 def source_text(source: str) -> str:
-    """The source of a proof, for a sentence."""
+    """The source of a proof, as a phrase for messages."""
     if source == ARCHIVE:
         return "its archive"
     return f"history {source} of the archive" if is_history(source) else source

@@ -12,7 +12,8 @@ from emporium.replication.wire import Int64, Record
 
 
 class ReadOffers(Record, frozen=True):
-    """The catalog's leader responds with Offers, and a cache with CacheHit or CacheMiss."""
+    """Read these items and the items that they use. The catalog's leader responds with Offers, and
+    a cache with CacheHit or CacheMiss."""
 
     min_level: ClassVar[int] = 6
     items: tuple[str, ...]
@@ -26,7 +27,7 @@ class Offers(ItemList, frozen=True):
     stamp: Int64 = 0
 
     def entries(self) -> Iterator[tuple[str, ItemFound]]:
-        """Offers are cached as single items, so that writes invalidate no further keys."""
+        """The cache entries to fill: one per item, so that writes need not invalidate more keys."""
         for view, traded in zip(self.items, self.traded, strict=False):
             yield item_key(view.item), ItemFound(view, traded)
 
@@ -41,7 +42,8 @@ def offers_of(found: Sequence[ItemFound], stamp: int = 0) -> Offers:
 def read_together(
     copies: LeasedCopies, read: Callable[[Callable[[str], object]], object]
 ) -> object:
-    """Call `read` on the entries of one instant. Copies without `get_together` always miss."""
+    """Call `read` on a consistent view of the cache. A cache without `get_together` always
+    misses."""
     return copies.get_together(read) if hasattr(copies, "get_together") else None
 
 

@@ -1,4 +1,4 @@
-"""The requests to the order role, its answers, and the command in its log."""
+"""The requests to the order role, their responses, and the command in its log."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ from emporium.replication.wire import Int64, Record
 
 
 class Purchase(Record, frozen=True):
-    """Buy or sell, exactly once under the client's request id. A backup forwards it to the leader
-    unless it is `forwarded` already. Answers: OrderRecorded, PurchaseRefused, PurchaseConflict,
-    and those of `failures`."""
+    """Buy or sell one item, exactly once per idempotency key (`request_id`). A follower forwards
+    the request to the leader unless it is already `forwarded`. Responses: OrderRecorded,
+    PurchaseRefused, PurchaseConflict, or a record of `failures.py`."""
 
     item: str
     quantity: Int64
@@ -19,25 +19,25 @@ class Purchase(Record, frozen=True):
 
 
 class OrderRecorded(Record, frozen=True):
-    """The order of the request id; its number is the sale's. `repeated`: it existed before."""
+    """The order that the purchase placed. `repeated` is true if an earlier attempt placed it."""
 
     sale: Sale | AnyOrder
     repeated: bool
 
 
 class PurchaseRefused(Record, frozen=True):
-    """There is no order and will be none under this request id. `reason`: see `TakeRefused`."""
+    """The purchase was rejected, as is a retry with its key. `reason` is as in `TakeRefused`."""
 
     reason: str
 
 
 class PurchaseConflict(Record, frozen=True):
-    """The request id was used for another purchase (422)."""
+    """The idempotency key was used for a different request. HTTP 422."""
 
 
 class ReadOrder(Record, frozen=True):
-    """Read one order at the read level `read`. A backup that lacks it forwards the question to the
-    leader unless it is `forwarded` already. Answers: OrderFound, OrderMissing."""
+    """Read one order at the read level `read`. A follower that lacks it forwards the query to the
+    leader unless it is `forwarded` already. Responses: OrderFound, OrderMissing."""
 
     number: Int64
     read: str
@@ -45,7 +45,8 @@ class ReadOrder(Record, frozen=True):
 
 
 class OrderFound(Record, frozen=True):
-    """The order, as its sale. A cart is an `Order`, whose state may be stale."""
+    """The order: a `Sale` for a plain purchase, or for a cart an `Order` whose state may be
+    stale."""
 
     sale: Sale | AnyOrder
 
@@ -57,7 +58,7 @@ class OrderMissing(Record, frozen=True):
 
 
 class OrdersSince(Record, frozen=True):
-    """Read up to 256 orders after number `after`. `forwarded`: see `ReadOrder`. Answer:
+    """Read up to 256 orders after number `after`. `forwarded` is as in `ReadOrder`. Response:
     OrderPage."""
 
     after: Int64
@@ -73,13 +74,13 @@ class OrderPage(Record, frozen=True):
 
 
 class FindPurchase(Record, frozen=True):
-    """Find out what became of a request id. Answer: PurchaseFound."""
+    """Look up the outcome of an idempotency key. Response: PurchaseFound."""
 
     request_id: str
 
 
 class PurchaseFound(Record, frozen=True):
-    """`state`: recorded (with `number`), refused (with `reason`) or unknown."""
+    """A key's outcome. `state` is recorded (with `number`), refused (with `reason`) or unknown."""
 
     state: str
     number: Int64
@@ -87,25 +88,27 @@ class PurchaseFound(Record, frozen=True):
 
 
 class RecordSales(Record, frozen=True):
-    """Record the orders of sales. `apply` accepts only the next ones of the same ledger. Outcome:
-    SalesRecorded, or Unavailable from the first on that isn't next."""
+    """The log command that appends catalog rows to the order group's ledger. Outcome:
+    SalesRecorded, or Unavailable if `apply` stops at a row that does not continue that ledger."""
 
     sales: tuple[LedgerRecord, ...]
 
 
 class SalesRecorded(Record, frozen=True):
-    """All these sales have their orders; `watermark` is the newest order's number."""
+    """All rows of the command are recorded. `watermark` is the number of rows in the ledger."""
 
     watermark: Int64
 
 
 class AskOrderDigest(Record, frozen=True):
-    """Read the digest of the orders at this replica. Answer: OrderDigest."""
+    """Read the digest of the orders at this replica. Response: OrderDigest."""
 
 
 class OrderDigest(Record, frozen=True):
-    """`digest` is equal at equal `applied`. `watermark` and `chain` are those of the newest order.
-    `items` is JSON: by item the pieces bought and sold_back, according to the orders."""
+    """An order replica's state. Replicas at the same `applied` index have the same `digest`.
+
+    `watermark` and `chain` are the newest order's number and hash. `items` is a JSON object with
+    each item's units bought and sold_back, according to the orders."""
 
     applied: Int64
     digest: str

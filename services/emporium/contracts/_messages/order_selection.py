@@ -25,9 +25,8 @@ class OrderFilter(Part, frozen=True):
 
 
 class SelectOrders(Record, frozen=True):
-    """Read up to `limit` orders beyond the order number `cursor`, or with 0 from the start of the
-    list. `position` and `chain` are as in ListOrdersAt. Responses: SelectedOrders,
-    CursorInvalid."""
+    """Read up to `limit` orders beyond the order number `cursor`, which is 0 for the first page.
+    `position` and `chain` are as in ListOrdersAt. Responses: SelectedOrders, CursorInvalid."""
 
     min_level: ClassVar[int] = 7
     wanted: OrderFilter
@@ -40,8 +39,8 @@ class SelectOrders(Record, frozen=True):
 
 
 class SelectedOrders(Record, frozen=True):
-    """A page, which can be empty although a `cursor` other than 0 continues the list. `times` has
-    the cluster times at which each order was confirmed and cancelled."""
+    """A page of orders. The list continues unless `cursor` is 0, even if this page is empty.
+    `times` has the cluster times at which each order was confirmed and cancelled."""
 
     orders: tuple[AnyOrder, ...]
     times: tuple[tuple[Int64 | None, Int64 | None], ...]

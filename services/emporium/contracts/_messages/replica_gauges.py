@@ -10,13 +10,16 @@ from emporium.replication.wire import Int64, Record
 GAUGES_VERSION: Final = 8
 """The first message version that knows `ReplicaGauges`. It can be sent at any feature level."""
 CAPACITY_VERSION: Final = 10
-"""The same for `VerifiedArchiveGauges` and the three records below it."""
+"""The first message version with `VerifiedArchiveGauges`, `CapacityGauges`, `LedgerCopy` and
+`ReplicaConfiguration`."""
 CONDITION_VERSION: Final = 11
-"""The same for `ReplicaCondition`."""
+"""The first message version with `ReplicaCondition`."""
 PERIOD_MS: Final = 250.0
-"""Between two checks for changes. The store's health depends on the gauges of a new leader."""
+"""The interval between checks for changes. It is short, because the store's health depends on the
+gauges of a new leader."""
 REFRESH_MS: Final = 1_000.0
-"""Between two reports while nothing changes. A frontend forgets a report after a few of these."""
+"""The interval between reports while nothing changes. A frontend forgets a report after a few
+intervals."""
 COPYING_LEDGER: Final = "the order group is still copying the ledger"
 
 
@@ -44,7 +47,7 @@ class VerifiedArchiveGauges(ArchiveGauges, frozen=True):
 
 
 class CapacityGauges(Record, frozen=True):
-    """Follows the other gauges of a catalog replica."""
+    """The number of overfull items, which a catalog replica sends after its other gauges."""
 
     overfull_items: Int64
 

@@ -12,7 +12,8 @@ from emporium.replication.wire import Int64, Record
 
 class ReadSales(Record, frozen=True):
     """Sum up the ledger. The series covers the `last_s` seconds before the wall clock time `now`,
-    or with 0 the whole sale. Response: SalesReport, with the sums of `items` and its `notable`."""
+    or all sales if `last_s` is 0. Response: SalesReport, with sums for `items` and notable
+    items."""
 
     min_level: ClassVar[int] = 5
     now: Int64
@@ -33,8 +34,9 @@ class Series(Part, frozen=True):
 class SalesReport(Record, frozen=True):
     """The sums over the first `counted` of the ledger's `rows`. Revenue can exceed 64 bits.
 
-    `notable` names the best sellers and the next item to open. `items` has the units sold and the
-    revenue of each item. Those units include used ones, and always cover all rows."""
+    `notable` names the best sellers and the item whose sale starts next. `items` has the units sold
+    and the revenue of each item. Those units include the units taken through `uses`, and always
+    cover all rows."""
 
     counted: Int64
     rows: Int64
@@ -47,7 +49,7 @@ class SalesReport(Record, frozen=True):
 
 
 class ReadHistory(Record, frozen=True):
-    """Responses: OrderHistory, OrderMissing."""
+    """Read an order's state changes. Responses: OrderHistory, OrderMissing."""
 
     min_level: ClassVar[int] = 5
     number: Int64
@@ -72,7 +74,7 @@ class ListNewest(Record, frozen=True):
 
 
 class ListOrdersAt(Record, frozen=True):
-    """Like ListOrders, as of the ledger row `position` with the hash `chain`, or with 0 of the
+    """Like ListOrders, as of the ledger row `position` with the hash `chain`. Position 0 means the
     newest row. Responses: OrdersAt, CursorInvalid."""
 
     min_level: ClassVar[int] = 6
@@ -85,7 +87,7 @@ class ListOrdersAt(Record, frozen=True):
 
 
 class OrdersAt(OrderList, frozen=True):
-    """A page, and the position that it shows."""
+    """A page of orders, and the ledger position as of which it was read."""
 
     position: Int64
     chain: str
@@ -112,7 +114,7 @@ class ItemFigures(Part, frozen=True):
 
 
 class FiguresReport(Record, frozen=True):
-    """Items at one instant."""
+    """The figures of several items, read at the same log index."""
 
     items: tuple[ItemFigures, ...]
 
@@ -136,7 +138,8 @@ class FindCurrentSales(Record, frozen=True):
 
 
 class CurrentSales(Record, frozen=True):
-    """Some items that lack seats, the newest of the `open_items`, and the next to open."""
+    """`items` names a few items that lack seats, the newest items on sale, and the items whose
+    sales start next. `open_items` counts all items that are on sale now."""
 
     items: tuple[str, ...]
     open_items: Int64

@@ -1,4 +1,4 @@
-"""Requests, responses and commands for carts, holds, the live catalog and the event feed."""
+"""Requests, responses and commands for carts, holds, item writes and the event feed."""
 
 from __future__ import annotations
 
@@ -60,15 +60,15 @@ BATCH_LEVEL: Final = 4
 
 
 class ShopRecord(Record, frozen=True):
-    """A request or command that needs the ledger of events."""
+    """A request or command that needs feature level 3, from which the ledger stores events."""
 
     min_level: ClassVar[int] = EVENTS_LEVEL
 
 
 class Rejection(Record, frozen=True):
-    """The request changed nothing, and its key is settled. `line` is the position, from 0, of the
-    offending line or item in the request, or -1. `value` is the available stock, the current price,
-    or the limit that was reached, depending on `reason`."""
+    """The request changed nothing, and a retry with its key gets the same rejection. `line` is the
+    position, from 0, of the offending line or item in the request, or -1. `value` is the available
+    stock, the current price, or the limit that was reached, depending on `reason`."""
 
     reason: str
     line: Int64 = -1
@@ -77,7 +77,7 @@ class Rejection(Record, frozen=True):
 
 class _ExplainedRejection(Rejection, frozen=True):
     """A rejection with details of feature level 5. `item` is the used item that `value` concerns.
-    `field` of an invalid item breaks `rule`."""
+    For an invalid item, `field` names the field and `rule` the constraint that it violates."""
 
     item: str = ""
     sale_starts_at: Int64 = 0
@@ -144,7 +144,8 @@ class _ConditionalSettle(SettleOrder, frozen=True):
 
 
 class KeyedConfirmation(SettleOrder, frozen=True):
-    """Gets OrderMissing unless the order has `order_key` and, with `carts_only`, is a cart."""
+    """A confirmation that proves ownership. The response is OrderMissing unless the order's
+    idempotency key is `order_key` and, with `carts_only`, the order is a cart."""
 
     min_level: ClassVar[int] = 6
     order_key: str = ""
@@ -318,7 +319,7 @@ class SubmitOrder(ShopRecord, frozen=True):
 
 
 class OrderCommand(ShopRecord, frozen=True):
-    """SubmitOrder as an entry."""
+    """The log command for SubmitOrder."""
 
     submitted: SubmitOrder
     stamp: Int64
@@ -332,7 +333,7 @@ class OrderBatch(Record, frozen=True):
 
 
 class ItemCommand(ShopRecord, frozen=True):
-    """CreateItems or EditItems as an entry."""
+    """The log command for CreateItems or EditItems."""
 
     request: _ItemWrite
     stamp: Int64

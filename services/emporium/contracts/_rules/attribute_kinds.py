@@ -1,6 +1,6 @@
-"""The types that an optional attribute can have, and the description that edges derive from.
+"""The types of optional attributes, with their conversions for JSON, CSV and the command line.
 
-A new type is a subclass of `Kind`, and an alias like `Count`.
+To add a type, define a subclass of `Kind` and an alias like `Count`.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from emporium.contracts._rules.spreadsheet import as_text
 from emporium.contracts._rules.text import ITEM_ID_PATTERN, NO_TEXT, PATTERN, RULE, is_text
 
 EXTENDED_LEVEL: Final = 5
-"""The first feature level whose records can end with attributes."""
+"""The first feature level whose records can end with an `attributes` field (see `extended.py`)."""
 MAX_COUNT: Final = 1_000_000_000
 MAX_LABEL: Final = 128
 MAX_USES: Final = 8
@@ -32,7 +32,7 @@ _MAX_TIME: Final = (datetime(9999, 1, 1, tzinfo=UTC) - _EPOCH) // _MILLISECOND
 
 
 class Kind(ABC):
-    """Converts between a stored value and its forms in JSON, in a cell and on the command line."""
+    """Converts between a stored value and its forms in JSON, in CSV and on the command line."""
 
     json_type: Any
     """The type of a JSON value other than null, with the constraints that requests must meet."""
@@ -50,13 +50,13 @@ class Kind(ABC):
         return None if value == self.empty else value
 
     def from_json(self, value: Any) -> Any:
-        """The inverse of `to_json`, for a value of `json_type`. Raises ValueError with the rule
-        that the type cannot express."""
+        """The inverse of `to_json`, for a value of `json_type`. Raises ValueError with any violated
+        constraint that the type cannot express."""
         return self.empty if value is None else value
 
     @abstractmethod
     def parse(self, text: str) -> Any:
-        """The value of a cell or an option. Raises ValueError with the rule."""
+        """Parse a CSV cell or an option's value. Raises ValueError with the violated constraint."""
 
     def cell(self, value: Any) -> str:
         """The value in a CSV file. After the reader has unescaped it, `parse` reads it back."""
@@ -122,7 +122,7 @@ class _Occupancy(_Size):
 
 class _Label(Kind):
     _rule = f"must be 1 to {MAX_LABEL} characters, {RULE}"
-    json_type = Annotated[  # as `http._web.validation.string` describes a pattern
+    json_type = Annotated[  # the pattern is declared as in `http._web.validation.string`
         str,
         Meta(min_length=1, max_length=MAX_LABEL, pattern=rf"\A[^{NO_TEXT}\ud800-\udfff]*\Z"),
         Meta(extra_json_schema={"x-pattern": PATTERN}, extra={"rule": _rule}),
@@ -209,7 +209,7 @@ class _Uses(Kind):
     def parse(self, text: str) -> tuple[tuple[str, int], ...]:
         text = ":".join(map(str.strip, text.split(":")))
         parts = [each.partition(":")[::2] for each in re.findall(r"[^\s,;]+", text)]
-        with suppress(ValueError):  # also msgspec's
+        with suppress(ValueError):  # includes msgspec's ValidationError
             if len(units := msgspec.convert(dict(parts), self.json_type, strict=False)) == len(
                 parts
             ):
@@ -217,7 +217,8 @@ class _Uses(Kind):
         raise ValueError(f"must have the form hall:1 lunch:2, with {self._limits}")
 
     def cell(self, value: tuple[tuple[str, int], ...]) -> str:
-        return as_text(self.shown(value)) if value else ""  # 1:2 would become a time of day
+        # A spreadsheet would read 1:2 as a time of day.
+        return as_text(self.shown(value)) if value else ""
 
     def shown(self, value: tuple[tuple[str, int], ...]) -> str:
         return " ".join(f"{item}:{units}" for item, units in value) or "-"
@@ -253,7 +254,7 @@ Label = Annotated[str, Meta(max_length=MAX_LABEL, pattern=f"^[^{NO_TEXT}]*\\Z"),
 Number = Annotated[int, Meta(ge=0, le=_MAX_NUMBER), _Number()]
 """An order's number. 0 means none."""
 Time = Annotated[int, Meta(ge=0, le=_MAX_TIME), TimeKind()]
-"""In ms since 1970. 0 means none."""
+"""A time in ms since 1970. 0 means none."""
 Uses = Annotated[tuple[tuple[_Id, _Units], ...], Meta(max_length=MAX_USES), _Uses()]
 """Units by item, sorted by id."""
 
@@ -296,7 +297,7 @@ class Attribute:
 
 
 class InvalidValueError(ValueError):
-    """Its arguments are the attribute's name and the rule."""
+    """An invalid value. The arguments are the attribute's name and the violated constraint."""
 
 
 @cache
@@ -315,7 +316,8 @@ def declared(record: type[Attributes]) -> tuple[Attribute, ...]:
 
 
 def later(attributes: tuple[Attribute, ...]) -> tuple[Attribute, ...]:
-    """The attributes for which released classes and formats have no field of their own."""
+    """The extended attributes: those from feature level 5 on, for which released classes and
+    formats have no dedicated field."""
     return tuple(each for each in attributes if each.level >= EXTENDED_LEVEL)
 
 

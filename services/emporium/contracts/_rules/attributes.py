@@ -33,7 +33,8 @@ OCCUPANCY_LEVEL: Final = 7
 
 
 class ItemAttributes(Attributes, frozen=True):
-    """What an operator or the store sets on an item, besides its texts, price and stock."""
+    """The attributes that an operator or the store sets on an item, besides its id, title, topic,
+    price and stock."""
 
     on_sale: Annotated[Flag, About("whether the item can be bought", level=3)] = True
     limit_per_customer: Annotated[Count, About("maximum units per customer", level=3)] = 0
@@ -61,7 +62,7 @@ class ItemAttributes(Attributes, frozen=True):
     capacity: Annotated[
         Size, About("the total units, such as a room's seats, instead of a stock", level=7)
     ] = None
-    occupied: Annotated[  # never stored: see `_extended.shown_attributes`
+    occupied: Annotated[  # never stored: see `extended.shown_attributes`
         Occupancy, About("the held and confirmed units of a capacity", level=7, given=False)
     ] = None
     forgotten_balance: Annotated[
@@ -70,7 +71,7 @@ class ItemAttributes(Attributes, frozen=True):
 
 
 class OrderAttributes(Attributes, frozen=True):
-    """What a client attaches to a cart, or the store to an order."""
+    """The attributes that a client sets on a cart, or that the store sets on an order."""
 
     customer: Annotated[Label, About("the customer's id", level=3)] = ""
     replaces: Annotated[Number, About("the order that this one replaces", level=5)] = 0
@@ -78,7 +79,7 @@ class OrderAttributes(Attributes, frozen=True):
         Label, About("the idempotency key of the replaced order", level=5, shown=False)
     ] = ""
     replaced_by: Annotated[Number, About("the order that replaced it", level=5, given=False)] = 0
-    used: tuple[tuple[int, int, int], ...] = ()  # only in the ledger: see `_used_items.py`
+    used: tuple[tuple[int, int, int], ...] = ()  # only in the ledger: see `used_items.py`
     require_on_sale: Annotated[
         Switch,
         About("whether the lines that a replacement keeps need `on_sale`", level=7, shown=False),
@@ -92,7 +93,8 @@ class OrderAttributes(Attributes, frozen=True):
 EDIT_ATTRIBUTES: Final = tuple(each for each in declared(ItemAttributes) if each.given)
 SHOWN_ITEM_ATTRIBUTES: Final = tuple(each for each in declared(ItemAttributes) if each.shown)
 ITEM_ATTRIBUTES: Final = tuple(each for each in EDIT_ATTRIBUTES if each.shown)
-"""Those that an operator sets. An edit also has conditions, and a response the store's counts."""
+"""The attributes that an operator sets. EDIT_ATTRIBUTES adds the conditions of an edit, and
+SHOWN_ITEM_ATTRIBUTES adds the counts that the store maintains."""
 ORDER_ATTRIBUTES: Final = tuple(each for each in declared(OrderAttributes) if each.shown)
 CART_ATTRIBUTES: Final = tuple(each for each in declared(OrderAttributes) if each.given)
 LATER_ITEM_ATTRIBUTES: Final = later(ITEM_ATTRIBUTES)

@@ -1,8 +1,9 @@
 """Reads and sets the optional attributes of item and order records by name.
 
 The records of feature level 3 have their own fields for the attributes of that level, and cannot
-gain others. Each therefore has an extended subclass that ends with the later attributes. It is used
-only where one of those is set, so every other record keeps its released encoding.
+gain others. Each therefore has a subclass whose last field holds the extended attributes, which
+identifiers call "later" attributes. The subclass is used only if an extended attribute is set, so
+every other record keeps its released encoding.
 """
 
 from __future__ import annotations
@@ -82,7 +83,7 @@ def shown_attributes(record: Any) -> Attributes | None:
 
 
 def extended(record: R, attributes: Attributes | None) -> R:
-    """The record with exactly these later attributes, in released form if none is set."""
+    """The record with exactly these extended attributes, or as its base class if none is set."""
     if released := _RELEASED.get(type(record)):
         record = released(*astuple(record)[:-1])
     if attributes is None or attributes in (NO_ITEM_ATTRIBUTES, NO_ORDER_ATTRIBUTES):
@@ -101,22 +102,22 @@ def order_values(order: object) -> dict[str, Any]:
 
 
 def attributes_of(item: object) -> ItemAttributes:
-    """The later attributes of an item or an edit."""
+    """The extended attributes of an item or an edit."""
     return getattr(item, "attributes", NO_ITEM_ATTRIBUTES)
 
 
 def later_of(order: object) -> OrderAttributes:
-    """The later attributes of a cart, an order or a change of an order."""
+    """The extended attributes of a cart, an order or a change of an order."""
     return getattr(order, "attributes", NO_ORDER_ATTRIBUTES)
 
 
 def with_later(order: R, **values: Any) -> R:
-    """An order or a change of an order, with these later attributes changed."""
+    """An order or a change of an order, with these extended attributes changed."""
     return extended(order, replace(later_of(order), **values))
 
 
 def with_item_values(item: R, values: Mapping[str, Any]) -> R:
-    """An ItemState or ItemDetails with these attributes. Other later ones are reset."""
+    """An ItemState or ItemDetails with these attributes. Other extended attributes are reset."""
     own, later = split({**values, "occupied": None}, ItemAttributes)
     return extended(replace(item, **own), later)
 
@@ -128,13 +129,14 @@ def with_order_values(cart: shop.PlaceOrder, values: Mapping[str, Any]) -> shop.
 
 
 def split(values: Mapping[str, Any], kind: type[R]) -> tuple[dict[str, Any], R]:
-    """The values that have their own field in a released record, and the later attributes."""
+    """Split values into those with a dedicated field in the record, and the extended attributes."""
     own = {name: value for name, value in values.items() if name in _OWN_FIELDS}
     return own, kind(**{name: value for name, value in values.items() if name not in own})
 
 
 def editing(edit: shop.ItemEdit, values: Mapping[str, Any]) -> shop.ItemEdit:
-    """An edit that also sets these attributes. `if_revision` is its condition instead."""
+    """The edit, extended to set these attributes. `if_revision` is not set, but is a
+    precondition."""
     own, later = split(values, ItemAttributes)
     edit, names = replace(edit, **own), tuple(sorted(values.keys() - {*own, "if_revision"}))
     if not names and not later.if_revision:
@@ -150,8 +152,9 @@ def edited_values(edit: shop.ItemEdit) -> dict[str, Any]:
 
 
 def without_resets(request: shop.EditItems) -> shop.EditItems:
-    """The request for a store below its level, where that level's attributes have their defaults
-    already. Its level drops unless it sets one of them to another value."""
+    """Adapt a request to a store below the request's feature level, by omitting the values that
+    reset that level's attributes to their defaults. Such a store has only the defaults anyway. The
+    request's level drops unless it sets one of these attributes to another value."""
     level, edits = request.min_level, []
     resets = [(each.name, each.default) for each in LATER_ITEM_ATTRIBUTES if each.level == level]
     for edit in request.items:
@@ -162,7 +165,7 @@ def without_resets(request: shop.EditItems) -> shop.EditItems:
 
 
 def in_use(items: Sequence[object]) -> list[Attribute]:
-    """The later attributes that any of the items sets. Files have no column for the others."""
+    """The extended attributes that any of the items sets. Files have no column for the others."""
     extensions = list(filter(None, map(extension, items)))
     return [
         each
@@ -172,7 +175,7 @@ def in_use(items: Sequence[object]) -> list[Attribute]:
 
 
 def batch_of(batch: Batch) -> Batch:
-    """A batch in the form that can carry its items. Call this on every new batch."""
+    """The batch as its extended class if any item is extended. Call this on every new batch."""
     if type(batch) in _RELEASED or not any(map(extension, batch.items)):
         return batch
     items = (

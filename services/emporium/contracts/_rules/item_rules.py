@@ -1,4 +1,4 @@
-"""The rules for an item's attributes that depend on other attributes or items (PROTOCOL 6.8)."""
+"""Validates the item attributes that depend on other attributes or items (PROTOCOL 6.8)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _ONE_LEVEL: Final = "an item that is used cannot use others"
 
 
 class ItemProblem(NamedTuple):
-    """The `rule` follows the name of the `field` in a message."""
+    """A validation error of the item at `position`. Its message is `field` followed by `rule`."""
 
     position: int
     field: str
@@ -27,8 +27,10 @@ def first_problem(
     stored: Callable[[str], ItemAttributes | None] = lambda _: None,
     users: Mapping[str, int] | None = None,
 ) -> ItemProblem | None:
-    """What would be wrong once the `written` items have these attributes. Before that, `stored`
-    gives the attributes of an existing item, and `users` counts the items that use one."""
+    """The first validation error if the `written` items had these attributes, or None.
+
+    The other arguments describe the state before the write: `stored` returns an existing item's
+    attributes, and `users` counts how many items use each item."""
     leaving = Counter(
         used for name in written for used, _ in (stored(name) or NO_ITEM_ATTRIBUTES).uses
     )

@@ -1,7 +1,7 @@
 """The limits of ids, quantities and prices, and the checks of requests against them.
 
-The HTTP adapters check the same fields with texts of their own. The services and `apply` check them
-again, so that no internal caller can bring an invalid command into the log.
+The HTTP adapters check the same fields with their own error messages. The services and `apply`
+check them again, so that no internal caller can bring an invalid command into the log.
 """
 
 from __future__ import annotations
@@ -14,24 +14,25 @@ from emporium.contracts._messages.catalog_requests import SIDES, ChangeItem
 from emporium.contracts._messages.failures import Malformed
 from emporium.contracts._rules.text import ITEM_ID_PATTERN, RULE, is_text
 
-ITEM_ID = re.compile(ITEM_ID_PATTERN)  # what a store may name its items
+ITEM_ID = re.compile(ITEM_ID_PATTERN)
 LONGEST_TOPIC, LONGEST_TITLE = 200, 500  # characters
-TEXT_LIMIT = 128  # characters of an item id or a request id
-QUANTITY_LIMIT = 1_000_000  # pieces in one purchase or restock
+TEXT_LIMIT = 128  # characters of an item id or an idempotency key
+QUANTITY_LIMIT = 1_000_000  # units in one purchase or restock
 PRICE_LIMIT = 100_000_000  # cents
-LAST_NUMBER = 9_007_199_254_740_991  # of an order; up to it, JSON readers keep numbers exact
+LAST_NUMBER = 9_007_199_254_740_991  # the highest order number that JSON parsers keep exact
 LEVELS = LINEARIZABLE, PRIMARY, LOCAL = "linearizable", "primary", "local"
-"""The read levels: as PROTOCOL 1.9 and 4.3 say, the leader's state, the state of any replica."""
-TAKE_LIFE_MS = 30_000  # a take's deadline lies at most so far ahead (PROTOCOL 3.3)
+"""The read levels. `linearizable` follows PROTOCOL 1.9 and 4.3, `primary` reads the leader's state,
+and `local` reads the state of any replica."""
+TAKE_LIFE_MS = 30_000  # the maximum time until an order attempt's deadline (PROTOCOL 3.3)
 MAX_STALL_MS = 10_000.0  # after a longer pause, a process discards its input (PROTOCOL 3.3)
-FOLLOWED_SALES = 512  # that the catalog sends to a replica which follows its ledger, unasked
-FOLLOWED_BYTES = 512 * 1024  # of their lines and items
-FOLLOWED_MS = 2_000.0  # for which it does so
-EPOCH, GROUP, DEADLINE = "epoch", "group", "deadline"  # why a take is fenced
+FOLLOWED_SALES = 512  # the rows that the catalog streams for one `FollowLedger` subscription
+FOLLOWED_BYTES = 512 * 1024  # the size limit of those rows
+FOLLOWED_MS = 2_000.0  # the lifetime of the subscription
+EPOCH, GROUP, DEADLINE = "epoch", "group", "deadline"  # the reasons of `TakeFenced`
 
 
 def text_problem(field: str, value: str) -> Malformed | None:
-    """What is wrong with an item id or request id; None: nothing."""
+    """The validation error of an id or an idempotency key, or None."""
     if not 0 < len(value) <= TEXT_LIMIT:
         return Malformed(field, f"must have 1 to {TEXT_LIMIT} characters")
     if value.isascii() and value.isprintable():
@@ -42,7 +43,7 @@ def text_problem(field: str, value: str) -> Malformed | None:
 
 
 def level_problem(level: str) -> Malformed | None:
-    """What is wrong with a read level; None: nothing."""
+    """The validation error of a read level, or None."""
     return None if level in LEVELS else Malformed("read", f"must be one of {', '.join(LEVELS)}")
 
 
@@ -55,7 +56,7 @@ class PurchaseFields(Protocol):
 
     @property
     def quantity(self) -> int:
-        """Pieces."""
+        """The number of units."""
 
     @property
     def side(self) -> str:
@@ -67,7 +68,7 @@ class PurchaseFields(Protocol):
 
 
 def purchase_problem(asked: PurchaseFields, sides: Sequence[str] = SIDES) -> Malformed | None:
-    """What is wrong with a purchase in a store with these `sides`; None: nothing."""
+    """The validation error of a purchase in a store that allows these `sides`, or None."""
     problem = text_problem("item", asked.item) or text_problem("request_id", asked.request_id)
     if problem is not None:
         return problem
@@ -79,7 +80,7 @@ def purchase_problem(asked: PurchaseFields, sides: Sequence[str] = SIDES) -> Mal
 
 
 def change_problem(change: ChangeItem) -> Malformed | None:
-    """What is wrong with a change of an item; None: nothing."""
+    """The validation error of an item change, or None."""
     problem = text_problem("item", change.item) or text_problem("request_id", change.request_id)
     if problem is not None:
         return problem

@@ -1,4 +1,4 @@
-"""Converts between plain purchases and the one-line orders that they are.
+"""Converts between plain purchases and their equivalent one-line orders.
 
 The first releases had only `Purchase`, `TakeStock` and `Sale`. Those records remain the messages
 and log commands of a plain purchase, so that old and new processes can run side by side.
@@ -34,7 +34,7 @@ def as_refusal(rejection: Rejection | None) -> TakeRefused | None:
 
 
 def relayed(refusal: TakeRefused) -> PurchaseRefused:
-    """The response to TakeStock as the response to Purchase."""
+    """Convert the catalog's rejection of TakeStock to the order role's response to Purchase."""
     if isinstance(refusal, _ExplainedTakeRefused):
         return _ExplainedPurchaseRefused(refusal.reason, refusal.rejection)
     return PurchaseRefused(refusal.reason)

@@ -1,4 +1,4 @@
-"""The one response that does not account for the earlier attempts of its request.
+"""Detects a rejected confirmation or cancellation whose earlier attempt may have succeeded.
 
 Other writes have an idempotency key, so every attempt gets the same outcome. A confirmation or
 cancellation has only the order's state (PROTOCOL 6.3).

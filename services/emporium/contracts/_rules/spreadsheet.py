@@ -1,4 +1,4 @@
-"""Apostrophes that keep a spreadsheet from evaluating or converting the text of a CSV file.
+"""Escapes CSV text with apostrophes, so that spreadsheets neither evaluate nor convert it.
 
 Quotation marks are not enough. A spreadsheet that assumes semicolons ignores those in
 `1,"a;=1+1;b"`, because they do not start a cell. So an apostrophe also follows each other separator

@@ -1,4 +1,4 @@
-"""The warning that closing a used item, or giving it a sale window, does not stop its users."""
+"""Warns that closing a used item, or giving it a sale window, does not stop items that use it."""
 
 from __future__ import annotations
 
@@ -20,8 +20,9 @@ def still_selling(
     closed: Collection[str] = (),
     now_ms: int = 0,
 ) -> Iterator[tuple[list[str], str]]:
-    """Each warning, after the items that it is about. `items` is the state after a write, which
-    has `changed` the `RULES` of some items and `closed` some existing ones."""
+    """Yield pairs of the affected item ids and a warning. `items` is the state after a write.
+    `changed` names the items whose attributes in `RULES` the write changed, and `closed` the
+    existing items that it took off sale."""
     users = defaultdict(list)
     for name, item in items.items():
         start, end = max(item.sale_starts_at, now_ms), item.sale_ends_at or _NEVER

@@ -1,4 +1,4 @@
-"""A request gives an item's units in only one way: as a stock, a restock or a capacity."""
+"""Checks that a request sets an item's units in only one way: stock, restock or capacity."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ NOT_WITH_CAPACITY: Final = "cannot be combined with capacity"
 
 
 def supply_problems(item: ItemState | ItemEdit) -> Iterator[tuple[str, str]]:
-    """The field and the rule that a new item or an edit breaks."""
+    """Yield the field and the violated constraint for each error in a new item or an edit."""
     capacity = attributes_of(item).capacity
     if isinstance(item, ItemState):
         if capacity not in (None, item.stock):

@@ -1,11 +1,11 @@
-"""The rule for texts: titles, topics and ids, in files, requests and messages.
+"""Validates and escapes the titles, topics and ids in files, requests and messages.
 
-A text has no control characters (C0, and C1 with NEL), no line or paragraph separators, and no lone
-surrogates, which have no form in UTF-8. So it never ends a line of a log and never starts an escape
-sequence of a terminal. The set is fixed, because `str.isprintable` depends on the Unicode version
-of Python, and two replicas may run different versions.
+A valid string has no control characters (C0, and C1 with NEL), no line or paragraph separators, and
+no lone surrogates, which have no form in UTF-8. So it never ends a line of a log and never starts
+an escape sequence of a terminal. The set is fixed, because `str.isprintable` depends on the Unicode
+version of Python, and two replicas may run different versions.
 
-Marks for the direction of writing are allowed, because titles in Hebrew and Arabic have them. They
+Bidirectional formatting characters are allowed, because titles in Hebrew and Arabic have them. They
 could change how a line of a log reads, so `in_a_line` escapes them.
 """
 
@@ -15,9 +15,10 @@ import re
 from typing import Final
 
 NO_TEXT: Final = "\\x00-\\x1f\\x7f-\\x9f\\u2028\\u2029"
-"""For the brackets of a regular expression. It lacks the surrogates, which UTF-8 can't carry."""
+"""The forbidden characters, for a regex character class. It omits the surrogates, which UTF-8
+cannot encode."""
 PATTERN: Final = f"^[^{NO_TEXT}]*$"
-"""For JSON Schema."""
+"""The pattern of a valid string, for JSON Schema."""
 RULE: Final = "without control characters or line breaks"
 ITEM_ID_PATTERN: Final = "[A-Za-z0-9][A-Za-z0-9._-]{0,63}"
 _FORBIDDEN: Final = re.compile(f"[{NO_TEXT}\ud800-\udfff]")
@@ -26,7 +27,7 @@ _NAMED: Final = {"\n": "\\n", "\t": "\\t", "\r": "\\r"}
 
 
 def is_text(value: str, longest: int) -> bool:
-    """Whether `value` is 1 to `longest` characters of text."""
+    """Whether `value` has 1 to `longest` characters, none of which is forbidden."""
     return 0 < len(value) <= longest and not _FORBIDDEN.search(value)
 
 

@@ -19,9 +19,10 @@ NEW: Final = ""
 
 
 class Transition(NamedTuple):
-    """`ordered` and `held` are multiplied by each line's quantity. `ordered` units leave the stock,
-    or enter it if the customer sells. `slot` names the event's derived key; an order uses each slot
-    at most once. A new order's event has the client's key instead."""
+    """The effect of a transition. `ordered` and `held` are multiplied by each line's quantity.
+    `ordered` units leave the stock, or enter it if the customer sells. `slot` names the event's key
+    in the row index (see `ledger/event_keys.py`); an order uses each slot at most once. A new
+    order's event has the client's key instead."""
 
     ordered: int
     held: int
@@ -36,7 +37,7 @@ TRANSITIONS: Final = {
     ("held", "expired"): Transition(ordered=-1, held=-1, slot="released"),
     ("confirmed", "cancelled"): Transition(ordered=-1, held=0, slot="released"),
 }
-"""By previous and new state. A transition comes after all that can precede it."""
+"""Keyed by previous and new state. Each transition is listed after all that can precede it."""
 
 LATER_SLOTS: Final = {
     state: tuple(
@@ -44,7 +45,7 @@ LATER_SLOTS: Final = {
     )
     for _, state in TRANSITIONS
 }
-"""The slots of the transitions out of each state, the last possible one first."""
+"""The slots of the transitions out of each state, starting with the slot that can occur last."""
 
 
 def transition(previous: str, state: str) -> Transition:

@@ -1,4 +1,4 @@
-"""Separates what an order's event took for other items from what was ordered (PROTOCOL 6.8).
+"""Separates an event's ordered units from the units taken through `uses` (PROTOCOL 6.8).
 
 An event has one line for each item whose stock it moves, so stock, totals and limits need not know
 about `uses`. The ordered items come first. Each entry of the attribute `used` has the position of
