@@ -1,1 +1,1 @@
-"""The hash-chained ledger of sales, its encoding, and comparisons between replicas."""
+"""The hash-chained ledger of orders and item changes: encoding, queries and replica comparisons."""

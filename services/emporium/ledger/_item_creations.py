@@ -1,4 +1,4 @@
-"""Finds where items were created, because no earlier order can have them.
+"""Finds the ledger row that created an item, so that a search can skip all earlier orders.
 
 Nothing stored points to that row, so the ledger is searched from its end, on demand. The findings
 are not replicated state. They stay true, since rows never change and an item is created only once.
@@ -25,7 +25,7 @@ class ItemCreations:
     def __init__(self, ledger: Ledger) -> None:
         self.ledger = ledger
         self._orders_before: dict[str, int] = {}  # by item
-        self._unread: list[range] = []  # of row numbers, ascending
+        self._unread: list[range] = []  # ascending ranges of row numbers
         self._included = 0
         self.include_new_rows()
 

@@ -1,4 +1,4 @@
-"""The editable export of items, whose column `exported` records what each row was.
+"""Exports items as an editable CSV file, whose column `exported` records the original values.
 
     was-STOCK-HELD-SUPPLY-FIELDS-CHECKSUM
 
@@ -56,7 +56,7 @@ class RowRecord(NamedTuple):
 
 
 def by_hash(ids: Iterable[str]) -> dict[str, str]:
-    """See `RowRecord.owner`."""
+    """Index item ids by their hash, for `RowRecord.owner`."""
     return {_hash_of("item", each): each for each in ids}
 
 
@@ -102,7 +102,8 @@ def _row(item: ItemFigures, columns: Sequence[str], decimals: int) -> list[objec
 
 
 def _hash_of(name: str, value: object) -> str:
-    if isinstance(value, str):  # the reader trims cells, and editors exchange these spaces
+    # The importer trims cells, and editors swap no-break and ordinary spaces.
+    if isinstance(value, str):
         value = value.strip().replace("\xa0", " ")
     return "" if value == DEFAULTS[name] else _crc(str(value))
 

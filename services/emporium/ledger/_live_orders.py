@@ -32,14 +32,15 @@ class UsedUnits:
     """The units that held and confirmed orders have taken through `uses`.
 
     Rows can be counted in advance, while the ledger grows. Each replica does so at its own pace, so
-    `totals` must not depend on when a row was counted. Nor may its order, which becomes the order
-    of the items in a ledger row."""
+    `totals` must not depend on when a row was counted. The same holds for the order of its keys,
+    which becomes the order of the items in a ledger row."""
 
     def __init__(self, ledger: Ledger, open_holds: Container[int]) -> None:
         self._ledger, self._open_holds = ledger, open_holds
         self.counted = 0  # rows
         self._confirmed: Counter[tuple[str, str]] = Counter()
-        self._holds: defaultdict[Use, list[int]] = defaultdict(list)  # open when they were counted
+        # The numbers of the holds that were open when they were counted.
+        self._holds: defaultdict[Use, list[int]] = defaultdict(list)
 
     def count_page(self) -> bool:
         """Count the next rows, with bounded work. Returns whether more remain."""

@@ -1,5 +1,8 @@
-"""Finds orders by item and state. An index would slow every order, so this scans the ledger's rows
-in bounded steps, and decodes only those whose text could match."""
+"""Finds orders by item, state and customer.
+
+An index of items and states would slow every order. This module instead scans the ledger's rows in
+bounded steps, and decodes only the rows whose text could match.
+"""
 
 from __future__ import annotations
 
@@ -77,7 +80,7 @@ class OrderScan:
         return SelectedOrders(*found, cursor, self._watermark, query.position, query.chain)
 
     def _rows(self, ledger: Ledger, start: int) -> tuple[Iterable[str], int]:
-        """The texts of one step from row `start` on, and the last row that the step covers."""
+        """The rows to examine in one step, from row `start` on, and the last row number covered."""
         if not self._query.newest_first:
             texts = ledger.rows.after(start - 1, self._query.position, STEP_ROWS, PAGE_BYTES)
             return texts, start + len(texts) - 1

@@ -1,4 +1,4 @@
-"""Units sold and revenue over time, as running totals. Any interval is a difference of two."""
+"""Units sold and revenue over time, as running totals whose differences give any interval."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ MIN_POINTS, MAX_POINTS = 24, 100
 _QUARTER_HOUR_S, _DAY_S = 900, 86_400
 _STEPS_S: Final = (1, 2, 5, 10, 30, 60, 120, _QUARTER_HOUR_S, 1_800, 3_600, 10_800, 21_600)
 EXACT_SECONDS: Final = 120 * (MAX_POINTS + 1)
-"""At least so many of the newest seconds with sales are kept, which covers every step below a
-quarter hour. Older ones are merged into quarter hours, which align with every time zone."""
+"""The minimum number of recent one-second samples to keep, which covers every step below a quarter
+hour. Older samples are merged into quarter hours, which align with every time zone."""
 
 
 class SalesSeries:
@@ -22,7 +22,7 @@ class SalesSeries:
     def __init__(self) -> None:
         self.units = self.revenue = 0
         self._samples: list[tuple[int, int, int]] = []  # second, units, revenue
-        self._merged = 0  # so many of the first samples are quarter hours
+        self._merged = 0  # the number of leading samples that are merged into quarter hours
 
     def __len__(self) -> int:
         return len(self._samples)
@@ -52,8 +52,8 @@ class SalesSeries:
         ]
 
     def points(self, now_s: int, last_s: int, utc_offset_s: int) -> Series:
-        """The `last_s` seconds until `now_s`, or with 0 the time from the first sale to the last.
-        Intervals are aligned with the clock at that offset from UTC."""
+        """The series for the `last_s` seconds until `now_s`. If `last_s` is 0, it runs from the
+        first sale to the last. Intervals are aligned with the clock at that offset from UTC."""
         first, last = now_s - last_s, now_s
         if self._samples and not last_s:
             first, last = self._samples[0][0], self._samples[-1][0]

@@ -42,8 +42,9 @@ class SalesTally:
         self.orders: dict[str, int] = dict.fromkeys(get_args(OrderStatus), 0)
         self.series = SalesSeries()
         self.revenue: dict[str, int] = {}  # by item
-        self._starts: dict[str, int] = {}  # of the items that are on sale and have a start
-        self._notable: tuple[int, tuple[str, ...]] = (0, ())  # since when
+        # The sale start of each item that is `on_sale` and has a start time.
+        self._starts: dict[str, int] = {}
+        self._notable: tuple[int, tuple[str, ...]] = (0, ())  # the cached ranking's time and items
 
     @property
     def complete(self) -> bool:
@@ -68,7 +69,8 @@ class SalesTally:
         self.counted += len(texts)
 
     def notable(self, now: int) -> tuple[str, ...]:
-        """The items with the most revenue, and the next to open after the wall clock time `now`."""
+        """The items with the most revenue, and the item whose sale starts next after the wall clock
+        time `now`."""
         if abs(now - self._notable[0]) < RANKING_MS:
             return self._notable[1]
         later = [(start, item) for item, start in self._starts.items() if start > now]

@@ -1,4 +1,4 @@
-"""A large table in a snapshot, stored by column in pages that are named by their content's hash.
+"""Stores a large table in a snapshot by column, in pages that are named by their content's hash.
 
 Orders for random items touch nearly every page of a table, but only one or two narrow columns. The
 other columns are neither encoded nor written again. The joined sections are a JSON object with one

@@ -1,7 +1,8 @@
 """Compares replicas by the states that they report in several rounds.
 
-Under load two replicas are seldom asked at the same entry. So the states of all rounds are kept,
-and a new one is compared with those that were reported at the same entry or sale before.
+Under load, two replicas are rarely at the same log index when they are queried. The states of all
+rounds are therefore kept, and each new state is compared with earlier reports at the same log index
+or ledger length.
 """
 
 from __future__ import annotations
@@ -11,35 +12,37 @@ from collections.abc import Iterator, Mapping
 from typing import Final, Generic, TypeVar
 
 State = tuple[str, int, str]
-COMPARED: Final = ("digest", "length", "chain")  # the fields of a state; two are its ledger's
+# The fields of a `State`. The last two describe its ledger.
+COMPARED: Final = ("digest", "length", "chain")
 Inventory = TypeVar("Inventory")
 Counts = Mapping[str, Mapping[str, int]]
-"""An inventory: by item the pieces that were `bought`, `sold_back`, ..."""
+"""The unit totals of each item, such as `bought` and `sold_back`."""
 
 
 class ComparedStates(Generic[Inventory]):
     """What the replicas of both groups have reported, and where they differ."""
 
     def __init__(self) -> None:
-        """Nothing was reported."""
         self.differences: set[str] = set()
-        self.unequal: set[str] = set()  # the replicas that differ from another at one entry
+        # The replicas that differ from another at the same log index.
+        self.unequal: set[str] = set()
         self.replicas: defaultdict[str, dict[str, tuple[int, int, str]]] = defaultdict(dict)
-        """By role and name: how many replicas were compared at one entry, its index, and the digest
-        there. It is the entry with the most replicas, the newest of those."""
+        """Each replica's best comparison, by role and name: the number of replicas compared, the
+        log index, and its digest there. The best is the newest of those with the most replicas."""
         self.inventories: defaultdict[int, dict[str, dict[str, Inventory]]] = defaultdict(
             lambda: {"catalog": {}, "order": {}}
         )
-        """By number of sales, role and name."""
+        """The reported inventories, by number of sales, role and replica name."""
         self._entries: defaultdict[tuple[str, int], dict[str, State]] = defaultdict(dict)
-        self._chains: defaultdict[int, dict[str, str]] = defaultdict(dict)  # with a replica of each
+        # By ledger length: each reported hash, and one replica that has it.
+        self._chains: defaultdict[int, dict[str, str]] = defaultdict(dict)
 
     def add(self, role: str, name: str, applied: int, state: State, inventory: Inventory) -> None:
-        """Take what a replica reports after entry `applied`."""
+        """Record and compare the state that a replica reports at log index `applied`."""
         _, length, chain = state
         self.inventories[length][role][name] = inventory
         together = self._entries[role, applied]
-        if together.get(name) == state:  # it was asked here before
+        if together.get(name) == state:  # a repeated report
             return
         for other, known in together.items():
             if known != state:
@@ -63,13 +66,13 @@ class ComparedStates(Generic[Inventory]):
         return sorted(name for group in groups for name in group if group[name][0] == 1)
 
     def common(self) -> list[int]:
-        """The numbers of sales at which both groups were asked."""
+        """The numbers of sales at which both groups have reported an inventory."""
         return [length for length, found in self.inventories.items() if all(found.values())]
 
 
 def item_errors(inventory: Counts, orders: Counts | None = None) -> Iterator[str]:
-    """The items of a catalog whose stock doesn't follow from their changes, or that have other sums
-    than the `orders`."""
+    """Yield an error for each catalog item whose stock does not match its totals, or whose totals
+    differ from the order group's totals in `orders`."""
     for item, counts in inventory.items():
         expected = counts["initial"] + counts["restocked"] + counts["sold_back"] - counts["bought"]
         if counts["stock"] != expected:

@@ -18,9 +18,8 @@ class ComparedSummaries:
     """The summaries of several rounds."""
 
     def __init__(self) -> None:
-        """Nothing was reported."""
         self.states = ComparedStates[str]()
-        self.mismatches: set[str] = set()  # of the totals
+        self.mismatches: set[str] = set()  # differences in the item totals
         self.groups_compared = False
         self.items = 0
         self._first_index: dict[str, int] = {}

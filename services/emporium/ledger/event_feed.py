@@ -1,7 +1,8 @@
 """The public event feed: the ledger's rows, with the baseline moved to the front (PROTOCOL 6.5).
 
-An upgraded store wrote its baseline after its earlier sales, but a consumer needs an item before
-the orders for it. With three sales and two baseline rows:
+The baseline rows list the items that existed before the first event. An upgraded store wrote its
+baseline after its earlier sales, but a consumer needs an item before the orders for it. With three
+sales and two baseline rows:
 
     position  1  2  3  4  5  6 ...
     row       4  5  1  2  3  6 ...

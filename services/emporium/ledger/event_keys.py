@@ -19,7 +19,7 @@ from emporium.contracts._messages.events import (
 
 BASELINE_END: Final = "\tbaseline"
 CLOCK_SHIFTS: Final = "\tclock"  # a secondary key
-_NEIGHBORS: Final = 16  # bounds the rows that the lookup of an expiry reads
+_NEIGHBORS: Final = 16  # consecutive orders per expiry key; bounds the rows that a lookup reads
 
 
 def of_row(sequence: int) -> str:
@@ -28,7 +28,8 @@ def of_row(sequence: int) -> str:
 
 
 def of_transition(order: int, *, released: bool = False, slot: str = "confirmed") -> str:
-    """The key of an order's transition in this `slot`. `released` is short for that slot."""
+    """The key of an order's transition in this `slot`. `released=True` selects the slot
+    "released"."""
     return f"{order >> 8:010x}\t\t{'released' if released else slot} {order}"
 
 
@@ -48,8 +49,8 @@ def of_expiries(order: int) -> str:
 
 
 def of_corrections(row: int, item: str) -> str:
-    """The secondary key of the batches that have corrected this row's total. Unlike the keys of
-    customers, these are on few index pages."""
+    """The secondary key of the expiry batches that have corrected the customer's total in this row
+    (PROTOCOL 6.3). Unlike customer keys, these keys cluster on a few index pages."""
     return f"{row >> 8:010x}\t\tcorrected {row} {item}"
 
 

@@ -1,4 +1,4 @@
-"""JSON text as state, hashes and data sets need it: the same for equal values, without blanks."""
+"""Compact, deterministic JSON for snapshots, hashes and data sets."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ _encode: Final = msgspec.json.Encoder().encode
 
 
 def dump(value: object) -> str:
-    """The text of texts, whole numbers, lists and objects of them. msgspec writes it ten times as
-    fast; half a surrogate pair and a number beyond 64 bits it refuses."""
+    """Encode strings, integers, lists and objects as JSON without whitespace. msgspec is ten times
+    as fast as `json`, which is the fallback for lone surrogates and integers beyond 64 bits."""
     try:
         return _encode(value).decode()
     except (UnicodeError, OverflowError):
@@ -24,11 +24,11 @@ def dump(value: object) -> str:
 
 
 class BadState(ValueError):
-    """A data set or snapshot that can't be loaded. The text says why in one line."""
+    """A data set or snapshot cannot be loaded. The message gives the reason in one line."""
 
 
 def load_object(text: str) -> dict[str, Any]:
-    """The JSON object in `text`. Raises ValueError for other JSON, and for what is none."""
+    """Parse a JSON object. Raises ValueError for invalid JSON or any other JSON value."""
     plain = json.loads(text)
     if not isinstance(plain, dict):
         raise BadState(f"expected a JSON object, got {text[:40]!r}")

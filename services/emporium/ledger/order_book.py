@@ -1,7 +1,11 @@
-"""Orders, their states and their customers, read from the ledger's rows (PROTOCOL 6.1).
+"""Reads orders, their states and their customers from the ledger's rows (PROTOCOL 6.1).
 
 Only a bounded cache is kept in memory, so the cost does not grow with the number of orders or
 customers.
+
+An "owner" is a pair of a customer and an item. Each row that places or releases an order states its
+owners' total units. A batch of expiries instead corrects the totals of earlier rows; PROTOCOL 6.3
+has an example.
 """
 
 from __future__ import annotations
@@ -42,10 +46,11 @@ from emporium.ledger.sales import Ledger, decode_row, orders_in
 from emporium.replication.rows import PAGE_ROWS
 
 PAGE_BYTES: Final = 128 * 1024
-_SKIPPED_ORDERS: Final = 32  # reading past more takes longer than a search
+_SKIPPED_ORDERS: Final = 32  # for a larger gap, a new search is faster than reading on
 _CACHED_BATCHES: Final = 128
 CACHED_UNITS: Final = 40_000
-"""A cart needs its customer's units when it is proposed, checked, placed and released."""
+"""The number of cached totals. A cart needs its customer's totals when it is proposed, checked,
+placed and released."""
 
 _Owner = tuple[str, str]  # a customer and an item
 
@@ -76,7 +81,8 @@ class OrderBook:
     def __init__(self, ledger: Ledger, last: float = inf) -> None:
         self._ledger, self._last = ledger, last
         self._units: OrderedDict[tuple[str, str], int] = OrderedDict()  # by customer and item
-        # The newest row that states the total, for those in `_units` whose row an expiry has read.
+        # The newest row that states an owner's total, for the owners in `_units` whose row an
+        # expiry has already looked up.
         self._stating: dict[_Owner, int] = {}
         self._batches: dict[int, tuple[LedgerEvent, Container[int]]] = {}  # by row
 
@@ -120,7 +126,8 @@ class OrderBook:
         return None
 
     def _batch(self, row: int) -> tuple[LedgerEvent | None, Container[int]]:
-        """Cache a batch without its contents, and its orders. Neighboring holds share batches."""
+        """Read and cache an expiry batch, as its emptied record and the set of its order numbers.
+        Neighboring holds often share a batch."""
         record = self._ledger.record(row)
         if not isinstance(record, LedgerEvent) or not isinstance(record.change, _ExpiredBatch):
             return None, ()
@@ -153,7 +160,7 @@ class OrderBook:
     def placements_of(self, numbers: Sequence[int]) -> Iterator[LedgerRecord]:
         """The records that placed these ascending orders. Neighbors are read as one page."""
         ledger, texts, counts = self._ledger, list[str](), list[int]()
-        room = 8 * PAGE_BYTES  # then the rows between them are too many, and are skipped
+        room = 8 * PAGE_BYTES  # after reading this much, stop reading the rows between the orders
         for position, number in enumerate(numbers):
             at = bisect_left(counts, number)
             if at == len(counts):
@@ -211,8 +218,9 @@ class OrderBook:
     def release_units(
         self, holds: dict[int, OrderChange], open_holds: Container[int]
     ) -> list[tuple[int, str, int]]:
-        """The `customer_units` of the batch that expires the holds in these rows, which the caller
-        must append next. It lists the owners that have an order's row after their hold."""
+        """Compute `customer_units` for the batch that expires `holds`, which are keyed by row. The
+        caller must append that batch next. An owner needs a correction only if a row after its hold
+        states its total."""
         released: dict[_Owner, int] = {}
         rows: dict[_Owner, int] = {}
         for row, hold in holds.items():
@@ -234,8 +242,8 @@ class OrderBook:
         return totals
 
     def _stated_after(self, rows: dict[_Owner, int]) -> dict[_Owner, _Stated]:
-        """The newest total of those owners that have an order's row after the given row. Replicas
-        agree on the result, because a match in the index counts only if its row confirms it."""
+        """For each owner, the newest line after the given row that states its total, if any.
+        Replicas agree on the result, because each match in the index is checked against its row."""
         ledger, stated = self._ledger, {}
         decoded: dict[int, dict[_Owner, _Stated]] = {}
         found = ledger.rows.matching_each([_units_key(*owner) for owner in rows])
@@ -253,7 +261,7 @@ class OrderBook:
     def _current_units(
         self, stated: dict[_Owner, _Stated], open_holds: Container[int] = ()
     ) -> dict[_Owner, int]:
-        """The totals after the holds that have expired in batches since they were stated."""
+        """The stated totals, minus the holds that have since expired in batches."""
         units, expiries = {}, dict[int, LedgerEvent | None]()
         decoded: dict[int, dict[tuple[int, str], int]] = {}
         keys = {(n.row, item): of_corrections(n.row, item) for (_, item), n in stated.items()}
@@ -317,7 +325,7 @@ class OrderBook:
         return self.as_of(placed, self.latest(placed))
 
     def as_of(self, placed: LedgerRecord, latest: LedgerRecord) -> Order:
-        """The order in the state that the record `latest` gave it, with its successor."""
+        """The order in the state that the record `latest` gave it, including `replaced_by`."""
         change = order_change_of(latest)
         order, successor = order_of(placed, change.state), later_of(change).replaced_by
         until = self._last if change.state == HELD else latest.number
@@ -336,7 +344,7 @@ class OrderBook:
 
     def _locate(self, number: int) -> int:
         """The row of an existing order, by binary search on the rows' order counts. A row adds at
-        most one order, so each probe also excludes as many rows as it misses by."""
+        most one order, so a probe that is off by n orders is off by at least n rows."""
         ledger = self._ledger
         if row := ledger.recent_row(number):
             return row

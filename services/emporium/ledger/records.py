@@ -42,7 +42,7 @@ def order_change_of(record: LedgerRecord) -> OrderChange:
 
 
 def expiry_of(placed: LedgerRecord) -> OrderChange:
-    """The change that a batch of expiries stands for, for one of its holds."""
+    """The expiry of a hold as an `OrderChange`, which an expiry batch does not store."""
     return msgspec.structs.replace(order_change_of(placed), state=EXPIRED, previous=HELD)
 
 
@@ -54,7 +54,7 @@ def places_order(record: LedgerRecord) -> bool:
 
 
 def continues(record: LedgerRecord) -> bool:
-    """Whether the next row belongs to this one: it places the successor of the released order."""
+    """Whether the record releases a replaced order, so that the next row places its replacement."""
     return isinstance(record, LedgerEvent) and later_of(record.change).replaced_by > 0
 
 
@@ -83,7 +83,8 @@ def sale_of(placed: LedgerRecord) -> Sale:
     if placed.fingerprint:
         return order_of(placed)
     change = order_change_of(placed)
-    return Sale(*_sale_fields(placed, change, change.lines[0]))  # one line cannot use itself
+    # An item cannot use itself, so the first line has only ordered units.
+    return Sale(*_sale_fields(placed, change, change.lines[0]))
 
 
 def _sale_fields(

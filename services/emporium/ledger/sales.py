@@ -1,15 +1,17 @@
-"""The sequence of all sales, which is also the table of all successful request ids.
+"""The ledger: a hash chain of all orders and item changes, indexed by idempotency key.
 
-The ledger isn't trimmed (PROTOCOL 3.4). Each sale has the hash over all sales up to it. The first
-hash continues `base`: the text `ledger_chain` of the catalog's data set or, without one, a hash of
-the data set. A backup keeps the chain, so that a restored store continues the same ledger.
+The ledger is never trimmed (PROTOCOL 3.4). Each record's `chain` is a hash over all records up to
+it. The chain starts from `base`, which is the `ledger_chain` of the catalog's data set, or by
+default a hash of the data set. A backup keeps the chain, so a restored store continues the same
+ledger.
 
-The order group has the same structure, because its orders are the sales. It starts with an empty
-base and takes over the chain of sale 1.
+The order group keeps a copy of the ledger. It starts with an empty base, and adopts the hash of the
+first row.
 
-Each record is a row of the state, as compact JSON: its fields, then the log index at which it was
-applied. From feature level 3 on, records are events, whose third field is a number (PROTOCOL 6.1).
-The rows are on the disk; only their number and the newest chain hash stay in memory.
+Each record is stored as a row of compact JSON: its fields, then the log index at which it was
+applied. Below feature level 3, records are sales. From then on they are events, whose third field
+is a number (PROTOCOL 6.1). In identifiers, "sale" often means either kind. The rows are on disk;
+memory holds their count, the newest hash and small caches.
 """
 
 from __future__ import annotations
@@ -35,7 +37,7 @@ from emporium.replication import unsupported
 from emporium.replication.rows import Rows
 from emporium.replication.wire import Unsupported
 
-_CHAIN_CHARACTERS = 32  # of the hexadecimal SHA-256: 128 bits
+_CHAIN_CHARACTERS = 32  # hexadecimal digits kept of the SHA-256: 128 bits
 _SALE_FIELDS = 8  # in a row, before the log index
 _decode = msgspec.json.Decoder().decode  # several times as fast as `json`
 SaleFields = tuple[int, str, str, int, str, int, int, str, int]
@@ -44,9 +46,9 @@ _EventFields = tuple[int, str, int, int, str, RowChange, str, int]
 _decode_event = msgspec.json.Decoder(_EventFields).decode
 _event_start = re.compile(r'\[[0-9]+,"[^"\\]*(?:\\.[^"\\]*)*",([0-9]+),').match
 PAGE_CHARACTERS = 128 * 1024
-_RECENT_ORDERS = 16_384  # holds are mostly confirmed soon
-_ANSWERS = 16  # of `visible` are kept; sales that come later don't change them
-_CHAIN_BEGINS = ',"'  # the hash is the last text of a row
+_RECENT_ORDERS = 16_384  # orders whose row numbers are cached; most holds are confirmed soon
+_ANSWERS = 16  # the number of cached results of `visible`, which later rows cannot change
+_CHAIN_BEGINS = ',"'  # the hash is the last string in a row
 
 
 class BrokenLedger(RuntimeError):
@@ -54,7 +56,7 @@ class BrokenLedger(RuntimeError):
 
 
 def first_chain(text: str) -> str:
-    """The base of a chain, made from any text."""
+    """The truncated SHA-256 of `text`, used for the base of a chain and for each link."""
     data = text.encode("utf-8", "surrogatepass")
     return hashlib.sha256(data).hexdigest()[:_CHAIN_CHARACTERS]
 
@@ -70,20 +72,20 @@ def chain_of(previous: str, text: str) -> str:
 
 
 def fingerprint(purchase: Any) -> tuple[str, int, str]:
-    """What a request id stands for (PROTOCOL 3.1), of a TakeStock, a Purchase or a Sale."""
+    """The fields of a TakeStock, Purchase or Sale that a retry must repeat (PROTOCOL 3.1)."""
     return (purchase.item, purchase.quantity, purchase.side)
 
 
 def keys_of_rows(previous: str, texts: Sequence[str]) -> list[str]:
-    """The request ids in the rows of sales that follow the row `previous` (empty before sale 1).
-    Raises BadState for one that can't follow, and Unsupported."""
+    """Verify the rows that follow the row `previous` (empty before row 1), and return their index
+    keys. Raises BadState for a row that does not continue the chain, and Unsupported."""
     _check_hashes(previous, texts)
     return list(map(keys_of_record, decode_rows(texts)))
 
 
 def _check_hashes(previous: str, texts: Sequence[str]) -> None:
-    """A row begins with the very text that its sale's hash covers. So a row with the right hash is
-    one that a ledger has written, and nothing has to be encoded."""
+    """Raise BadState unless the rows continue the chain. A row begins with exactly the text that
+    its hash covers, so a correct hash shows that a ledger wrote it, without encoding it again."""
     number, chain = 0, ""
     if previous:
         last = decode_row(previous)
@@ -136,7 +138,7 @@ def check_side(number: int, side: str) -> None:
 
 
 def _first_hash(text: str) -> str:
-    """The hash in the row of sale 1: nothing is known that it follows. Raises BadState."""
+    """The hash stored in row 1, which cannot be verified without the base. Raises BadState."""
     try:
         return str(_decode(text)[-2 if _event_start(text) else _SALE_FIELDS - 1])
     except (msgspec.DecodeError, LookupError, TypeError) as error:
@@ -144,12 +146,12 @@ def _first_hash(text: str) -> str:
 
 
 def row_of(index: int, sale: LedgerRecord) -> str:
-    """The row of a sale that was applied at log index `index`."""
+    """Encode a record that was applied at log index `index` as a row."""
     return dump([*astuple(sale), index])
 
 
 def row_for_new_group(text: str) -> str:
-    """The row of a sale for another group, in whose log its index means nothing. Raises
+    """The row with log index 0, because its index means nothing in another group's log. Raises
     Unsupported."""
     decode_row(text)
     return with_index(text, 0)
@@ -177,17 +179,17 @@ class Ledger:
     """Records by sequence number (from 1) and by key. Equal ledgers give equal rows and chains."""
 
     check_hashes = staticmethod(_check_hashes)
-    """`keys_of_rows` without the cost of decoding the rows."""
+    """Verifies rows like `keys_of_rows`, without the cost of decoding them."""
 
     def __init__(self, rows: Rows, base: str = "") -> None:
-        """Begin without a sale."""
+        """Start an empty ledger, which clears `rows`."""
         rows.clear()
         self.base = self.chain = base
         self.orders = 0  # the newest order's number
         self._rows = rows
-        self._last_index = 0  # log index at which the newest sale was applied
-        self._placed_in: deque[int] = deque(maxlen=_RECENT_ORDERS)  # row numbers
-        self._visible: dict[int, int] = {}  # the last answers of `visible`, by index
+        self._last_index = 0  # log index at which the newest row was applied
+        self._placed_in: deque[int] = deque(maxlen=_RECENT_ORDERS)  # the newest orders' rows
+        self._visible: dict[int, int] = {}  # recent results of `visible`, by log index
         self._shifts: ClockShifts | None = None
 
     @property
@@ -209,8 +211,8 @@ class Ledger:
         return self._shifts
 
     def fits(self, sale: LedgerRecord, text: str = "") -> bool:
-        """Whether `sale` is the next one of this ledger and has a new request id. `text` is its
-        row in another ledger."""
+        """Whether the record continues the chain and has an unused key. `text` is its row in the
+        ledger that it came from."""
         follows = self.following([(sale, text or row_of(0, sale))])
         return bool(follows) and self.find(sale.request_id) is None
 
@@ -278,11 +280,11 @@ class Ledger:
         return orders_in(self._rows.text(number), number) if number else 0
 
     def sale(self, number: int) -> LedgerRecord | None:
-        """The sale of this number."""
+        """The record in row `number`, or None if there is no such row."""
         return decode_row(self._rows.text(number)) if 0 < number <= self.length else None
 
     def find(self, request_id: str) -> LedgerRecord | None:
-        """The sale under this request id."""
+        """The record with this idempotency key or derived key, or None."""
         for text in self._rows.find(request_id):
             sale = decode_row(text)
             if sale.request_id == request_id:
@@ -290,8 +292,8 @@ class Ledger:
         return None
 
     def after(self, number: int, last: int, limit: int) -> tuple[LedgerRecord, ...]:
-        """At most `limit` sales with numbers above `number`, up to `last`. Large events
-        shorten the page."""
+        """At most `limit` records with numbers above `number`, up to `last`. Large events shorten
+        the page."""
         size = None if self.orders == self.length else PAGE_CHARACTERS
         return tuple(decode_rows(self._rows.after(number, last, limit, size)))
 
@@ -301,13 +303,14 @@ class Ledger:
         size = None if self.orders == self.length else PAGE_CHARACTERS
         texts = self._rows.after(first - 1, self.length, limit, size)
         last = first + len(texts) - 1
-        if texts and orders_in(texts[-1], last) < orders + len(texts):  # some place no order
+        # Some rows are not new orders.
+        if texts and orders_in(texts[-1], last) < orders + len(texts):
             counts = [orders, *map(orders_in, texts, range(first, last + 1))]
             texts = [text for at, text in enumerate(texts) if counts[at + 1] > counts[at]]
         yield from map(decode_row, texts)
 
     def visible(self, visible_index: int) -> int:
-        """The number of the newest sale whose log index is at most `visible_index`."""
+        """The number of the newest row whose log index is at most `visible_index`."""
         if visible_index >= self._last_index:
             return self.length
         if visible_index not in self._visible:
@@ -317,9 +320,10 @@ class Ledger:
         return self._visible[visible_index]
 
     def _newest_up_to(self, index: int) -> int:
-        """The log indexes grow with the numbers. What is asked for is nearly always among the
-        newest sales, which are in memory: look there first, then by halves."""
-        high, step = self.length, 1  # sale `high` is above the index
+        """The last row whose log index is at most `index`. Log indexes never decrease, and the
+        result is nearly always among the newest rows, which are in memory. So search backward in
+        doubling steps, and then bisect."""
+        high, step = self.length, 1  # invariant: row `high` was applied after `index`
         while high > step and self.index_of(high - step) > index:
             high, step = high - step, 2 * step
         low = max(high - step, 0)
@@ -332,20 +336,20 @@ class Ledger:
         return low
 
     def index_of(self, number: int) -> int:
-        """The log index at which sale `number` was applied."""
+        """The log index at which row `number` was applied."""
         text = self._rows.text(number)
         return int(text[text.rindex(",") + 1 : -1])
 
     def chain_at(self, number: int) -> str | None:
-        """The chain hash after sale `number`; None when the ledger is shorter."""
+        """The chain hash after row `number`; None when the ledger is shorter."""
         if number == 0:
             return self.base
         sale = self.sale(number)
         return None if sale is None else sale.chain
 
     def holds(self, number: int, chain: str) -> bool:
-        """Whether this ledger has sale `number` with the chain hash `chain`. A group without sales
-        has no hash yet and fits any ledger."""
+        """Whether this ledger has row `number` with the hash `chain`. A group without rows has no
+        hash yet, and matches any ledger."""
         if number == 0 and not chain:
             return True
         if number == self.length:
@@ -353,8 +357,8 @@ class Ledger:
         return self.chain_at(number) == chain
 
     def resume(self, length: int, chain: str) -> None:
-        """Go on after the first `length` sales of the table, the last of which has the hash
-        `chain`. Raises BrokenLedger when the table has others."""
+        """Continue from a snapshot that covers the first `length` stored rows and ends with the
+        hash `chain`. Raises BrokenLedger if the stored rows do not match."""
         self._rows.resume(length)
         self._placed_in.clear()
         self._shifts = None

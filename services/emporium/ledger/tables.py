@@ -1,4 +1,4 @@
-"""The files in which a person compares the items and the orders of replicas: CSV with a header.
+"""Formats items and orders as CSV files, with which people can compare replicas.
 
 An edition names the files and their columns. Equal states give equal bytes.
 """
