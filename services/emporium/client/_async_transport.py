@@ -27,7 +27,8 @@ from emporium.client.connection_errors import NotConnected
 from emporium.client.http_session import new_session
 
 MAX_CONNECTIONS: Final = 100
-"""In use on each loop. More attempts queue, because a process often has only 1,024 files."""
+"""The limit per event loop. Further attempts queue, because a process can often open only 1,024
+files."""
 
 
 class _LoopState(NamedTuple):
@@ -45,7 +46,7 @@ class _Pool:
     async def current(self) -> _LoopState:
         if (loop := asyncio.get_running_loop()) not in self._open:
             for other in list(self._open):
-                if other.is_closed():  # without closing its generators
+                if other.is_closed():  # the loop ended without finalizing its generators
                     self._open.pop(other, None)
             owner, slots = self._own(loop), asyncio.Semaphore(MAX_CONNECTIONS)
             self._open[loop] = _LoopState(await anext(owner), owner, slots)
@@ -112,7 +113,7 @@ class AsyncTransport:
         request = self._preparer.prepare_request(requests.Request(method, url, **parts))
         response = requests.Response()
         response.request, response.url = request, str(request.url)
-        url = utils.urldefragauth(response.url)  # a login is now in the headers
+        url = utils.urldefragauth(response.url)  # the URL's credentials are now in the headers
         proxy = utils.select_proxy(url, options.get("proxies") or utils.get_environ_proxies(url))
         try:
             async with (await self._pool.current()).session.request(
@@ -138,7 +139,7 @@ class AsyncTransport:
     def _context(self) -> ssl.SSLContext:
         path = Path(self._ca_file or _tls.environment_bundle() or utils.DEFAULT_CA_BUNDLE_PATH)
         version = None
-        with contextlib.suppress(OSError):  # loading reports it
+        with contextlib.suppress(OSError):  # `_load_context` reports an unreadable file
             status = path.stat()
             version = status.st_ino, status.st_size, status.st_ctime_ns
         return _load_context(path, version, is_bundle=not self._ca_file)
@@ -146,7 +147,7 @@ class AsyncTransport:
 
 @functools.lru_cache(maxsize=16)
 def _load_context(path: Path, _version: object, *, is_bundle: bool) -> ssl.SSLContext:
-    """aiohttp reuses a connection only for the same context object."""
+    """Cached, because aiohttp reuses a connection only for the same context object."""
     if not is_bundle:
         return _tls.connection_context(path)
     if path.is_dir():
@@ -177,6 +178,7 @@ def _error_type(error: Exception) -> type[requests.RequestException]:
 def _reason(error: Exception) -> BaseException:
     if isinstance(error, aiohttp.ClientConnectorError) and error.__cause__:
         if isinstance(error.__cause__, ConnectionError) and error.errno:
-            return OSError(error.errno, os.strerror(error.errno))  # asyncio's text omits it
+            # The message from asyncio omits the cause.
+            return OSError(error.errno, os.strerror(error.errno))
         return _tls.lasting_failure(error.__cause__) or error.__cause__
     return error

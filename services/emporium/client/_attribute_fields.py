@@ -1,4 +1,4 @@
-"""The declared attributes in the SDK's classes and calls. Their values are those of JSON."""
+"""Adds the optional item and order attributes to the SDK's classes and calls, as JSON values."""
 
 from __future__ import annotations
 

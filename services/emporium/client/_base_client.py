@@ -1,4 +1,4 @@
-"""The constructor of both clients."""
+"""The base class of `Client` and `AsyncClient`, with their shared constructor."""
 
 from __future__ import annotations
 

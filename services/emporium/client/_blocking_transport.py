@@ -17,7 +17,7 @@ from emporium.client._calls import Pending
 from emporium.client.http_session import AbortableSession
 
 MAX_IDLE: Final = 40
-"""The number of threads on which FastAPI runs handlers by default."""
+"""The maximum number of idle sessions. It equals FastAPI's default number of handler threads."""
 
 
 class BlockingTransport:
@@ -45,7 +45,7 @@ class BlockingTransport:
                 session.close()
 
     def slot(self, _seconds: float) -> contextlib.nullcontext[bool]:
-        """The caller's threads are the limit."""
+        """Always grants a slot, because the caller's threads already limit concurrency."""
         return contextlib.nullcontext(enter_result=True)
 
     async def wait(self, pending: Sequence[Any], seconds: float) -> None:
@@ -55,7 +55,7 @@ class BlockingTransport:
         time.sleep(seconds)  # noqa: ASYNC251 (there is no event loop)
 
     def close(self) -> None:
-        """Requests in flight return their sessions to the old pool, which keeps none."""
+        """Close the idle sessions. A session that is in use is closed when its request ends."""
         idle, self._idle = self._idle, deque()
         _trim(idle, 0)
 

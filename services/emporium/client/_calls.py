@@ -1,7 +1,7 @@
 """One call of a client: its attempts, time limits, redirects and failover.
 
-The coroutines here await only their `Transport`. That of `AsyncClient` suspends them. That of
-`Client` blocks instead, so they run to their end without an event loop.
+The coroutines here await only their `Transport`. The transport of `AsyncClient` suspends them. The
+transport of `Client` blocks instead, so they run to their end without an event loop.
 """
 
 from __future__ import annotations
@@ -28,13 +28,15 @@ from emporium.ops.clock import SYSTEM
 
 CONNECT_TIMEOUT_S = 1.0
 ANSWER_TIMEOUT_S = 6.0
-"""Above the frontends' default limit of 5 s, so that their "unknown" arrives."""
+"""Longer than the frontends' default timeout of 5 s, so that their "outcome unknown" response still
+arrives."""
 MARGIN_S = 1.0
 """Added to the limit that a frontend reports, for the same reason."""
 MAX_ANSWER_TIMEOUT_S = 600.0
 DEADLINE_S = 30.0
 PAUSE_S = 0.02
-"""Between two rounds over all frontends, to spare a store that is down."""
+"""The pause between two rounds over all frontends, which limits the load on a store that is
+down."""
 MAX_RETRY_AFTER_S = 1.0
 PROBE_INTERVAL_S = 0.5
 MAX_REDIRECTS = 5
@@ -103,16 +105,17 @@ class Call:
         self._switch = switch
         self._shared, self._transport, self._fetch = shared, transport, fetch or Call.fetch
         self.current, self.frontend_count = shared.current, len(shared.urls)
-        self.had_no_effect = False  # whether that is certain of the latest attempt
+        self.had_no_effect = False  # whether the latest attempt certainly had no effect
         self.has_started = False  # whether any attempt has left the queue
         self._is_queued = False  # whether the latest attempt is still without a slot
         self._poll_s = 0.0  # how long the current request asks the frontend to wait
-        self._call_ends = math.inf  # by `deadline_s`
-        self._request_ends = math.inf  # by `retry_s`, before `_extra_s` is added
+        self._call_ends = math.inf  # set from `deadline_s`
+        self._request_ends = math.inf  # set from `retry_s`, without `Shared.extra_s`
         self._has_deadline = self._single_attempt = False
 
     def limit(self, deadline_s: float | None) -> None:
-        """Start the deadline that all requests of the call share. None is the client's."""
+        """Start the deadline that all requests of the call share. None uses the client's
+        default."""
         limit_s = self._shared.deadline_s if deadline_s is None else deadline_s
         if limit_s is not None and limit_s > 0:
             self._call_ends = time.monotonic() + limit_s
@@ -150,7 +153,7 @@ class Call:
             _FAILING.reset(token)
 
     async def move_on(self, answer: HttpAnswer | None) -> None:
-        """The work of `next_frontend`."""
+        """Implements `next_frontend`: switch frontends, and pause if needed."""
         self._advance()
         if self._asks_too_much(answer):
             return
@@ -159,7 +162,7 @@ class Call:
             await self._transport.sleep(min(_pause_s(answer), self._left_s()))
 
     def _advance(self) -> None:
-        """Calls that fail together move the client on only once."""
+        """Select the next frontend. Calls that fail together advance the client only once."""
         failed, self.current = self.current, (self.current + 1) % self.frontend_count
         if self._shared.current == failed:
             self._shared.current = self.current
@@ -179,15 +182,16 @@ class Call:
         request_id: str = "",
         body: Mapping[str, Any] | None = None,
     ) -> tuple[Taken | None, str]:
-        """Ask one frontend after the other until `take` makes something of an answer, or the time
-        is over. Returns that, or None and the last failure in words.
+        """Try the frontends in turn until `take` returns a result for a response, or time runs out.
+        Returns that result, or None and a description of the last failure.
 
-        A frontend whose `Retry-After` exceeds the remaining time is not asked again. Queues and
-        rate limits are per frontend, so the others are still asked, but from then on only a
-        `Retry-After` that fits is a reason to repeat an attempt.
+        A frontend whose `Retry-After` exceeds the remaining time is not tried again. Queues and
+        rate limits are per frontend, so the others are still tried. From then on, however, a
+        frontend is retried only if it sends a `Retry-After` within the remaining time.
 
-        Nor is a frontend that fails verification asked again. With a CA file, raises
-        CertificateError if no other has responded, unless an attempt may have taken effect."""
+        A frontend that fails TLS verification is not tried again either. With a CA file, raises
+        CertificateError if no other frontend has responded, unless an attempt may have taken
+        effect."""
         if not self._has_deadline:
             self._request_ends = time.monotonic() + self._shared.retry_s
         failure = ""
@@ -235,8 +239,9 @@ class Call:
         body: Mapping[str, Any] | None,
         skipped: Container[int] = (),
     ) -> tuple[HttpAnswer | None, str]:
-        """An attempt whose timeout starts when it has a slot. It follows a failover that happened
-        while it waited, or each batch of the queue would time out at the same frozen frontend."""
+        """Wait for a slot, then make an attempt, whose timeout starts only then. The attempt
+        follows any failover during the wait. Otherwise each batch of queued calls would time out at
+        the same frozen frontend."""
         before, self._is_queued = self._shared.current, True
         async with self._transport.slot(self._left_s()) as admitted:
             if not admitted:
@@ -271,7 +276,8 @@ class Call:
         headers: Mapping[str, str] | None = None,
         body: Mapping[str, Any] | None = None,
     ) -> HttpAnswer:
-        """Follows the redirects that keep the method and HTTPS. Raises RequestException."""
+        """Send a request, following redirects that keep the method and do not leave HTTPS. Raises
+        RequestException."""
         authorization, redirect = self._shared.authorization, None
         for _ in range(1 + MAX_REDIRECTS):
             try:
@@ -359,7 +365,7 @@ class Call:
 
 
 def _retry_after_s(answer: HttpAnswer | None) -> float | None:
-    """None without a valid `Retry-After`. A proxy may send a date instead of seconds."""
+    """`Retry-After` in seconds, or None if it is missing or invalid. A proxy may send a date."""
     text = "" if answer is None else answer.headers.get("Retry-After", "")
     with contextlib.suppress(ValueError):
         return seconds if math.isfinite(seconds := float(text)) else None

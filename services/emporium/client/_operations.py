@@ -47,11 +47,11 @@ from emporium.contracts._rules.attributes import CART_ATTRIBUTES, EDIT_ATTRIBUTE
 from emporium.ops.random_ids import new_request_id
 
 ReadLevel = Literal["linearizable", "primary", "local"]
-"""Whose state a read shows: docs/reference/http.md, "Read levels"."""
+"""The consistency of a read. See "Read levels" in docs/reference/http.md."""
 
 
 Judge = Callable[[HttpAnswer, str], PurchaseOutcome | None]
-"""What an answer says about the purchase of a request id; None: try again under it."""
+"""Maps a response and an idempotency key to the purchase's outcome, or to None for a retry."""
 Decision = TypeVar("Decision")
 MAX_PAGE_ITEMS = 1_000
 _MAX_NAMED_ITEMS = 25
@@ -60,7 +60,7 @@ R = TypeVar("R")
 
 
 class Operations(Call):
-    """A call that can perform any one operation."""
+    """The client's operations as coroutines. Each instance serves one call."""
 
     generated_key = ""
 
@@ -178,7 +178,8 @@ class Operations(Call):
         is_open: bool = False,
     ) -> Decision | Refused | Unknown:
         """Retry an order write until the store decides it. `is_open` means that an earlier attempt
-        may have taken effect, so that an invalid request settles nothing."""
+        may have taken effect, so the outcome stays unknown if this attempt is rejected as
+        invalid."""
 
         def settle(answer: HttpAnswer | None) -> Decision | Refused | Unknown | None:
             nonlocal is_open
@@ -366,7 +367,7 @@ class Operations(Call):
     async def read(
         self, path: str, not_found: type[StoreError] = StoreError
     ) -> tuple[dict[str, Any], bool]:
-        """The object at a path, and whether it came from a copy. Raises StoreError."""
+        """The object at a path, and whether it came from a cache. Raises StoreError."""
         answer = await self._answer_to(path)
         if answer.status != HTTPStatus.OK:
             error = not_found if answer.status == HTTPStatus.NOT_FOUND else StoreError
@@ -531,7 +532,7 @@ class Operations(Call):
 
 
 def run(coroutine: Coroutine[Any, Any, R]) -> R:
-    """The result of a coroutine whose transport blocks."""
+    """Run a coroutine without an event loop. Its transport must block instead of suspending."""
     try:
         coroutine.send(None)
     except StopIteration as end:
@@ -587,7 +588,8 @@ def _is_transient(answer: HttpAnswer) -> bool:
 
 
 def _naming(request_id: str) -> dict[str, str]:
-    """The query that names an order by its key. HTTP strips a key that is sent as a header."""
+    """The query parameter with an order's key. The key is trimmed, because HTTP trimmed it when it
+    was sent as a header."""
     return {"request_id": request_id.strip()} if request_id else {}
 
 

@@ -1,9 +1,9 @@
-"""An order's key is a credential, and error messages end up in logs."""
+"""Redacts idempotency keys from error messages, because an order's key is a credential."""
 
 import re
 
 
 def without_keys(text: str) -> str:
-    """A URL, or the `repr` of a document, for an error message."""
+    """A URL or the `repr` of a document without its keys, because error messages end up in logs."""
     text = re.sub(r"""('request_id': )(['"])(\\.|[^\\])*?\2""", r"\1...", text)
     return re.sub(r"(\?request_id=|/v1/purchases/)\S*", r"\1...", text)

@@ -1,7 +1,8 @@
 """Chooses the frontend at which a new client starts.
 
-A paused frontend accepts connections, so it costs each client a whole attempt. Chance spreads
-separate processes over the frontends, and the clients of one process share what they have found.
+A paused frontend accepts connections, so it costs each client a whole attempt. A random choice
+spreads separate processes over the frontends, and the clients of one process share a list of
+unresponsive frontends.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ class StartChooser:
         return chosen
 
     def record(self, url: str, *, responded: bool) -> None:
-        """Take in the result of an attempt."""
+        """Record whether a frontend responded to an attempt."""
         if responded:
             self._avoided_until.pop(url, None)
             return

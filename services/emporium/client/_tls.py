@@ -1,4 +1,4 @@
-"""The CA file that a client trusts. With one, it trusts no other CA and sends no plain HTTP."""
+"""TLS verification for clients. With a CA file, they trust no other CA and send no plain HTTP."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _defaults = [""]
 
 
 class Unverified(ssl.SSLError):
-    """A connection ended before its first request, and a retry would not help."""
+    """TLS setup failed before any request was sent, and a retry would not help."""
 
 
 def verifying_context(ca_file: str | os.PathLike[str]) -> ssl.SSLContext:
@@ -24,7 +24,8 @@ def verifying_context(ca_file: str | os.PathLike[str]) -> ssl.SSLContext:
         raise ValueError(f"the CA file {ca_file} must contain PEM certificates") from None
     except OSError as error:
         raise ValueError(f"cannot read the CA file {ca_file}: {error.strerror}") from None
-    # The same on every Python. From 3.13, the default rejects the CAs that `openssl req` makes.
+    # Use the same flags on every Python version. From 3.13, the default rejects the CAs that
+    # `openssl req` makes.
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     return context
@@ -40,7 +41,7 @@ def connection_context(ca_file: str | os.PathLike[str]) -> ssl.SSLContext:
 
 @contextlib.contextmanager
 def trusting(ca_file: str) -> Iterator[None]:
-    """Set the default CA file of all threads, so that no client of a command can lack it."""
+    """Set the default CA file for all threads, so that every client of a CLI command uses it."""
     _defaults.append(ca_file)
     try:
         yield

@@ -1,4 +1,4 @@
-"""What type checkers know about the clients' keywords and values."""
+"""Static types for the clients' keyword arguments and enumerated values."""
 
 from datetime import datetime
 from typing import TYPE_CHECKING, Literal, TypedDict

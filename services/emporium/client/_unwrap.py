@@ -30,5 +30,5 @@ class Placed:
 
 
 def mark_as_requested(order: Placed) -> None:
-    """The caller asked for the order's state, so `unwrap` accepts it."""
+    """Mark an order whose state the caller requested, as with `cancel`, so `unwrap` accepts it."""
     object.__setattr__(order, "_requested", True)

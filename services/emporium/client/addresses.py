@@ -86,8 +86,7 @@ def direct_request(
 
 
 def frontends(text: str) -> list[str]:
-    """A type for argparse: addresses of frontends, `HOST:PORT` or URLs, with commas between
-    them."""
+    """An argparse type for comma-separated frontend addresses, each `HOST:PORT` or a URL."""
     try:
         return [base_url(each) for each in text.split(",")]
     except ValueError as error:

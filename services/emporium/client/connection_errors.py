@@ -1,4 +1,4 @@
-"""What went wrong with a request that got no answer, in words for people."""
+"""Classifies and describes the errors of requests that got no response."""
 
 from __future__ import annotations
 

@@ -62,7 +62,7 @@ class _Position(Generic[_Page]):
         return self._read(self.cursor, FOLLOW_WAIT_S if self._follow else 0)
 
     def _add(self, page: EventPage) -> bool:
-        """Returns whether the iteration continues."""
+        """Queue a page's events. Returns whether the iteration continues."""
         events, self._page_end = page
         self._pending.extend(events)
         if not events:

@@ -1,7 +1,7 @@
-"""A client of the store over HTTP: `emporium.Client`.
+"""`emporium.Client`, the blocking HTTP client of a store.
 
-It knows all frontends, stays with one, and goes on to the next when that one doesn't answer or
-can't serve. A purchase keeps its request id over all tries, so that a retry never buys twice.
+It uses one frontend, and fails over to the next if that frontend does not respond or cannot serve.
+All attempts of a purchase use the same idempotency key, so a retry never buys twice.
 """
 
 from __future__ import annotations

@@ -50,7 +50,7 @@ class _OpenSockets:
 
 
 class _AbortableAdapter(HTTPAdapter):
-    """Closes connections that are in use, too."""
+    """An adapter whose `close` also aborts the connections that are in use."""
 
     def __init__(self, ca_file: str) -> None:
         super().__init__()
@@ -96,7 +96,8 @@ def new_session(ca_file: str) -> requests.Session:
 def _request(
     session: requests.Session, method: str, url: str, options: dict[str, Any]
 ) -> requests.Response:
-    """`requests` would scan the environment twice for proxies that the options then override."""
+    """Send a request. If the options override all proxies and `auth`, skip the two scans of the
+    environment that `requests` would make."""
     overridden = {"http", "https", "all"} <= set(options.get("proxies") or ())
     session.trust_env = not (overridden and options.get("auth"))
     return session.request(method, url, **{"verify": _tls.environment_bundle() or True} | options)
@@ -149,6 +150,7 @@ class AbortableSession:
     def close(self) -> None:
         """Abandon the request in flight, if any, and close all connections."""
         worker, self._worker = self._worker, None
-        if worker is not None and worker.thread.is_alive():  # after a fork, the parent's sockets
+        # After a fork the thread is gone, and the sockets belong to the parent.
+        if worker is not None and worker.thread.is_alive():
             worker.session.close()
             worker.stop()

@@ -1,4 +1,4 @@
-"""The kinds of operation, and an order as the client returns it."""
+"""Orders and their lines as the client sends and returns them, and the names of operations."""
 
 from __future__ import annotations
 

@@ -28,7 +28,7 @@ class Recorded(Placed):
     attempt placed the order, and `price` is the unit price in cents."""
 
     request_id: str = field(repr=False)
-    number: int  # 0 where the answer has none (the bookstore's /buy), as the price
+    number: int  # like `price`, 0 if the response omits it (the bookstore's /buy)
     item: str
     quantity: int
     side: str

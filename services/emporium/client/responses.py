@@ -1,4 +1,4 @@
-"""Tells the store's own response to a request from any other response.
+"""Distinguishes the store's own response to a request from any other response.
 
 A status code proves nothing: a gateway that has lost its route also responds 404, perhaps after it
 has delivered the purchase. The rule is in docs/selling/retries.md, "Settling an idempotency key".
@@ -32,7 +32,7 @@ REJECTIONS: Final = {
     "order-state": 409,
     "conflict": 422,
 }
-"""The problem types that settle an order's key, with their statuses."""
+"""The problem types that are a final outcome for an idempotency key, with their HTTP statuses."""
 
 Shape = Mapping[str, type]
 ITEM: Final[Shape] = {"item": str, "title": str, "topic": str, "price": int, "stock": int}
@@ -57,7 +57,7 @@ DOCUMENTS: Final[Mapping[str, Shape]] = {
 
 @dataclass(frozen=True, slots=True)
 class HttpAnswer:
-    """One HTTP answer. `content` is its JSON, {} when it had none."""
+    """An HTTP response. `content` is its JSON body, or {} if it has none."""
 
     status: int
     content: Any
@@ -65,7 +65,7 @@ class HttpAnswer:
 
     @property
     def cached(self) -> bool:
-        """Whether no catalog replica took part."""
+        """Whether the response came from a cache, without involving a catalog replica."""
         return _is_cached(self.headers)
 
     @property
@@ -75,8 +75,7 @@ class HttpAnswer:
 
 
 def _is_cached(headers: Mapping[str, str]) -> bool:
-    """Whether no catalog replica took part: by Cache-Status (RFC 9211), otherwise by
-    Server-Timing."""
+    """Detect a cache hit from Cache-Status (RFC 9211) or, without it, from Server-Timing."""
     status = headers.get("Cache-Status", "")
     if status:
         return "hit" in status

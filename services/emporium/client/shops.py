@@ -1,9 +1,8 @@
-"""How a customer speaks to each edition: its paths, the fields of a purchase, and its answers.
+"""The paths, request fields and response fields with which customers use each edition.
 
-The bookstore's own `/buy` returns no order number, so its customers use `/v1`, as those of any
-edition that isn't in the table. Stores that were started like a course design (`up --like`) name
-the same things differently; `read_answer` knows all of these names, so a customer needs to know the
-edition alone.
+Editions that are not in `SHOPS` use `/v1`. These include the bookstore, whose own `/buy` returns no
+order number. The course designs (`up --like`) use different names for the same response fields.
+`read_answer` accepts all of them, so a caller only needs to know the edition.
 """
 
 from __future__ import annotations
@@ -18,8 +17,8 @@ from emporium.client.http_client import HttpAnswer
 
 @dataclass(frozen=True, slots=True)
 class Shop:
-    """One edition: GET `items`NAME, POST `orders`, GET `orders`/NUMBER. `name` and `side` are the
-    fields of a purchase; without a side customers only buy."""
+    """An edition's routes: GET {items}NAME, POST {orders} and GET {orders}/NUMBER. `name` and
+    `side` are the field names in a purchase. If `side` is empty, customers can only buy."""
 
     items: str
     orders: str
@@ -35,7 +34,7 @@ SHOPS = {
 
 
 def shop_of(edition: str) -> Shop:
-    """How to speak to an edition."""
+    """The routes of an edition, by default those of `/v1`."""
     return SHOPS.get(edition, V1)
 
 
@@ -45,12 +44,12 @@ FIELDS = {
     "side": ("type", "side", "trade_type"),
     "quantity": ("quantity", "stock"),
 }
-"""Our name of a field, and its names in the answers."""
+"""Each field's canonical name, and the names that it has in the editions' responses."""
 
 
 def read_answer(answer: HttpAnswer) -> tuple[int, dict[str, Any]]:
-    """The status and the fields of an answer, under our names. An error inside an answer counts as
-    its status; a bare value is the number of a new order."""
+    """A response's status, and its fields under their canonical names. An error code in the body
+    overrides the HTTP status. A body that is a bare value is the number of a new order."""
     content = answer.content
     if not isinstance(content, Mapping):
         return answer.status, {"number": content}
