@@ -1,1 +1,1 @@
-"""The parts of `emporium.testing`, and its pytest plugin."""
+"""The implementation of `emporium.testing`, and its pytest plugin."""

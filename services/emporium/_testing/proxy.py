@@ -38,7 +38,7 @@ class Proxy(socketserver.ThreadingTCPServer):
         self._mutex = threading.Lock()
 
     def loses(self, path: str) -> bool:
-        """Whether to lose this response to a write, which is then counted."""
+        """Whether to drop the response to a write at this path. Counts each dropped response."""
         with self._mutex:
             for loss in self.losses.copy().values():
                 if path.endswith(loss.path) and loss.lost != loss.limit:
@@ -68,7 +68,8 @@ class _Relay(socketserver.BaseRequestHandler):
 
     def _relay_request(self, frontend: socket.socket) -> bool:
         data = self.request.recv(_CHUNK_BYTES)
-        with suppress(httptools.HttpParserError, httptools.HttpParserUpgrade):  # the frontend's job
+        # Rejecting a malformed request is left to the frontend.
+        with suppress(httptools.HttpParserError, httptools.HttpParserUpgrade):
             self._parser.feed_data(data)
         frontend.sendall(data)
         return bool(data)

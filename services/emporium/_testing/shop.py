@@ -1,4 +1,4 @@
-"""The processes of a temporary shop. As a program, it removes the shop in a given directory."""
+"""Starts and stops a temporary shop. Run as a program, it removes the shop in a given directory."""
 
 from __future__ import annotations
 
@@ -72,11 +72,13 @@ def advance_time(launcher: Launcher, stamp_ms: int) -> None:
 
 @contextmanager
 def _reserved_endpoints() -> Iterator[tuple[Endpoint, ...]]:
-    """The default ranges are enough for only 12 processes, and xdist starts one per core."""
+    """Reserve ports outside the default ranges. Those suffice for only 12 test processes, and xdist
+    starts one per core."""
     size = len(_ROLES) + 1  # the last port is the lock
     ranges = range(ports.LAST, ports.LAST + INTERNAL_OFFSET, size)
     offsets = [use + n for use in (0, INTERNAL_OFFSET, HEALTH_OFFSET) for n in range(len(_ROLES))]
-    with closing(ports.PortBlocks(ranges[::-1], size, count=1)) as blocks:  # preset 002 has 30001
+    # Allocate from the top, because preset 002 uses port 30001.
+    with closing(ports.PortBlocks(ranges[::-1], size, count=1)) as blocks:
         base = blocks.free_base(HOST, offsets)
         yield tuple(Endpoint(role, 0, HOST, port) for port, role in enumerate(_ROLES, base))
 
