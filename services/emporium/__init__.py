@@ -1,6 +1,6 @@
 """Emporium: an inventory and order service whose own services are replicated.
 
-`emporium.Client` is a client of a running store, in docs/selling/python-client.md.
+`emporium.Client` is a client of a running store. See docs/selling/python-client.md.
 """
 
 from __future__ import annotations
@@ -54,10 +54,10 @@ __all__ = [
 importer.install()
 
 
-if not TYPE_CHECKING:  # which knows the names above, and would take any other one
+if not TYPE_CHECKING:  # a type checker would accept any name if it saw `__getattr__`
 
     def __getattr__(name: str) -> Any:
-        """The client, at its first use: a service starts without it, and its image has none."""
+        """Import the client on first use. Services do not need it, and their images omit it."""
         if name not in __all__:
             raise AttributeError(f"module 'emporium' has no attribute {name!r}")
         return getattr(importlib.import_module("emporium.client.http_client"), name)
