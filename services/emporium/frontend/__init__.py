@@ -1,1 +1,2 @@
-"""The frontend role: the public API, the page, and how purchases and reads find their replica."""
+"""The frontend role, which serves the public API and the web UI, and routes requests to
+replicas."""

@@ -1,4 +1,4 @@
-"""The frontend's HTTP adapter: `/v1`, the routes of the edition, and the page."""
+"""Builds the frontend's Flask app from the `/v1` routes, the edition's routes and the web UI."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from emporium.http._web.loop_routes import LOOP_ROUTES, LoopRoutes
 
 
 def create_app(dependencies: FrontendDependencies) -> Flask:
-    """Return the app over built dependencies."""
+    """Create the app and register its routes."""
     known = dependencies.response_cache
     app = make_app(__name__, dependencies.limits, dependencies.metrics, known)
     for part in (items, orders, cluster, controls, ledger):

@@ -1,4 +1,4 @@
-"""The parts that the routes of a frontend use; `wsgi.py` or a test builds them."""
+"""The dependencies of a frontend's routes. `wsgi.py` or a test builds them."""
 
 from __future__ import annotations
 
@@ -24,10 +24,16 @@ from emporium.ops.clock import SYSTEM, Clock
 
 @dataclass(frozen=True, slots=True)
 class FrontendDependencies:
-    """`modes` has the mode of each group, by role. `about` returns what `/v1/cluster` shows of this
-    frontend. `feed` has the cluster's events, `observer` their history, `faults` those in force,
-    `controls` what an operator may do, `checks` whether the promises hold.
-    `caches` are the addresses of the cache processes, `currency` is the sign before prices."""
+    """The components and settings that routes use.
+
+    - `feed` streams the cluster's events, and `observer` keeps their history.
+    - `faults` tracks the active injected faults, and `controls` performs operator actions.
+    - `checks` continuously verifies the store's guarantees.
+    - `modes` has each group's election mode, by role.
+    - `about` returns this frontend's description for `/v1/cluster`.
+    - `caches` has the addresses of the cache processes.
+    - `currency` is the symbol that is shown before prices.
+    """
 
     limits: web.Limits
     edition: Edition
@@ -46,7 +52,7 @@ class FrontendDependencies:
     response_cache: ResponseCache = field(default_factory=ResponseCache)
     metrics: web.Counted | None = None
     clock: Clock = field(default=SYSTEM)
-    supported_levels: Callable[[], Mapping[str, int]] = dict  # of the connected processes
+    supported_levels: Callable[[], Mapping[str, int]] = dict  # by connected process
 
     @property
     def upgrade(self) -> Upgrade:

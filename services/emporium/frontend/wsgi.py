@@ -1,4 +1,4 @@
-"""A frontend as a process: its parts, made from settings in the worker."""
+"""Builds a frontend's components from its settings and starts them, in the gunicorn worker."""
 
 from __future__ import annotations
 
@@ -57,15 +57,15 @@ from emporium.replication.policies import policy_of
 
 GROUPS = ("catalog", "order")
 LOOP_PERMITS = 256
-"""Writes on the event loop that may wait for replicas at once, and as many reads. It also bounds a
-batch."""
+"""How many writes on the event loop may wait for replicas concurrently. Reads have a separate limit
+of the same size. This also bounds the size of a batch."""
 _LIST_PERMITS = 16
 
 Status = Callable[[], dict[str, object]]
 
 
 def build(settings: FrontendSettings, edition: Edition) -> Flask:
-    """The running frontend behind its app. Raises SettingsError, FatalError."""
+    """Start a frontend, and return its Flask app. Raises SettingsError, FatalError."""
     if settings.cache_mode == "server" and not settings.cache:
         raise SettingsError("EMPORIUM_CACHE is required when the cache mode is server")
     connections = build_connections(settings)
@@ -100,7 +100,8 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
     supervisor = None
     if settings.supervisor:
         (address,) = settings.supervisor
-        # The supervisor accepts what is in the file now, and the newest token stays there longest.
+        # The supervisor accepts the tokens that are currently in the token file. Use the newest
+        # token, which stays there longest.
         token = "".join(settings.operator_tokens[:1])
         supervisor = SupervisorClient(address, token, faults, observer.observe, observer.show_steps)
         supervisor.ticker.start()
@@ -150,7 +151,7 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
 
 
 def _loop_lines(patience_ms: float, max_waiting: int) -> list[Line]:
-    """The lines of writes, reads and lists on the event loop."""
+    """The request queues for writes, reads and list queries on the event loop."""
     counts = (LOOP_PERMITS, LOOP_PERMITS, _LIST_PERMITS)
     return [RequestPermits(count, patience_ms, max_waiting).line() for count in counts]
 
@@ -171,7 +172,7 @@ def _observer(
     meter: SalesMeter,
     checks: Checks,
 ) -> ClusterObserver:
-    """Keeps the history together with the other frontends, where there are any."""
+    """Build the observer, and connect it to the other frontends, if there are any."""
     addresses = tuple(str(address) for address in settings.frontend)
     peers = Peers(
         *(settings.replica, addresses, float(settings.failure_timeout_ms)),
@@ -213,7 +214,7 @@ def _cluster(
 
 
 def _picker(settings: FrontendSettings, view: ClusterView) -> Picker | None:
-    """Nominates the leaders of the groups in mode `leader`."""
+    """Build the `Picker` for the groups in mode `leader`, or return None if there are none."""
     roles = tuple(
         role for role, mode in settings.modes.items() if policy_of(mode).takes_nominations
     )
@@ -223,7 +224,7 @@ def _picker(settings: FrontendSettings, view: ClusterView) -> Picker | None:
 def _cache_client(
     settings: FrontendSettings, connections: ConnectionManager, edition: Edition
 ) -> CacheClient:
-    """This frontend as a lease holder."""
+    """Build and start the in-memory cache, which makes this frontend a lease holder."""
     name = f"{settings.name}-{new_suffix()}"
     holder = LeaseHolder(name, copies=settings.cache_items, lease_ms=float(settings.lease_ms))
     timeout_ms = float(settings.failure_timeout_ms)
@@ -242,7 +243,7 @@ def _cache_client(
 def _copies(
     settings: FrontendSettings, cluster: ClusterClient, cache_client: CacheClient | None
 ) -> Copies:
-    """The copies of the cache mode."""
+    """The cache implementation for the configured cache mode."""
     if cache_client is not None:
         return OwnCopies(cache_client)
     if settings.cache_mode == "server":
@@ -291,7 +292,7 @@ def _start(
     live: Live,
     connections: ConnectionManager,
 ) -> None:
-    """Start all parts, and register how they end."""
+    """Start the health port, background threads and connections, and register their shutdown."""
     cluster, feed = live.cluster, live.feed
     metrics.show(status)
     health = HealthServer(

@@ -36,7 +36,6 @@ class CursorGone(errors.RequestError):
     title = "Cursor no longer valid"
 
     def __init__(self, cursor: Cursor, remedy: str = _REREAD) -> None:
-        """Name the cursor and the remedy."""
         super().__init__(
             f"cursor {cursor} is from another store or was invalidated by a restore; {remedy}"
         )

@@ -17,7 +17,7 @@ class EventFeed:
     """A frontend's feed. Its reads have their own permits, so they never queue with purchases."""
 
     def __init__(self, source: FeedSource, max_polls: int, queue_timeout_ms: float) -> None:
-        """Up to `max_polls` requests may wait for events, and as many for a permit."""
+        """Up to `max_polls` requests may wait for events, and as many again for a read permit."""
         self._source = source
         self._permit = RequestPermits(CONCURRENT_READS, queue_timeout_ms, max_polls).line()
         self.watcher = FeedWatcher(source, max_polls)

@@ -86,7 +86,7 @@ class EventPage(Struct):
 
 
 def has_events(page: FeedPage) -> bool:
-    """Whether the response would contain events. An empty store's baseline has none."""
+    """Whether the response would contain events. An empty store's initial item list has none."""
     return any(isinstance(each.change, OrderChange) or each.change.items for each in page.entries)
 
 
@@ -108,7 +108,7 @@ def encode(page: FeedPage) -> bytes:
 
 def _events(entry: FeedEntry, place: int) -> Iterator[Event]:
     change, at = entry.change, timestamp(entry.stamp) if entry.stamp else None
-    # The stamp keeps ids unique when a restored store reuses positions.
+    # The timestamp keeps event ids unique when a restored store reuses positions.
     prefix = f"{entry.position}.{entry.stamp:x}"
     if isinstance(change, OrderChange):
         previous = change.previous or None

@@ -22,7 +22,8 @@ from emporium.ops.ticker import Ticker
 AWAIT_MS: Final = 500
 """How long a stale replica can delay an event."""
 MIN_ROUND_MS: Final = 50.0
-"""For a round without events: a lagging or failed replica ends AwaitFeed at once."""
+"""The minimum duration of a round without events. It prevents a busy loop when a lagging or failed
+replica ends AwaitFeed immediately."""
 IDLE_MS: Final = 60_000.0
 
 

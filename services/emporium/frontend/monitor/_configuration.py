@@ -29,11 +29,13 @@ class GroupWatch:
         self._outside_since: dict[int, float] = {}
 
     def received(self, replica: int, report: ReplicaConfiguration) -> None:
-        """The voters are those of the most advanced replica, so this works without a leader."""
+        """Record a report. The voter set is taken from the replica with the highest commit index,
+        so this works without a leader."""
         now = self._clock.now_ms()
         with self._lock:
             reports = self._recent(now)
-            if replica not in reports:  # a rollout is progressing, and promotions follow it
+            # A rollout is in progress, so allow more time for promotions.
+            if replica not in reports:
                 self._outside_since = {
                     each: at for each, at in self._outside_since.items() if now - at >= SETTLE_MS
                 }
@@ -71,7 +73,8 @@ class GroupWatch:
 
 
 def reload_problems(process: str, files: Iterable[str]) -> Iterator[HealthProblem]:
-    """Health is public, so the causes, which may quote a file, stay in the log."""
+    """Report the files that a process failed to reload. The causes appear only in the log, because
+    they may quote a file and the health report is public."""
     if names := ", ".join(sorted(files)):
         text = f"cannot reload a file ({names}), so some changes may not apply"
         yield _problem("reload_failed", process, text)

@@ -1,8 +1,8 @@
-"""Whether a load balancer should send requests to this frontend.
+"""Decides whether a load balancer should send requests to this frontend.
 
-An outage of a group affects all frontends. If they all left, nothing would serve the web UI, the
-reads that still work, or the store's own errors. A frontend that lacks a leader therefore leaves
-only if the fault may be its own.
+An outage of a group affects all frontends. If they all became unready, nothing would serve the web
+UI, the reads that still work, or the store's error responses. A frontend that knows no leader of a
+group therefore becomes unready only if the fault may be its own.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ class DegradedReport(FrontendReport, frozen=True):
 
 
 def why_degraded(cluster: ClusterClient) -> str:
-    """Why this frontend cannot take over the others' requests; empty if it can."""
+    """Why this frontend cannot take over the requests of other frontends; empty if it can."""
     if PROCESS.shutting_down:
         return "shutting down"
     for role in GROUPS:
@@ -35,10 +35,9 @@ def why_degraded(cluster: ClusterClient) -> str:
 
 
 class Readiness:
-    """The verdict of `/readyz`."""
+    """Computes the result of `/readyz`."""
 
     def __init__(self, cluster: ClusterClient, peers: Peers) -> None:
-        """The frontend starts unready."""
         self._cluster, self._peers = cluster, peers
         self._has_served = False
 
@@ -67,7 +66,7 @@ class Readiness:
         silent = permanent - {peers.own, *reports}
         if silent and 2 * len(silent) >= len(permanent) and not any(map(cluster.leader, GROUPS)):
             return "this frontend may be on the minority side of a partition"
-        # With a replica of each group, a new frontend can sell as soon as the outage ends.
+        # A new frontend that reaches a replica of each group can sell as soon as the outage ends.
         if self._has_served or (all(reached) and cluster.leader_reports_outage()):
             return ""
         return "this frontend has never known both leaders"

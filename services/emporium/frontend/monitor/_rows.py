@@ -1,4 +1,4 @@
-"""Everything that a frontend knows about each replica."""
+"""Combines a frontend's information about each replica into a row of `/v1/cluster`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Compares the replicas of both groups with each other, and the stock with what was sold."""
+"""The audit: compares each group's replicas with each other, and the stock with the orders."""
 
 from __future__ import annotations
 
@@ -30,45 +30,47 @@ from emporium.ops.errors import BadRequest, EmporiumError, NotServing
 QUESTIONS: Final[Mapping[str, object]] = {"catalog": AskDigest(), "order": AskOrderDigest()}
 ANSWER_MS: Final = 1_000.0
 ROUNDS: Final = 20
-"""Until then all are asked again: under load they are seldom at the same index, and a backup
-learns with the next heartbeat that the newest entry is committed."""
+"""The maximum number of query rounds per audit. Several may be needed: under load, replicas are
+rarely at the same index, and a follower learns of the latest commit only with the next
+heartbeat."""
 PAUSE_MS: Final = 20.0
 FRESH_MS: Final = 1_000.0
-"""An audit this young is given to the next one who asks."""
+"""An audit result is reused for this long."""
 COUNTS: Final = ("initial", "restocked", "bought", "sold_back", "stock")
 
 
 @dataclass(frozen=True, slots=True)
 class ItemAudit:
-    """The pieces of one item since its first stock."""
+    """An item's stock movements in units, starting from its initial stock (`first`)."""
 
     item: str
     first: int
     restocked: int
     bought: int
-    sold: int  # back by customers
+    sold: int  # sold back to the store by customers
     stock: int
     held: int = 0  # included in `bought`
     capacity: int | None = None
-    occupied: int = 0  # of the capacity
+    occupied: int = 0  # the part of `capacity` that orders occupy
 
     @property
     def good(self) -> bool:
-        """Whether the stock is what follows from its changes and capacity, and not below zero."""
+        """Whether the stock matches the movements and the capacity, and is not negative."""
         if self.capacity is not None and self.stock != max(0, self.capacity - self.occupied):
             return False
         return self.stock == self.first + self.restocked + self.sold - self.bought >= 0
 
     @property
     def oversold(self) -> bool:
-        """Whether more was sold than there was."""
+        """Whether customers bought more units than were available."""
         return min(self.stock, self.first + self.restocked + self.sold - self.bought) < 0
 
 
 @dataclass(frozen=True, slots=True)
 class ReplicaAudit:
-    """One replica's state at a log index; without both it gave no answer. `equal`: whether the
-    others have the same state at that index; None: it was compared with none."""
+    """A replica's state digest at a log index. Both are None if it did not respond. `equal` says
+    whether the other replicas have the same state at that index, and is None if none could be
+    compared."""
 
     role: str
     id: int
@@ -79,8 +81,9 @@ class ReplicaAudit:
 
 @dataclass(frozen=True, slots=True)
 class Audit:
-    """One look at all replicas. `books_agree`: whether no two replicas differ, and the catalog and
-    the orders have the same sums; None: they were never asked at the same order."""
+    """The result of an audit. `books_agree` says whether no two replicas of a group differ, and the
+    catalog's totals match the order group's. It is None if the two groups were never sampled at the
+    same ledger position."""
 
     items: tuple[ItemAudit, ...] = ()
     replicas: tuple[ReplicaAudit, ...] = ()
@@ -90,20 +93,19 @@ class Audit:
 
     @property
     def replicas_equal(self) -> bool | None:
-        """Whether all replicas of each group are equal; None: none differs, but not all could be
-        compared."""
+        """Whether the replicas of each group are equal. None if no difference was found, but not
+        all replicas could be compared."""
         return _all(replica.equal for replica in self.replicas)
 
     @property
     def good(self) -> bool | None:
-        """Whether everything adds up; None: nothing contradicts, but not everything could be
-        compared."""
+        """Whether all checks passed. None if no check failed, but some were inconclusive."""
         fine = all(item.good for item in self.items)
         return _all((fine, self.books_agree, self.replicas_equal))
 
 
 class Auditor:
-    """Asks the replicas. Safe for several threads, of which one asks at a time."""
+    """Runs audits by querying the replicas. Thread-safe; one comparison runs at a time."""
 
     def __init__(
         self,
@@ -203,7 +205,7 @@ class Auditor:
         return Audit(items, self._replicas(states), agree, len(items))
 
     def _ask(self, role: str, replica: int, states: ComparedStates[str]) -> bool:
-        """Whether the replica answers."""
+        """Add a replica's digest to `states`, and return whether the replica responded."""
         try:
             deadline = self._cluster.now_ms() + ANSWER_MS
             answer, _ = self._cluster.call(role, replica, QUESTIONS[role], deadline)
@@ -229,14 +231,17 @@ def _sliced(audit: Audit, after: str, limit: int) -> Audit:
 
 
 def _compare_items(states: ComparedStates[str]) -> tuple[tuple[ItemAudit, ...], bool | None]:
-    """The items at the newest sale at which both groups were asked, or else a catalog replica, and
-    whether the books agree. Raises NotServing without any stock."""
+    """The audited items, and the value of `Audit.books_agree`.
+
+    Uses the latest ledger position at which both groups were sampled, or else the latest sample of
+    the catalog. Raises NotServing if no catalog replica responded.
+    """
     common = states.common()
     known = common or [length for length, of in states.inventories.items() if of["catalog"]]
     if not known:
         raise NotServing("no catalog replica returned its state digest")
     stocks, sums = (
-        [json.loads(text or "{}") for text in dict.fromkeys(texts.values())]  # usually one
+        [json.loads(text or "{}") for text in dict.fromkeys(texts.values())]  # usually all equal
         for texts in states.inventories[max(known)].values()
     )
     wrong = states.differences or any(any(item_errors(a, b)) for a in stocks for b in sums)
@@ -256,6 +261,6 @@ def _replicas(states: ComparedStates[str], sizes: dict[str, int]) -> Iterator[Re
 
 
 def _all(verdicts: Iterable[bool | None]) -> bool | None:
-    """False if one is False, else None if one isn't known."""
+    """Three-valued AND: False if any verdict is False, else None if any is None, else True."""
     found = set(verdicts)
     return False if False in found else None if None in found else True

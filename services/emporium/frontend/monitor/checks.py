@@ -1,9 +1,12 @@
-"""Checks the store's promises all the time, from outside: by its ledger and its replicas' digests.
+"""Continuously checks the store's guarantees against the ledger and the replicas' digests.
 
-*Lost*: purchases that this frontend has acknowledged and that the ledger doesn't have under their
-number; `ClusterObserver.checks` adds up what all frontends have found. *Double*: request ids with
-two orders. *Oversold*: items of which more was sold than there was. All orders are read once, as
-they come; the acknowledged and the newest request ids are kept, up to a bound.
+- *Lost*: purchases that this frontend acknowledged, but that the ledger lacks under their order
+  number. `ClusterObserver.checks` sums the counts of all frontends.
+- *Double*: idempotency keys with two orders.
+- *Oversold*: items of which customers bought more units than were available.
+
+Orders are read incrementally. The keys of the last `KEPT` acknowledged purchases and of the last
+`KEPT` orders are kept in memory.
 """
 
 from __future__ import annotations
@@ -27,7 +30,7 @@ from emporium.ops.ticker import Ticker
 PERIOD_MS: Final = 1_000.0
 AUDIT_MS: Final = 5_000.0
 AUDIT_SHARE: Final = 50
-"""An audit that takes long is repeated after so many times its duration."""
+"""The interval between audits is at least this many times the duration of the last audit."""
 AUDIT_ITEMS: Final = 500
 """Each audit compares the totals of all items, and reads the stock of this many in rotation."""
 MOST_PAGES: Final = 20
@@ -38,7 +41,8 @@ LATE_MS: Final = 30_000.0
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """The newest figures; `at`: when they were found, in ms since 1970. All None before that."""
+    """The latest check results. `at` is their Unix time in ms. All fields are None before the first
+    check."""
 
     lost: int | None = None
     double: int | None = None
@@ -48,7 +52,7 @@ class Verdict:
 
 
 class Checks:
-    """Follows the ledger, in a thread of its own."""
+    """Reads the ledger and runs the checks, in its own thread."""
 
     def __init__(
         self,
@@ -57,22 +61,21 @@ class Checks:
         clock: Clock = SYSTEM,
         monitor: DivergenceMonitor | None = None,
     ) -> None:
-        """Begin with the first order. With a `monitor`, audits are skipped while the replicas'
-        states are unchanged."""
+        """With a `monitor`, audits are skipped while the replicas' states are unchanged."""
         self.verdict = Verdict()
         self.ticker = Ticker("checks", self._tick, clock)
         self.auditor = auditor
         self._reader, self._clock = reader, clock
         self._lock = threading.Lock()
-        # By request id: number, when.
+        # The order number and the time of the acknowledgement, by idempotency key.
         self._acknowledged: OrderedDict[str, tuple[int, float]] = OrderedDict()
-        self._unverified: set[str] = set()  # those not yet found under their number
-        self._last: Sale | None = None  # that was read
-        self._newest: OrderedDict[int, str] = OrderedDict()  # request ids of sales by number
-        self._ids: set[str] = set()  # the same ids
+        self._unverified: set[str] = set()  # acknowledged keys not yet found in the ledger
+        self._last: Sale | None = None  # the last order that was read
+        self._newest: OrderedDict[int, str] = OrderedDict()  # recent orders' keys, by number
+        self._ids: set[str] = set()  # the values of `_newest`
         self._lost: set[str] = set()
         self._double = 0
-        self._missed_at = math.inf  # since when the last order isn't there
+        self._missed_at = math.inf  # when a replica first lacked `_last`
         self._audited_at, self._audit_ms = -AUDIT_MS, 0.0
         self._monitor = monitor
         self._audited_states: object = None
@@ -80,7 +83,7 @@ class Checks:
         self._oversold: set[str] = set()
 
     def acknowledged(self, sale: Sale) -> None:
-        """A customer is told of this order: from now on it must be there."""
+        """Record an order that is acknowledged to a client, and must stay in the ledger."""
         with self._lock:
             self._acknowledged[sale.request_id] = (sale.number, self._clock.now_ms())
             self._unverified.add(sale.request_id)
@@ -88,7 +91,7 @@ class Checks:
                 self._unverified.discard(self._acknowledged.popitem(last=False)[0])
 
     def _tick(self) -> float:
-        with contextlib.suppress(EmporiumError):  # no answer now: the old verdict keeps its time
+        with contextlib.suppress(EmporiumError):  # keep the old verdict and its timestamp
             self.check()
         return PERIOD_MS
 
@@ -130,7 +133,8 @@ class Checks:
         return audit
 
     def _follow(self) -> None:
-        """Read the ledger to its end. Raises EmporiumError, also while that takes longer."""
+        """Read the ledger to its end. Raises EmporiumError if a read fails, or if the end is not
+        reached within `MOST_PAGES` pages."""
         for _ in range(MOST_PAGES):
             last = self._last
             after = self._first() if last is None else last.number - 1
@@ -154,19 +158,19 @@ class Checks:
         raise NotServing("the ledger is still being read")
 
     def _is_gone(self) -> bool:
-        """The last order isn't there. A replica that is behind has it again before long; otherwise
-        the ledger has become shorter."""
+        """Whether the last order that was read has been missing for over `LATE_MS`. A lagging
+        replica catches up sooner, so the ledger must have become shorter."""
         now = self._clock.now_ms()
         self._missed_at = min(self._missed_at, now)
         return now - self._missed_at > LATE_MS
 
     def _first(self) -> int:
-        """The number after which to begin: an old ledger isn't read whole."""
+        """The order number to start after. Only the last `KEPT` existing orders are read."""
         return max(0, self._reader.orders_since(LAST_NUMBER, LOCAL).watermark - KEPT)
 
     def _begin_again(self) -> None:
-        """The ledger isn't the one that was read before: every kept purchase is looked for
-        again."""
+        """Start over, because the ledger differs from what was read before. Every remembered
+        acknowledgement is verified again."""
         self._last, self._missed_at = None, math.inf
         self._newest.clear()
         self._ids.clear()
@@ -184,8 +188,9 @@ class Checks:
             self._ids.discard(self._newest.popitem(last=False)[1])
 
     def _compare(self) -> None:
-        """Look for each acknowledged purchase under its number. One after the last order is lost if
-        it is late, unless this replica is behind."""
+        """Verify acknowledged purchases against the ledger. A purchase is lost if another key has
+        its order number, or if that number is still beyond the end of the ledger after `LATE_MS`.
+        The second test is skipped while the replica appears to lag."""
         last = math.inf if self._missed_at < math.inf else self._last.number if self._last else 0
         late = self._clock.now_ms() - LATE_MS
         with self._lock:

@@ -1,8 +1,8 @@
-"""What an operator may do to the store from its page: faults, load and switchovers.
+"""Performs an operator's actions: fault injection, load generation and leadership transfer.
 
-Kills, pauses and starts need the supervisor of `emporium up`. Replicas apply cuts, delays and slow
-disks themselves at a frontend's request, so these faults work everywhere. On Kubernetes
-a pod is killed with `kubectl`, and the page shows the line for it.
+Killing, pausing and starting processes requires the supervisor of `emporium up`. Replicas apply
+partitions (`cut`), delays and slow disks themselves at a frontend's request, so these faults work
+everywhere. On Kubernetes, the web UI shows the `kubectl` command that kills a pod.
 """
 
 from __future__ import annotations
@@ -47,22 +47,22 @@ class ProcessControl(Protocol):
 
     @property
     def clients(self) -> int:
-        """How many clients the load has."""
+        """The number of simulated clients."""
 
     def act(self, path: str, wanted: Mapping[str, object]) -> None:
-        """Have something done. Raises FaultRefused, NotServing."""
+        """Send an action to the supervisor. Raises FaultRefused, NotServing."""
 
 
 class Controls:
-    """Does what is asked for, at the supervisor or at the replicas."""
+    """Sends an operator's actions to the supervisor or to the replicas."""
 
     def __init__(self, cluster: ClusterClient, supervisor: ProcessControl | None) -> None:
-        """`supervisor` is that of `emporium up`, where there is one."""
+        """`supervisor` is None unless the store runs under `emporium up`."""
         self._cluster, self._supervisor = cluster, supervisor
         self.stopping = False  # this frontend has acknowledged its own kill or pause
 
     def describe(self) -> dict[str, object]:
-        """What can be done here, for the page."""
+        """The available actions, for the web UI."""
         processes = OF_PROCESSES if self._supervisor is not None else ()
         return {
             "by": "replicas" if self._supervisor is None else "supervisor",
@@ -71,23 +71,23 @@ class Controls:
         }
 
     def clients(self) -> int | None:
-        """How many clients the load has; None where there is no load process."""
+        """The number of simulated clients, or None without a supervisor."""
         return None if self._supervisor is None else self._supervisor.clients
 
     def load(self, clients: int) -> None:
-        """Let so many clients buy and read. Raises FaultRefused, NotServing."""
+        """Set the number of simulated clients. Raises FaultRefused, NotServing."""
         self._supervised().act("/load", {"clients": clients})
 
     def play(self, number: int, reading_ms: int) -> None:
-        """Play a scenario. Raises FaultRefused, NotServing."""
+        """Start a guided scenario. Raises FaultRefused, NotServing."""
         self._supervised().act("/scenarios", {"number": number, "reading_ms": reading_ms})
 
     def act(
         self, action: str, target: str, other: str, delay_ms: float, write_ms: float = 0
     ) -> None:
-        """Do something to a process. `other` is the other end of a cut or delay; empty: all.
-        `write_ms` is the longest active disk delay, which extends the wait for a replica. Raises
-        BadRequest, FaultRefused, NotServing."""
+        """Apply a fault action to the process `target`. `other` is the other end of a partition or
+        delay, or empty for all processes. `write_ms` is the longest active disk delay, which
+        extends the wait for a replica. Raises BadRequest, FaultRefused, NotServing."""
         timeout_ms = FAULT_MS + BLOCKING_WRITES * write_ms
         if action in OF_PROCESSES:
             self._supervised().act(
@@ -115,8 +115,9 @@ class Controls:
         return finish
 
     def switchover(self, role: str, target: int) -> int:
-        """Have replica `target` lead its group. Returns the epoch of its leadership. Raises
-        BadRequest, SwitchoverRefused with the reason, NotServing and what a call raises."""
+        """Transfer a group's leadership to replica `target`, and return its epoch. Raises
+        BadRequest, SwitchoverRefused with the reason, NotServing, and the errors of
+        `ClusterClient.call`."""
         cluster = self._cluster
         count, before = len(cluster.addresses(role)), cluster.direct_leader(role)
         if target >= count:
@@ -124,7 +125,7 @@ class Controls:
         if before is None:
             raise NotServing(f"the {role} group has no known leader")
         deadline = cluster.now_ms() + SWITCHOVER_MS
-        with suppress(Abandoned):  # another one leads before the answer is here
+        with suppress(Abandoned):  # the leader can change before the response arrives
             answer, _ = cluster.call(role, before.replica, ChooseLeader(target), deadline)
             if isinstance(answer, ChangeRefused):
                 raise SwitchoverRefused(answer.detail)
@@ -147,7 +148,8 @@ class Controls:
     def _disturb(
         self, target: str, other: str, timeout_ms: float, *, cut: bool, delay_ms: float
     ) -> None:
-        """Both ends of a fault drop or delay what they send to the other, as a broken link does."""
+        """Inject a partition or delay. As on a broken link, it affects both directions: each
+        replica drops or delays the messages that it sends to the other end."""
         replicas = self._replicas()
         if target not in replicas:
             raise BadRequest("target", f"target must be one of {', '.join(replicas)}")
@@ -179,7 +181,7 @@ class Controls:
         replicas = self._replicas()
         if target and target not in replicas:
             raise BadRequest("target", f"target must be one of {', '.join(replicas)}")
-        none = StreamFault(target, cut=False, delay_ms=0.0)  # a rule that does nothing ends another
+        none = StreamFault(target, cut=False, delay_ms=0.0)  # replaces the rule for `target`
         wanted = dict.fromkeys(replicas, ChangeFaults((none,) if target else ()))
         if target:
             wanted[target] = ChangeFaults(())
@@ -223,8 +225,8 @@ class Controls:
 
 
 def kubectl(address: str) -> str | None:
-    """The line that deletes a pod, with {role} and {id} in it; None outside of Kubernetes.
-    `address` is that of catalog-0."""
+    """The command that deletes a pod, with the placeholders {role} and {id}, or None outside
+    Kubernetes. `address` is the address of catalog-0."""
     found = _POD.match(address)
     if found is None or not found["pod"].endswith("catalog"):
         return None

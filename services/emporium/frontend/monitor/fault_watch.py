@@ -1,8 +1,7 @@
-"""The faults in force at every process, and their beginnings and ends as changes of the history.
+"""Tracks each process's injected faults, and records their start and end in the cluster history.
 
-Replicas report their link and disk faults themselves, and the gauges that warn of a full disk or a
-clock step. Where the store runs under `emporium up`, its supervisor knows which processes are dead
-or paused, and who did that when.
+Replicas report their own link and disk faults, and the gauges that warn of a full disk or a clock
+step. Under `emporium up`, the supervisor reports which processes are dead or paused.
 """
 
 from __future__ import annotations
@@ -34,7 +33,8 @@ from emporium.ops.clock import SYSTEM, Clock
 
 EVERYBODY = "*"
 WRITES_PER_REPORT = 2
-"""Reports accompany heartbeats, which wait for the disk."""
+"""How many slow disk writes can delay a report. Reports accompany heartbeats, which wait for the
+disk."""
 _GAUGES_VALID_MS = 10_000
 _CONDITION_VALID_MS = 4 * REFRESH_MS
 
@@ -51,7 +51,7 @@ class _Report:
 
 
 class FaultWatch:
-    """Takes reports in. Safe for several threads."""
+    """Keeps the latest fault reports and gauges of each process. Thread-safe."""
 
     def __init__(
         self,
@@ -59,20 +59,20 @@ class FaultWatch:
         failure_timeout_ms: float,
         clock: Clock = SYSTEM,
     ) -> None:
-        """`report` gets the changes. Rules that aren't reported again within the timeout are gone,
-        with their process."""
+        """`report` is called with the changes. Faults that are not reported again within the
+        failure timeout are assumed to have ended with their process."""
         self._report, self._timeout_ms, self._clock = report, failure_timeout_ms, clock
         self._lock = threading.Lock()
         self._reports: dict[tuple[str, int], _Report] = {}
         self._states: dict[str, str] = {}
-        self._gauges: dict[tuple[str, int], tuple[ReplicaGauges, float]] = {}  # and when received
+        self._gauges: dict[tuple[str, int], tuple[ReplicaGauges, float]] = {}  # with arrival time
         self._capacity: dict[tuple[str, int], dict[str, object]] = {}
         self._copying_until: dict[tuple[str, int], float] = {}
         self._conditions: dict[tuple[str, int], tuple[ReplicaCondition, float]] = {}
         self.groups = {role: GroupWatch(role, clock) for role in GROUPS}
 
     def received(self, _role: str, _replica: int, record: object) -> None:
-        """Take a message of a replica in; all but FaultsInForce and the gauges are ignored."""
+        """Record a replica's fault, gauge or status report. Other messages are ignored."""
         if isinstance(record, ReplicaGauges):
             self._gauges[_role, _replica] = record, self._clock.now_ms()
         elif isinstance(record, CapacityGauges):
@@ -104,7 +104,7 @@ class FaultWatch:
         self._report(changes)
 
     def processes(self, states: dict[str, str]) -> None:
-        """Take the states of all processes in, by name: `up`, `paused` or `dead`."""
+        """Record the state of each process, by name: `up`, `paused` or `dead`."""
         with self._lock:
             self._states = dict(states)
 
@@ -129,8 +129,8 @@ class FaultWatch:
         return fields
 
     def condition(self, role: str, replica: int, *, healthy: bool) -> dict[str, object]:
-        """Further fields of the row. A `healthy` replica sends heartbeats, so it is neither halted
-        nor starting, whatever the last reports say."""
+        """The `ReplicaCondition` fields of a replica's row in `/v1/cluster`. A `healthy` replica
+        sends heartbeats, so it is neither halted nor starting, whatever the last reports say."""
         now = self._clock.now_ms()
         group = {
             number: report
@@ -146,7 +146,7 @@ class FaultWatch:
         return fields | ({"caught_up": False} if own.stalled or own.halted else {})
 
     def lacks_orders(self) -> bool:
-        """Whether the catalog's leader has recently reported that sales have stopped."""
+        """Whether the catalog's leader recently reported missing orders, which stop sales."""
         since = self._clock.now_ms() - _CONDITION_VALID_MS
         return any(
             report.missing_orders and report.can_commit is not None and at >= since

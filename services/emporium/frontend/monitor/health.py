@@ -1,4 +1,4 @@
-"""Whether the store sells through this frontend, and which problems it has."""
+"""Determines whether orders can succeed through this frontend, and lists the store's problems."""
 
 from __future__ import annotations
 
@@ -55,7 +55,8 @@ def assess(
 
 
 def _with_data_option(problem: HealthProblem) -> HealthProblem:
-    """A frontend cannot name the directory, and the default directory may hold another store."""
+    """Add a reminder about `--data` to a remedy that has a command. A frontend cannot name the data
+    directory, and the default directory may hold another store."""
     if "`emporium " not in problem.remedy:
         return problem
     return replace(problem, remedy=f"{problem.remedy} Add this store's --data option, if any.")

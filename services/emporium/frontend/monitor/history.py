@@ -1,11 +1,12 @@
-"""The history of the cluster: numbered changes of the last ten minutes, the same for every viewer.
+"""The cluster history: the numbered changes of the last ten minutes, shared by all frontends.
 
-One frontend keeps it: the one that has run for the longest time. The others fetch what is new. When
-the historian is gone, the next oldest continues with what it has observed itself meanwhile. So a
-frontend that starts finds the history, and its own start adds nothing to it. The first frontend of
-a store begins one when it knows the leaders; what was so then isn't a change, but `known`.
+The longest-running frontend, the *historian*, maintains it, and the others fetch new changes from
+there. If the historian fails, the next oldest frontend takes over and adds its own recent
+observations. A new frontend copies the history, and discards its observations from startup. A
+store's first frontend starts the history once it knows the leaders. The state at that time is the
+baseline (`known`), and does not count as a change.
 
-Pure: time comes in as an argument, in ms since 1970, and callers hold a lock.
+This module does no I/O. Times are passed in as Unix time in ms, and callers hold a lock.
 """
 
 from __future__ import annotations
@@ -22,11 +23,10 @@ from emporium.contracts._messages.frontend_reports import HistoryChange, History
 WINDOW_MS: Final = 600_000
 MOST_CHANGES: Final = 2_048
 SAME_MS: Final = 5_000
-"""Two frontends observe one change at different moments; the second one, within this time, is left
-out when the other frontend takes over."""
+"""Two frontends observe the same change at different times. A new historian drops an observation as
+a duplicate if the history has an equal change within this interval."""
 STATES: Final[Mapping[str, str]] = {"leader": "leader", "healthy": "alive", "silent": "alive"}
-"""The changes that say how things were before the first one that is shown, by what they are
-about."""
+"""The kinds of change that make up the baseline, each mapped to the property that it sets."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,23 +42,22 @@ class ObservedChange:
 
 
 class History:
-    """The changes that a frontend knows."""
+    """One frontend's copy of the cluster history."""
 
     def __init__(self) -> None:
-        """No history has begun."""
         self.began = 0
         self.changes: deque[HistoryChange] = deque(maxlen=MOST_CHANGES)
         self.last_number = 0
         self._known: dict[tuple[str, str, int], HistoryChange] = {}
 
     def begin(self, now: int, known: Iterable[ObservedChange]) -> None:
-        """Begin a history in which `known` is so already."""
+        """Start a history with `known` as its baseline."""
         self.began = now
         for each in known:
             self._remember(_numbered(each, 0, now))
 
     def take_over(self, part: HistoryPart) -> None:
-        """Take over the whole history of another frontend."""
+        """Replace this history with the complete history of another frontend."""
         self.began, self.last_number = part.began, 0
         self.changes.clear()
         self._known.clear()
@@ -67,7 +66,7 @@ class History:
         self.follow(part.changes)
 
     def follow(self, changes: Iterable[HistoryChange]) -> list[HistoryChange]:
-        """Add the historian's further changes. Returns those that are new here."""
+        """Append changes fetched from the historian, and return the changes that were new."""
         new = [each for each in changes if each.number > self.last_number]
         for each in new:
             self._append(each)
@@ -82,24 +81,24 @@ class History:
         return added
 
     def missing(self, observed: Iterable[ObservedChange]) -> list[ObservedChange]:
-        """Those of this frontend's observations that the historian hasn't added."""
+        """The observations that the history does not contain yet."""
         return [each for each in observed if not any(_same(each, old) for old in self.changes)]
 
     def after(self, number: int) -> tuple[HistoryChange, ...]:
-        """The changes with a higher number."""
+        """The changes with a number above `number`."""
         return tuple(each for each in self.changes if each.number > number)
 
     def known(self) -> tuple[HistoryChange, ...]:
-        """What was so before the first change."""
+        """The baseline: the leaders and the health of each process before the first change."""
         return tuple(self._known.values())
 
     def expire(self, now: int) -> None:
-        """Forget what is older than ten minutes, but not how it left things."""
+        """Fold the changes that are older than ten minutes into the baseline."""
         while self.changes and self.changes[0].at < now - WINDOW_MS:
             self._remember(self.changes.popleft())
 
     def clock_stepped(self, now: int) -> None:
-        """Date nothing in the future, so that later changes follow earlier changes."""
+        """Clamp all times to `now` after a clock step, so that changes stay in time order."""
         self.began = min(self.began, now)
         self._known = {
             key: replace(each, at=min(each.at, now)) for key, each in self._known.items()

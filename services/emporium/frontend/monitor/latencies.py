@@ -1,4 +1,4 @@
-"""Latencies as counts in buckets that grow by a tenth, so that frontends can add theirs up."""
+"""Latency histograms that can be summed across frontends. Bucket bounds grow by 10% each."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Final
 SHORTEST_MS: Final = 0.1
 GROWTH: Final = 1.1
 LAST_BUCKET: Final = 160
-"""It has everything above some six minutes."""
+"""The last bucket holds all latencies above about six minutes."""
 
 
 def bucket_of(took_ms: float) -> int:
@@ -21,7 +21,7 @@ def bucket_of(took_ms: float) -> int:
 
 
 def percentile(counts: Mapping[int, int], share: float) -> float | None:
-    """The latency in ms that a `share` of all stays below, to a tenth; None without any."""
+    """The latency in ms at the quantile `share`, accurate to 10%. None if there are no samples."""
     left = share * sum(counts.values())
     for bucket in sorted(counts):
         left -= counts[bucket]

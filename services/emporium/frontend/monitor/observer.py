@@ -1,7 +1,7 @@
-"""What one frontend knows of the store over time: history, sales, and the other frontends.
+"""Maintains a frontend's cluster history and sales statistics, and shares them with its peers.
 
-`tick` puts together what came in since the last one. It is called four times a second, and at once
-after a change of the cluster view.
+`tick` processes everything that has arrived since its previous call. It is called four times a
+second, and immediately after a change of the cluster view.
 """
 
 from __future__ import annotations
@@ -29,19 +29,20 @@ from emporium.ops.clock import SYSTEM, Clock
 from emporium.ops.errors import EmporiumError
 
 HEARING_MS: Final = 1_000.0
-"""After the start, until a frontend may begin a history: others would have reported by then."""
+"""How long a new frontend waits for reports from other frontends before it may start a history."""
 BEGINNING_MS: Final = 10_000.0
-"""Then a history begins also without leaders, or with silent replicas."""
+"""After this time, a history starts even if a group has no leader or a replica is silent."""
 FETCH_MS: Final = 300.0
 REPORT_MS: Final = 250.0
 BACKLOG: Final = 256
 BACKLOG_MS: Final = 10_000
-"""How long a frontend that doesn't keep the history remembers what it has observed itself."""
+"""How long a frontend keeps its own observations, in case it becomes the historian."""
 _STEP_MS: Final = 1_000
-"""A greater difference between the wall clock and the monotonic clock in one tick is a step."""
+"""If the wall clock moves by more than this against the monotonic clock in one tick, it has
+stepped."""
 STOPPED_MS: Final = 450
-"""How long nobody must have been able to buy before the store counts as stopped: the shortest gap,
-and the age that reports of other frontends have."""
+"""The write downtime after which the store counts as stopped: `SHORTEST_GAP_MS` plus `REPORT_MS`,
+the age that another frontend's report can have."""
 
 
 class PeerLink(Protocol):
@@ -51,11 +52,11 @@ class PeerLink(Protocol):
         """Send a report without waiting."""
 
     def fetch(self, replica: int, wanted: ShowHistory, timeout_ms: float) -> object:
-        """Return the answer of a frontend. Raises EmporiumError."""
+        """Request the history from another frontend. Raises EmporiumError."""
 
 
 class NoPeers:
-    """The link of a frontend that is alone."""
+    """The `PeerLink` of a store's only frontend."""
 
     def send(self, replica: int, report: FrontendReport) -> None:
         """Send nothing."""
@@ -66,7 +67,7 @@ class NoPeers:
 
 @dataclass(frozen=True, slots=True)
 class News:
-    """What a tick has added."""
+    """The events that one tick has produced."""
 
     changes: list[HistoryChange] = field(default_factory=list)
     seconds: list[SalesSecond] = field(default_factory=list)
@@ -75,8 +76,8 @@ class News:
 
 
 class ClusterObserver:
-    """Keeps the history and the sales of the store at one frontend. Safe for several threads, of
-    which one ticks."""
+    """Keeps the store's history and sales statistics at one frontend. Thread-safe, but only one
+    thread may call `tick`."""
 
     def __init__(
         self,
@@ -89,8 +90,8 @@ class ClusterObserver:
         viewers: Callable[[], int] = lambda: 0,
         caches: int = 0,
     ) -> None:
-        """`verdict` returns what this frontend's checks have found, `viewers` how many people watch
-        its events; `caches` is the number of cache processes."""
+        """`verdict` returns this frontend's check results, and `viewers` its number of open event
+        streams. `caches` is the number of cache processes."""
         self.cluster, self.meter, self.peers = cluster, meter, peers
         self.history, self.sales = History(), SalesRecord(lambda: cluster.store_delay_ms)
         self._link, self._clock, self._viewers, self._caches = link, clock, viewers, caches
@@ -100,24 +101,24 @@ class ClusterObserver:
         self._reported_at = -REPORT_MS
         self._lock = threading.Lock()
         self._backlog: deque[ObservedChange] = deque(maxlen=BACKLOG)
-        self._seen = 0  # the newest change of the cluster view that was taken
-        self._followed: tuple[int, int] | None = None  # the historian whose history this is
+        self._seen = 0  # the number of the last processed change of the cluster view
+        self._followed: tuple[int, int] | None = None  # the historian's id and start time
         self._alive: dict[tuple[str, int], bool] = {}  # frontends and caches
         self._no_leader_since = 0
-        self._steps: list[dict[str, Any]] = []  # of a scenario, for the next tick
+        self._steps: list[dict[str, Any]] = []  # scenario steps for the next tick
 
     def observe(self, changes: Iterable[ObservedChange]) -> None:
-        """Add changes from other sources than the cluster view."""
+        """Queue observed changes for the history."""
         with self._lock:
             self._backlog.extend(changes)
 
     def show_steps(self, steps: list[dict[str, Any]]) -> None:
-        """Take steps of a scenario that is played, for the viewers."""
+        """Queue the steps of a running scenario for the event stream."""
         with self._lock:
             self._steps += steps
 
     def tick(self) -> News:
-        """Take everything in that is new."""
+        """Process new observations and reports, and return the resulting events."""
         now, stamp = self._clock.now_ms(), self._clock.stamp_ms()
         self._follow_clock(now, stamp)
         reports = self.peers.reports(now)
@@ -137,21 +138,22 @@ class ClusterObserver:
         return News(changes, seconds, gaps, steps)
 
     def stopped_since(self) -> int | None:
-        """Since when nobody can buy, in ms since 1970: customers wait and nothing is decided, or a
-        group has no leader. None while the store sells."""
+        """The start of the current write downtime as Unix time in ms, or None if there is none.
+        Downtime means that purchases are waiting and none is decided, or that a group has no
+        leader."""
         stamp = self._clock.stamp_ms()
         reports = self.peers.reports(self._clock.now_ms()).values()
         waits = [self.meter.waiting_since(), *(each.waiting_since for each in reports)]
         decided = max([self.meter.decided_at, *(each.decided_at for each in reports)])
         since = max(decided, min(filter(None, waits), default=stamp))
         if stamp - since <= STOPPED_MS + self.cluster.store_delay_ms:
-            since = stamp  # an ordinary wait
+            since = stamp  # a normal wait, not downtime
         since = min(since, self._no_leader_since or since)
         return since if stamp - since > STOPPED_MS else None
 
     def checks(self) -> Verdict:
-        """What this frontend's checks have found, with the purchases that others have acknowledged
-        and found lost. It is as old as the oldest check of any frontend."""
+        """This frontend's check results, with `lost` summed over all frontends. `at` is the time of
+        the least recent check among them."""
         own, reports = self._verdict(), self.peers.reports(self._clock.now_ms()).values()
         if own.at is None or own.lost is None:
             return own
@@ -161,7 +163,8 @@ class ClusterObserver:
     # --- observing ---
 
     def _follow_clock(self, now: float, stamp: int) -> None:
-        """Otherwise a step back would freeze the statistics, and a step forward look like a gap."""
+        """Detect and handle a step of the wall clock. Otherwise a backward step would freeze the
+        statistics, and a forward step would look like write downtime."""
         step_ms, self._wall_ahead_ms = round(stamp - now - self._wall_ahead_ms), stamp - now
         if abs(step_ms) <= _STEP_MS:
             return
@@ -190,7 +193,7 @@ class ClusterObserver:
     def _process_changes(
         self, reports: dict[int, FrontendReport], stamp: int
     ) -> list[ObservedChange]:
-        """Which frontends and caches have come or gone; heartbeats tell that of the others."""
+        """The frontends and caches that came up or went down. The cluster view covers replicas."""
         alive = {(FRONTEND, replica): replica in reports for replica in self.peers.others}
         for replica in range(self._caches):
             alive["cache", replica] = self.cluster.connected("cache", replica)
@@ -219,14 +222,14 @@ class ClusterObserver:
                 return []
             backlog = list(self._backlog)
             self._backlog.clear()
-            if self._followed is not None:  # that frontend is gone, and this one continues
+            if self._followed is not None:  # take over from the previous historian
                 self._followed = None
                 backlog = self.history.missing(backlog)
                 self.history.last_number = max(self.history.last_number, self.peers.last_change())
             return self.history.add(sorted(backlog, key=lambda each: each.at))
 
     def _begin(self, age_ms: float, stamp: int) -> None:
-        """Begin a history when the store works; what has happened until then is no news."""
+        """Start a history once the cluster is up, and discard the changes seen during startup."""
         leaders = self.cluster.leaders()
         healthy = {role: self.cluster.healthy(role) for role in leaders}
         whole = all(leaders.values()) and all(
@@ -250,7 +253,7 @@ class ClusterObserver:
         self.history.begin(stamp, known)
 
     def _follow(self, report: FrontendReport) -> list[HistoryChange]:
-        """Fetch what the historian has added; from another historian than before, everything."""
+        """Fetch the historian's new changes, or its whole history if the historian has changed."""
         kept_by = (report.replica, report.started)
         known = self._followed == kept_by
         if known and report.last_change <= self.history.last_number:
@@ -267,14 +270,14 @@ class ClusterObserver:
                 return self.history.follow(part.changes)
             last = self.history.last_number
             if not self.history.began:
-                self._backlog.clear()  # the noise of this frontend's own start
+                self._backlog.clear()  # observations caused by this frontend's own startup
                 self.sales.begin(part.seconds)
             self.history.take_over(part)
             self._followed = kept_by
             return list(self.history.after(last))
 
     def part(self, after: int) -> HistoryPart:
-        """What another frontend gets when it asks for the history."""
+        """The changes after number `after`. For 0, the baseline and the sales are included."""
         with self._lock:
             whole = after == 0
             return HistoryPart(
@@ -285,13 +288,12 @@ class ClusterObserver:
             )
 
     def gaps(self) -> tuple[Gap, ...]:
-        """The times of the last ten minutes in which nobody could buy."""
+        """The periods of write downtime in the last ten minutes."""
         with self._lock:
             return tuple(self.sales.gaps)
 
     def gap_seconds(self) -> dict[str, float]:
-        """For how long nobody has been able to buy by now, and the longest such time of the last
-        ten minutes, by the name of the metric."""
+        """The current write downtime and the longest of the last ten minutes, by metric name."""
         now = self._clock.stamp_ms()
         current = now - (self.stopped_since() or now)
         longest = max([current, *(gap.end - gap.start for gap in self.gaps())])

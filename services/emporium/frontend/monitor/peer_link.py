@@ -17,7 +17,7 @@ from emporium.ops.clock import SYSTEM
 
 
 class PeerStreams:
-    """Takes the reports of other frontends in, and sends them this one's. A `PeerLink`."""
+    """A `PeerLink` that exchanges reports and the cluster history with the other frontends."""
 
     def __init__(
         self, own: Peer, listen: tuple[str, int], connections: ConnectionManager, peers: Peers
@@ -50,7 +50,7 @@ class PeerStreams:
         self._connections.send(FRONTEND, replica, report)
 
     def fetch(self, replica: int, wanted: ShowHistory, timeout_ms: float) -> object:
-        """Return the answer of a frontend. Raises CallError, Overloaded."""
+        """Request the history from another frontend. Raises CallError, Overloaded."""
         return self._connections.call(FRONTEND, replica, wanted, timeout_ms).wait(timeout_ms)[0]
 
     def _received(self, stream: Stream, record: object) -> None:

@@ -1,6 +1,6 @@
-"""The other frontends of the store, as this one knows them from their reports. Pure, behind a lock.
+"""Tracks the store's other frontends from their reports. This module does no I/O.
 
-The *historian* of the history is the frontend that has run for the longest time (`history.py`).
+The *historian* is the longest-running frontend, which maintains the history (`history.py`).
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ class _Peer:
 
 
 class Peers:
-    """Takes reports in. Safe for several threads; times in ms of the monotonic clock."""
+    """The latest report of each other frontend. Thread-safe. Times are monotonic, in ms."""
 
     def __init__(
         self,
@@ -30,8 +30,8 @@ class Peers:
         failure_timeout_ms: float,
         minimum: int = 10_000,
     ) -> None:
-        """`addresses` are the public ones of all frontends by id, this one's among them. The first
-        `minimum` of them always run; an autoscaler starts and stops the others."""
+        """`addresses` has the public addresses of all frontends by id, including this frontend's.
+        The first `minimum` frontends always run; an autoscaler starts and stops the others."""
         self.own = own
         self.addresses = addresses
         self.minimum = minimum
@@ -45,13 +45,13 @@ class Peers:
         return tuple(each for each in range(len(self.addresses)) if each != self.own)
 
     def receive(self, report: FrontendReport, now: float) -> None:
-        """Take a report in; that of an unknown frontend is ignored."""
+        """Record a report. Reports from unknown frontends are ignored."""
         if report.replica in self.others:
             with self._lock:
                 self._peers[report.replica] = _Peer(report, now)
 
     def disconnected(self, replica: int) -> None:
-        """The stream to a frontend has ended: it counts as gone until its next report."""
+        """Mark a frontend whose stream has closed as down, until its next report."""
         with self._lock:
             if replica in self._peers:
                 self._peers[replica].healthy = False
@@ -72,5 +72,5 @@ class Peers:
 
 
 def historian(own: tuple[int, int], reports: dict[int, FrontendReport]) -> int:
-    """The id of the frontend that keeps the history; `own` is (started, id) of this one."""
+    """The id of the longest-running frontend. `own` is this frontend's (start time, id)."""
     return min([own, *((report.started, replica) for replica, report in reports.items())])[1]

@@ -1,9 +1,9 @@
 """Measures the purchases and reads of one frontend, second by second.
 
-A purchase is *decided* when the customer learns that it was recorded or refused. To find the times
-in which nobody could buy, the frontends exchange moments of decisions. Those that follow closely
-are left out, but never the last one before a pause nor the first one after it. So the pauses that
-all frontends together had are exact.
+A purchase is *decided* when the client learns that it was recorded or rejected. To find write
+downtime, the frontends exchange the times of their decisions. Closely spaced decisions are sampled,
+but the last decision before a pause and the first after it are always kept. The pauses that all
+frontends have in common are therefore measured exactly.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ from emporium.ops.telemetry.metrics import FAILED, RECORDED, REFUSED, REPEATED, 
 
 SECOND_MS: Final = 1_000
 KEPT_SECONDS: Final = 5
-"""Finished seconds that each report repeats."""
+"""Each report repeats this many completed seconds."""
 DENSE_MS: Final = 50
-"""Decisions closer than this to the last kept one are left out ..."""
+"""A decision within this time of the last kept decision is omitted, unless it borders a pause."""
 PAUSE_MS: Final = 100
-"""... unless a pause as long as this follows or precedes them."""
+"""The shortest interval between decisions that counts as a pause."""
 
 FAILED_MS: Final = 10_000
-"""So long after a purchase has failed nobody is taken to want one, unless somebody tries again."""
+"""How long a failed purchase counts as still waiting if no client makes another attempt."""
 
 
 @dataclass(slots=True)
@@ -52,7 +52,8 @@ class _Second:
 
 
 class PurchaseTimer:
-    """One purchase under way. `refused`, the reason, and `repeated` are set by its decision."""
+    """Times one purchase. Once it is decided, the caller sets `repeated`, or sets `refused` to the
+    reason for the rejection."""
 
     __slots__ = ("_end", "arrived", "refused", "repeated", "started")
 
@@ -67,7 +68,6 @@ class PurchaseTimer:
         self.repeated = False  # the order existed before, and was counted then
 
     def __enter__(self) -> Self:
-        """The purchase is already being timed."""
         return self
 
     def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
@@ -76,26 +76,27 @@ class PurchaseTimer:
 
 
 class SalesMeter:
-    """Counts for one frontend. Safe for several threads."""
+    """Counts one frontend's purchases and reads. Thread-safe."""
 
     def __init__(
         self, clock: Clock = SYSTEM, count: Callable[[str, str, float], object] = lambda *_: None
     ) -> None:
-        """Nothing has been sold. `count` gets the outcome of each purchase, its reason, and its
-        time in seconds (`ops.metrics`)."""
+        """`count` is called with each purchase's outcome, reason and duration in seconds
+        (`ops.telemetry.metrics`)."""
         self._clock, self._count = clock, best_effort(count)
         self._lock = threading.Lock()
         self._seconds: dict[int, _Second] = {}
         self._under_way: dict[PurchaseTimer, None] = {}  # the oldest first
         self._failed_since = 0  # start of the oldest purchase that failed since the last decision
         self._failed_at = 0
-        self._left_out: tuple[int, int] | None = None  # the last decision, where it isn't kept
+        self._left_out: tuple[int, int] | None = None  # the latest decision, if it was omitted
         self._kept_at = 0
         self.decided_at = 0
 
     def purchase(self) -> PurchaseTimer:
-        """A context that times one purchase. After a ServiceError the customer doesn't know its
-        outcome; any other exception says nothing about the store."""
+        """A context manager that times one purchase. A ServiceError counts as an undecided
+        purchase. Other exceptions are not counted, because they say nothing about the store's
+        health."""
         timer = PurchaseTimer(self._clock.stamp_ms(), self._end, arrival_ms(self._clock))
         with self._lock:
             if self._failed_since:
@@ -151,7 +152,7 @@ class SalesMeter:
         self.decided_at, self._failed_since = now, 0
 
     def _mark(self, now: int, waiting: int, second: _Second) -> None:
-        """Keep the moment of a decision, unless others are close."""
+        """Record the time of a decision, unless it closely follows the last recorded decision."""
         self._keep_last(now)
         if now - self.decided_at >= PAUSE_MS or now - self._kept_at >= DENSE_MS:
             second.decided.append((now, waiting))
@@ -160,7 +161,7 @@ class SalesMeter:
             self._left_out = (now, waiting)
 
     def _keep_last(self, now: int) -> None:
-        """Keep the last decision after all, when a pause has followed it."""
+        """Record the last omitted decision if a pause has followed it."""
         last = self._left_out
         if last is not None and now - last[0] >= PAUSE_MS:
             self._second(last[0]).decided.append(last)
@@ -175,7 +176,7 @@ class SalesMeter:
         return self._seconds[at]
 
     def _forget_failures(self) -> None:
-        """Old failures do not show an outage unless a client has retried since."""
+        """Forget old failures. They indicate an outage only while clients keep trying."""
         if not self._under_way and self._clock.stamp_ms() - self._failed_at > FAILED_MS:
             self._failed_since = 0
 
@@ -187,13 +188,13 @@ class SalesMeter:
         return min(oldest, self._failed_since or oldest)
 
     def waiting_since(self) -> int:
-        """The start of the oldest purchase that waits, or has failed since the last decision and
-        not long ago; 0 without one."""
+        """The start time of the oldest purchase that is waiting, or that failed recently and after
+        the last decision. 0 if there is none."""
         with self._lock:
             return self._waiting_since()
 
     def seconds(self) -> tuple[SalesSecond, ...]:
-        """The last finished seconds that had anything to count."""
+        """The statistics of the last `KEPT_SECONDS` completed seconds, omitting idle seconds."""
         with self._lock:
             now = self._clock.stamp_ms()
             self._keep_last(now)

@@ -1,8 +1,9 @@
-"""The sales of the whole store in the last ten minutes, from the reports of all frontends. Pure.
+"""Sums the reports of all frontends into the store's sales statistics for the last ten minutes.
 
-A second is closed some time after its end, when every frontend has reported it. Then its figures
-stay, and so do the *gaps* that end in it: times in which customers waited and no purchase was
-decided anywhere. Every frontend adds up the same reports, so all show the same.
+A second is *closed* shortly after its end, when every frontend has had time to report it. Its
+figures are then final, as are the *gaps* that end in it. A gap is a period of write downtime:
+clients were waiting, and no frontend decided a purchase. All frontends sum the same reports, so
+they show the same figures. This module does no I/O.
 """
 
 from __future__ import annotations
@@ -18,12 +19,12 @@ from emporium.frontend.monitor.sales_meter import SECOND_MS
 
 WINDOW_MS: Final = 600_000
 CLOSING_MS: Final = 1_500
-"""After the end of a second, until it is closed."""
+"""The delay between the end of a second and its closing."""
 SHORTEST_GAP_MS: Final = 200
 SURE_GAP_MS: Final = 1_000
 LATENCIES_IN_GAP: Final = 3
-"""A gap is also longer than so many usual purchases: a slow machine isn't a stopped store.
-A second without a purchase always is one."""
+"""A gap must also last this many median purchase latencies, so that a slow machine does not look
+like downtime. That threshold is capped at `SURE_GAP_MS`."""
 RATE_SECONDS: Final = 3
 LATENCY_SECONDS: Final = 10
 MOST_GAPS: Final = 256
@@ -31,14 +32,14 @@ MOST_GAPS: Final = 256
 
 @dataclass(frozen=True, slots=True)
 class Gap:
-    """A time in which nobody could buy, in ms since 1970."""
+    """A period of write downtime, as Unix times in ms."""
 
     start: int
     end: int
 
 
 class SalesRecord:
-    """Adds up the seconds of all frontends. Its callers hold a lock."""
+    """Sums the per-second statistics of all frontends. Callers hold a lock."""
 
     def __init__(self, store_delay_ms: Callable[[], int] = lambda: 0) -> None:
         """`store_delay_ms` returns the simulated delay of every purchase, which is not a gap."""
@@ -49,7 +50,7 @@ class SalesRecord:
         self._decided_at = 0
 
     def begin(self, seconds: Iterable[SalesSecond]) -> None:
-        """Take over the seconds that another frontend has closed, in place of the own ones."""
+        """Replace the closed seconds with the closed seconds of another frontend."""
         self.seconds.clear()
         self.gaps.clear()
         self._decided_at = 0
@@ -57,7 +58,8 @@ class SalesRecord:
             self._close(second)
 
     def clock_stepped(self, now: int) -> None:
-        """Forget the seconds that will come again. No gap spans the step."""
+        """After a clock step, drop the seconds that now lie in the future. No gap spans the
+        step."""
         while self.seconds and self.seconds[-1].at > now - SECOND_MS:
             self.seconds.pop()
         while self.gaps and self.gaps[-1].end > now:
@@ -66,7 +68,7 @@ class SalesRecord:
         self._decided_at = 0
 
     def add(self, frontend: int, seconds: Iterable[SalesSecond]) -> None:
-        """Take a frontend's seconds in. Those that are closed don't change any more."""
+        """Record a frontend's statistics. Seconds that are already closed are ignored."""
         closed = self.seconds[-1].at if self.seconds else 0
         for second in seconds:
             if second.at > closed:
@@ -105,7 +107,7 @@ class SalesRecord:
         return percentile(total([second.latencies for second in newest]), share)
 
     def figures(self) -> dict[str, float | None]:
-        """Purchases and reads a second, and latencies in ms, of the newest closed seconds."""
+        """The purchase and read throughput, and the latencies in ms, of the last closed seconds."""
         rates = list(self.seconds)[-RATE_SECONDS:]
         return {
             "purchases_per_second": _mean([second.purchases for second in rates]),
@@ -120,7 +122,7 @@ def _mean(counts: list[int]) -> float:
 
 
 def _sum(at: int, parts: list[SalesSecond]) -> SalesSecond:
-    """One second of all frontends together."""
+    """Sum the statistics of all frontends for one second."""
     return SalesSecond(
         at,
         sum(part.purchases for part in parts),

@@ -1,7 +1,7 @@
-"""The control route of `emporium up`, as a frontend uses it.
+"""A frontend's client for the supervisor of `emporium up`.
 
-A thread waits for changes of the supervisor's state: which processes are dead or paused, who did
-that when, and how much load there is. Without a supervisor nothing runs.
+A thread long-polls the supervisor's state: the dead and paused processes, the actions applied to
+them, and the simulated load. A store without a supervisor does not use this module.
 """
 
 from __future__ import annotations
@@ -18,13 +18,13 @@ from emporium.ops.ticker import Ticker
 
 OK, ACCEPTED = 200, 202
 WAIT_S: Final = 12.0
-"""The supervisor answers after ten seconds at the latest."""
+"""The timeout of a long poll. The supervisor responds within ten seconds."""
 ACT_S: Final = 10.0
 AGAIN_MS: Final = 1_000.0
 
 
 class SupervisorClient:
-    """Asks the supervisor, and keeps its last state."""
+    """Polls the supervisor's state, and sends it actions."""
 
     def __init__(
         self,
@@ -34,15 +34,15 @@ class SupervisorClient:
         observe: Callable[[list[ObservedChange]], None],
         on_steps: Callable[[list[dict[str, Any]]], None] = lambda _: None,
     ) -> None:
-        """`token` is the operator's. `observe` gets what people do to processes, `on_steps` the
-        steps of a scenario that is played."""
-        self.clients = 0  # of the load
+        """`token` is the operator token. `observe` is called with process events such as kills and
+        pauses, and `on_steps` with the steps of a running scenario."""
+        self.clients = 0  # the number of simulated clients
         self.ticker = Ticker("supervisor", self._look)
         self._address, self._token = address, token
         self._faults, self._observe = faults, observe
         self._on_steps, self._last_step = on_steps, 0
         self._number = 0
-        self._last_event = -1  # before the first state: older events are no news
+        self._last_event = -1  # until the first poll, whose events are old and are skipped
 
     @property
     def connected(self) -> bool:
@@ -50,7 +50,7 @@ class SupervisorClient:
         return self._last_event >= 0
 
     def act(self, path: str, wanted: Mapping[str, object]) -> None:
-        """Have something done. Raises FaultRefused with the supervisor's reason, NotServing."""
+        """Send an action. Raises FaultRefused with the supervisor's reason, or NotServing."""
         status, answer = ask_json(self._address, "POST", path, self._token, ACT_S, wanted)
         if status != ACCEPTED:
             raise FaultRefused(str(answer.get("reason", "the supervisor rejected the request")))
@@ -63,7 +63,7 @@ class SupervisorClient:
                 self._take(state)
                 return 0.0
         except (NotServing, KeyError, TypeError, ValueError):
-            pass  # `up` was killed: the store runs on without it
+            pass  # the store keeps running if `emporium up` is killed
         return AGAIN_MS
 
     def _take(self, state: dict[str, Any]) -> None:
@@ -73,7 +73,7 @@ class SupervisorClient:
         steps = [each for each in state["steps"] if each["number"] > self._last_step]
         if steps:
             self._last_step = steps[-1]["number"]
-            if self.connected:  # older ones are no news to a frontend that starts
+            if self.connected:  # skip the steps from before this frontend started
                 self._on_steps(steps)
         events = state["events"]
         if self._last_event >= 0:

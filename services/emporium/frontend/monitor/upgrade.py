@@ -65,8 +65,10 @@ class Upgrade:
 
     def finalize(self) -> None:
         """Raise the level, and wait until all reachable replicas have applied it. Safe to repeat.
-        Raises UpgradeBlocked, ServiceError. While work is left, that is a TimedOut whose text ends
-        with "; retry", by which the command recognizes it, also from earlier releases."""
+
+        Raises UpgradeBlocked, ServiceError. If work remains, the error is a TimedOut whose message
+        ends with "; retry". The CLI relies on that suffix, which earlier releases also use.
+        """
         deadline = self.cluster.now_ms() + TIMEOUT_MS
         if self.level() != levels.NEWEST:
             _require_none(self.blockers())
@@ -81,8 +83,8 @@ class Upgrade:
             self.cluster.wait_for_change(self.cluster.last_change, POLL_MS)
 
     def _count_orders(self, deadline: float) -> None:
-        """The replicas take turns, so that only one is busy. One that has finished is asked again,
-        because the ledger keeps growing."""
+        """Have the catalog replicas count their earlier orders. They take turns, so that only one
+        is busy. A replica that has finished is asked again, because the ledger keeps growing."""
         count, replicas = partial(self._count_more, deadline), self.cluster.healthy("catalog")
         while (percent := min(map(count, replicas), default=COMPLETE)) < COMPLETE:
             if self.cluster.now_ms() >= deadline - _RESERVED_MS or self.cluster.closed:
@@ -91,7 +93,7 @@ class Upgrade:
     def _count_more(self, deadline: float, replica: int) -> int:
         try:
             response, _ = self.cluster.call("catalog", replica, PrepareCount(), deadline)
-        except Unreachable:  # or it runs 0.5.0; such a replica counts when it applies the level
+        except Unreachable:  # down or on 0.5.0, so it counts when it applies the level
             return COMPLETE
         except (TimedOut, Abandoned, Overloaded):
             response = None

@@ -1,7 +1,7 @@
-"""Decides whether cached items can be compared with their sale windows (PROTOCOL 6.13).
+"""Decides whether sale windows can be evaluated from cached items (PROTOCOL 6.13).
 
-A window opens without a write, and by the catalog leader's clock. A recent reading of that clock
-suffices unless a window starts or ends near it.
+A window opens when the catalog leader's clock reaches its start, without any write. A recent
+reading of that clock suffices, unless a window starts or ends close to the reading.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from emporium.contracts._messages.offers import Offers
 from emporium.contracts._rules.extended import attributes_of
 
 MAX_AGE_MS: Final = 1_000
-MARGIN_MS: Final = 5_000  # covers that age, and small jumps of cluster time
+MARGIN_MS: Final = 5_000  # covers `MAX_AGE_MS` and small jumps of cluster time
 
 
 class SaleClock:
@@ -25,11 +25,13 @@ class SaleClock:
         self._reading = (0, -math.inf, -1)
 
     def observe(self, stamp: int, sent_ms: float, view: int) -> None:
-        """`view` is the number of the cluster view's last change when the request was sent."""
+        """Record the cluster time `stamp`. `sent_ms` is when its request was sent, and `view` is
+        the number of the cluster view's last change at that time."""
         self._reading = (stamp, sent_ms, view)
 
     def stamped(self, offers: Offers, now_ms: float, view: int) -> Offers | None:
-        """Cached offers with a time that decides their windows; None if the leader must."""
+        """The cached offers with a cluster time that is accurate enough to evaluate their sale
+        windows, or None if the leader must be asked."""
         windows = [attributes_of(each) for each in offers.items]
         times = [at for each in windows for at in (each.sale_starts_at, each.sale_ends_at) if at]
         if not times:

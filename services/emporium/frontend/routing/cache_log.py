@@ -13,7 +13,7 @@ ITEM_PREFIX = item_key("")
 
 
 class LoggingCacheClient(CacheClient):
-    """A cache client that passes the facts of `contracts.activity` to `log`."""
+    """A cache client that passes activity records (`contracts.activity`) to `log`."""
 
     def __init__(
         self,

@@ -1,8 +1,8 @@
-"""The calls of a frontend to the replicas, and its cluster view, for many threads.
+"""Sends a frontend's calls to replicas, and gives thread-safe access to its cluster view.
 
-A call is abandoned as soon as the view shows that its answer won't come: the replica has fallen
-silent or, for a purchase, another replica leads (PROTOCOL 3.5). A stopped process keeps its
-connections, and would otherwise hold threads of every frontend until their deadlines.
+A call is abandoned as soon as the view shows that no response will come: the replica is silent or,
+for a write, the leader has changed (PROTOCOL 3.5). A paused process keeps its connections open, so
+calls to it would otherwise occupy every frontend until their deadlines.
 """
 
 from __future__ import annotations
@@ -26,9 +26,10 @@ from emporium.replication.messages import Heartbeat
 from emporium.replication.vital_signs import Vitals
 
 DELAYED_ATTEMPTS = 3
-"""A request may pay the simulated delay again after a failover and after the failback."""
+"""How often a request may incur the simulated storage delay: in its first attempt, after a
+failover, and after the failback."""
 LOOK_MS = 50.0
-"""Between two looks for silent replicas."""
+"""The minimum interval between checks for silent replicas."""
 _log = logs.logger("cluster")
 
 
@@ -36,14 +37,14 @@ class PendingCall(Protocol):
     """A call in flight."""
 
     def wait(self, timeout_ms: float) -> tuple[object, dict[str, float]]:
-        """Return the answer. Raises CallError, Overloaded."""
+        """Wait for the response, and return it with its timings. Raises CallError, Overloaded."""
 
     def abandon(self) -> None:
         """Make `wait` raise Abandoned."""
 
 
 class Caller(Protocol):
-    """What the client needs of the connection manager."""
+    """The part of the connection manager that `ClusterClient` uses."""
 
     def call(
         self,
@@ -56,20 +57,21 @@ class Caller(Protocol):
         """Call a replica. `done` is called when the call ends; only the event loop passes it."""
 
     def connected(self, role: str, replica: int) -> bool:
-        """Whether there is a stream."""
+        """Whether there is a stream to the replica."""
 
     def send(self, role: str, replica: int, message: object) -> bool:
-        """Send a message to a replica; whether there is a stream to it."""
+        """Send a message to a replica, and return whether there is a stream to it."""
 
     def on_heartbeat(self, callback: Callable[[Heartbeat], None]) -> None:
         """Pass every heartbeat to `callback`."""
 
     def on_disconnect(self, callback: Callable[[str, int], None]) -> None:
-        """Report the replica to which a stream has ended."""
+        """Call `callback` with a replica's role and id when the stream to it closes."""
 
 
 class _InFlightCall(Struct, gc=False):
-    """A call in flight. `leader` is None for a call that a newer leader doesn't end."""
+    """A call in flight. `leader` is the leader when it was sent, or None if the call does not
+    depend on a leader."""
 
     role: str
     replica: int
@@ -93,7 +95,7 @@ class ClusterClient:
         self._clock = clock
         self._changed = threading.Condition()
         self._in_flight: dict[PendingCall, _InFlightCall] = {}
-        self._wakeups: set[Wakeup] = set()  # of the tasks that wait for a change
+        self._wakeups: set[Wakeup] = set()  # the tasks that wait for a change
         self._notified = 0  # the last change that woke them
         self._closed = False
         self.ticker = Ticker("cluster-view", self._tick, clock)
@@ -102,7 +104,7 @@ class ClusterClient:
         caller.on_disconnect(self._disconnected)
 
     def start(self) -> None:
-        """Begin to look for silent replicas."""
+        """Start the thread that detects silent replicas."""
         self.ticker.start()
 
     def close(self) -> None:
@@ -113,7 +115,7 @@ class ClusterClient:
             self._notify()
 
     def now_ms(self) -> float:
-        """Return the time, on the clock of all deadlines here."""
+        """The monotonic time on which this client's deadlines are based."""
         return self._clock.now_ms()
 
     @property
@@ -123,7 +125,8 @@ class ClusterClient:
 
     @property
     def extra_time_ms(self) -> int:
-        """How much longer a request may take for that reason, over all its attempts."""
+        """How much longer a request may take over all attempts because of simulated storage
+        delay."""
         return DELAYED_ATTEMPTS * self._view.store_delay_ms
 
     # --- calls ---
@@ -137,7 +140,7 @@ class ClusterClient:
         *,
         within_leadership: bool = False,
     ) -> tuple[object, dict[str, float]]:
-        """`call_async` for threads."""
+        """The blocking version of `call_async`."""
         return run_blocking(
             self.call_async(role, replica, payload, deadline, within_leadership=within_leadership)
         )
@@ -151,10 +154,12 @@ class ClusterClient:
         *,
         within_leadership: bool = False,
     ) -> tuple[object, dict[str, float]]:
-        """Return the answer of one replica, and the ms that it and each tier behind it took.
+        """Call one replica, and return its response and the ms spent in each tier.
 
-        Raises CallError (Abandoned when the view shows that no answer comes), Overloaded, and the
-        error that an answer of `contracts.failures` stands for."""
+        With `within_leadership`, a change of leader abandons the call. Raises CallError (Abandoned
+        if the view shows that no response will come), Overloaded, or the error that corresponds to
+        a failure response (`contracts._messages.failures`).
+        """
         timeout_ms = deadline - self._clock.now_ms()
         if timeout_ms <= 0:
             raise errors.Unreachable("the deadline expired before the request was sent", sent=False)
@@ -248,7 +253,7 @@ class ClusterClient:
             self._wakeups.discard(changed)
 
     def _notify(self) -> None:
-        """Within the lock: wake all that wait for a change."""
+        """Wake the threads and tasks that wait for a change. The caller holds the lock."""
         self._changed.notify_all()
         if self._view.last_change > self._notified or self._closed:
             self._notified = self._view.last_change
@@ -310,7 +315,7 @@ class ClusterClient:
     # --- heartbeats and time ---
 
     def received(self, role: str, replica: int, message: object) -> None:
-        """Take a message from a replica. All but its vitals and failed entries are ignored."""
+        """Record a replica's vitals or its report of a failed log entry. Ignore other messages."""
         self.stopped.observe(role, message)
         if isinstance(message, Vitals) and message.name == (role, replica):
             now = self._clock.now_ms()
@@ -329,7 +334,7 @@ class ClusterClient:
             self._nominate()
 
     def _nominate(self) -> None:
-        """Within the lock: send what is due to every replica of the group."""
+        """Send any due nominations to every replica of their group. The caller holds the lock."""
         for role, nomination in () if self._picker is None else self._picker.look(self.now_ms()):
             for replica in range(len(self._view.addresses[role])):
                 self._caller.send(role, replica, nomination)
@@ -346,7 +351,7 @@ class ClusterClient:
         return max(calm_ms, LOOK_MS)
 
     def _react_to(self, changes: list[ClusterChange]) -> None:
-        """Abandon the calls whose answers won't come, and wake the threads that wait for a change.
+        """Abandon the calls that will get no response, and wake the threads that wait for a change.
         The caller holds the lock."""
         if not changes:
             return

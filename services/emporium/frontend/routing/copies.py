@@ -1,5 +1,8 @@
-"""The copies that a frontend reads before it asks the catalog: none (cache mode `off`), those in
-its own memory (`frontend`), or those of a cache process (`server`)."""
+"""The cache that a frontend consults before the catalog, with one class per cache mode.
+
+`NoCopies` implements mode `off`, `OwnCopies` the in-memory cache of mode `frontend`, and
+`CacheServer` the separate cache processes of mode `server`. "Copy" in a name means a cache entry.
+"""
 
 from __future__ import annotations
 
@@ -29,22 +32,22 @@ CACHE = "cache"
 ASK_MS = 250.0
 """How long a frontend waits for a cache before it asks the catalog."""
 AVOID_MS = 1_000.0
-"""How long a frontend doesn't ask a cache that took longer than ASK_MS."""
+"""How long a frontend avoids a cache after it has failed or exceeded `ASK_MS`."""
 
 
 Encoder = Callable[[ItemFound | ItemList], bytes]
-"""Encodes a value in one of the forms of the API."""
+"""Encodes a value in one of the API's response formats."""
 
 
 @dataclass(slots=True)
 class CachedAnswer:
-    """An answer of the catalog with its encoded `bodies` by name of the form, each made once."""
+    """A response of the catalog. `bodies` caches its encodings by format name."""
 
     value: ItemFound | ItemList
     bodies: dict[str, bytes] = field(default_factory=dict)
 
     def body(self, form: str, encode: Encoder) -> bytes:
-        """Return the JSON of one form."""
+        """Return the JSON in the format `form`, encoding it on first use."""
         encoded = self.bodies.get(form)
         if encoded is None:
             encoded = self.bodies[form] = encode(self.value)
@@ -64,26 +67,27 @@ class CachedAnswer:
 
 @dataclass(frozen=True, slots=True)
 class FoundCopy:
-    """`answer` is None for a miss. `session` is then that of a fill; empty: don't fill."""
+    """The result of a cache lookup. For a miss, `answer` is None, and `session` is the lease
+    session to pass to `fill`. If `session` is empty, the cache must not be filled."""
 
     answer: CachedAnswer | None
     session: str = ""
 
 
 class Copies(Protocol):
-    """The copies of one cache mode."""
+    """The interface that each cache mode implements."""
 
     tier: str  # its name in Server-Timing; empty for none
-    keeps: bool  # False: there are never copies
+    keeps: bool  # False if this mode never caches
 
     def find(self, key: str, question: LookupCache | SearchCache | ReadOffers) -> FoundCopy:
-        """Return a copy that is as current as a linearizable read."""
+        """Look up a cache entry. A hit is as current as a linearizable read."""
 
     def fill(self, key: str, answer: CachedAnswer, session: str) -> None:
-        """Store what was read after `find` had returned the session."""
+        """Cache a result. Its read must have started after `find` returned `session`."""
 
     def drop(self, item: str) -> bool:
-        """Drop the copies that show the item. Returns whether there were any."""
+        """Drop the cache entries that contain the item, and return whether there were any."""
 
 
 class NoCopies:
@@ -116,7 +120,7 @@ class OwnCopies:
         self._cache_client = cache_client
 
     def find(self, key: str, question: LookupCache | SearchCache | ReadOffers) -> FoundCopy:
-        """Look into this process's memory."""
+        """Look up the entry in this process's memory."""
         if isinstance(question, ReadOffers):
             offers = read_together(
                 self._cache_client,
@@ -130,7 +134,7 @@ class OwnCopies:
         return FoundCopy(None, self._cache_client.session())
 
     def fill(self, key: str, answer: CachedAnswer, session: str) -> None:
-        """Store it in this process's memory."""
+        """Store the entry in this process's memory."""
         if isinstance(answer.value, Offers):
             for each, found in answer.value.entries():
                 self.fill(each, CachedAnswer(found), session)
@@ -138,7 +142,7 @@ class OwnCopies:
             self._cache_client.put(key, answer, answer.index, session)
 
     def drop(self, item: str) -> bool:
-        """Drop them in this process's memory."""
+        """Drop the item's entries from this process's memory."""
         values = {
             key: copy.value
             for key, copy in self._cache_client.copies().items()
@@ -148,7 +152,7 @@ class OwnCopies:
 
 
 class CacheServer:
-    """Cache mode `server`: the key decides which of `caches` processes has the copy."""
+    """Cache mode `server`: entries are sharded by key over `caches` cache processes."""
 
     tier = CACHE
     keeps = True
@@ -160,7 +164,7 @@ class CacheServer:
     async def find_async(
         self, key: str, question: LookupCache | SearchCache | ReadOffers
     ) -> FoundCopy:
-        """Ask the cache. An error is a miss without a session."""
+        """Query the cache process. An error counts as a miss that must not be filled."""
         answer = await self._ask(key, question)
         if isinstance(answer, CacheHit) and isinstance(answer.value, ItemFound | ItemList):
             return FoundCopy(CachedAnswer(answer.value))
@@ -169,15 +173,15 @@ class CacheServer:
         return FoundCopy(None)
 
     async def fill_async(self, key: str, answer: CachedAnswer, session: str) -> None:
-        """Store it in the cache. Returns when that has answered, so that the next reader finds the
-        copy."""
+        """Store the entry, and wait for the cache's response so that the next read finds it."""
         await self._ask(key, PutCache(key, answer.value, session))
 
     find = blocking(find_async)
     fill = blocking(fill_async)
 
     def drop(self, item: str) -> bool:
-        """Drop them in every cache. Raises EmporiumError when one doesn't answer."""
+        """Drop the item's entries from every cache. Raises EmporiumError if any does not
+        respond."""
         until = self._cluster.now_ms() + AVOID_MS
         caches = range(len(self._avoid_until))
         answers = [self._cluster.call(CACHE, each, DropCopies(item), until)[0] for each in caches]

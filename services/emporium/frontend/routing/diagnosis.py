@@ -1,7 +1,7 @@
-"""Names the links and disks that are down or slow, from the vitals that reach one frontend.
+"""Identifies slow or broken links and slow disks from the *vitals* that a frontend receives.
 
-A link counts as down only while both of its ends are known to run. Otherwise one dead replica would
-appear as several broken links.
+Vitals are a process's periodic report about its links and disk. A link counts as down only while
+both of its ends are known to run. Otherwise one dead replica would appear as several broken links.
 """
 
 from __future__ import annotations
@@ -16,9 +16,11 @@ from emporium.replication.vital_signs import SLOW_TIMEOUTS, UNREACHABLE, Name, V
 LINK_DOWN, SLOW_LINK, SLOW_DISK = "link_down", "slow_link", "slow_disk"
 FRONTEND, CATALOG, ORDER = "frontend", "catalog", "order"
 COMMITS_PER_GROUP: Final = 3
-"""An order can wait for the writes in progress at the leader and a follower, and for its own."""
+"""The commit latencies that an order can incur in each group: it can wait for a write in progress
+at the leader, for another at a follower, and for its own write."""
 LASTING_TIMEOUTS: Final = 1.5
-"""Reports disagree for up to one timeout when a process starts or stops."""
+"""A fault is reported after this many failure timeouts, because vitals disagree for up to one
+timeout when a process starts or stops."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +43,7 @@ class Problem:
 
 
 class Diagnosis:
-    """`problems` has the faults that have lasted. Times are in ms."""
+    """Tracks faults, and lists them in `problems` once they have persisted. Times are in ms."""
 
     def __init__(self, timeout_ms: float) -> None:
         """`timeout_ms` is the failure timeout."""
@@ -59,8 +61,8 @@ class Diagnosis:
         self.problems = tuple(each for each, at in self._since.items() if now - at >= lasting_ms)
 
     def only_order_reaches_catalog(self, order: int) -> bool:
-        """Whether this frontend hears no catalog replica, while an order replica reports a working
-        link to the catalog's leader."""
+        """Whether this frontend has no vitals from any catalog replica, while an order replica
+        reports a working link to the catalog's leader."""
         if any(role == CATALOG for role, _ in self._reports):
             return False
         report = self._reports.get((ORDER, order))

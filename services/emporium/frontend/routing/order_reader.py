@@ -35,13 +35,13 @@ class Page:
 
 
 confirmed: Final = as_order
-"""The order of a sale that is known not to be cancelled."""
+"""Converts a sale that is known not to be cancelled to a confirmed order."""
 
 
 @dataclass(frozen=True, slots=True)
 class OrderReader:
-    """Its methods make several calls, so use them within `single_permit`. They raise as
-    `Reader.ask` does."""
+    """Reads orders from the order group. The methods make several calls, so use them within
+    `single_permit`. They raise the errors of `Reader.ask`."""
 
     cluster: ClusterClient
     reader: Reader

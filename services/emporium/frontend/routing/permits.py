@@ -32,8 +32,9 @@ class _SinglePermit(HeldPermit):
 
 
 def single_permit(gate: SharedGate | None = None) -> AbstractAsyncContextManager[None]:
-    """Keep the permit of the block's first call until the block ends. It is taken from `gate`, by
-    default from that call's own. An admitted request has its permit already."""
+    """Keep the permit of the block's first call until the block ends. The permit comes from `gate`,
+    or by default from the gate that the call would use. A request that the dispatcher has admitted
+    already holds a permit."""
     return _SinglePermit(gate) if HELD_PERMIT.get() is None else _ALREADY_HELD
 
 

@@ -1,9 +1,9 @@
-"""Which replica a frontend nominates as the leader of a group in mode `leader` (PROTOCOL 2.5).
+"""Chooses the replica that a frontend nominates as leader in mode `leader` (PROTOCOL 2.5).
 
-The rule of the seeds 002 to 004: of the replicas that answer, the one with the greatest id. A
-leader that an operator has chosen comes first. Pure: it looks at the view, and the frontends send
-what it returns to every replica of the group. A nomination commits nothing; the votes of a majority
-make the leader.
+As in course designs 002 to 004, the responsive replica with the highest id is nominated. A leader
+that an operator has chosen takes precedence. This module only reads the cluster view, and
+`ClusterClient` sends the nominations to every replica of the group. A nomination commits nothing:
+the nominee still needs the votes of a majority.
 """
 
 from __future__ import annotations
@@ -21,13 +21,12 @@ class _Announced:
 
 
 class Picker:
-    """Nominates for the groups of `roles`: at once when its pick changes or a newer epoch is known,
-    and again each failure timeout, because a nomination can be lost."""
+    """Produces nominations for the groups in `roles`. A nomination is due immediately when the
+    nominee or the epoch changes, and again after each failure timeout, because it can be lost."""
 
     def __init__(
         self, view: ClusterView, roles: tuple[str, ...], failure_timeout_ms: float
     ) -> None:
-        """Nothing is announced yet."""
         self._view, self._roles, self._timeout_ms = view, roles, failure_timeout_ms
         self._announced: dict[str, _Announced] = {}
 
@@ -49,8 +48,9 @@ class Picker:
         return due
 
     def _pick(self, role: str) -> Nominate | None:
-        """The chosen leader, else the greatest id among the caught-up voters that can be reached,
-        with the newest epoch that is known; None where there is none."""
+        """Among the reachable, caught-up voters that can lead, nominate the operator's choice, or
+        else the highest id. The nomination has the newest known epoch. None if no replica
+        qualifies."""
         reached = self._view.reached(role)
         fit = [
             each

@@ -1,10 +1,13 @@
-"""Writes of a frontend: each is done exactly once, however many tries it takes (PROTOCOL 3.5).
+"""Sends a frontend's writes, and retries them with exactly-once semantics (PROTOCOL 3.5).
 
-A write has a request id. It goes to the leader of its group (`/v1`), or to the replicas in turn
-(the routes of editions, where a backup forwards it once). While the outcome is open - after a lost
-stream, a silent replica, a newer leader, an answer "unknown" - the frontend sends the same request
-under the same id again, until the deadline. Then the client gets OutcomeUnknown with the id if a
-try may have done the write, and else an error that says that nothing happened.
+Every write has an idempotency key (`request_id`). The `/v1` routes send writes to the group's
+leader. An edition's routes can choose replicas round-robin (`in_turn`), and a follower then
+forwards the write once.
+
+The outcome is unknown after a lost stream, a silent replica, a leader change, or a response that
+says so. The frontend then resends the same request with the same key until the deadline. After
+that, the client gets OutcomeUnknown with the key if any attempt may have succeeded, and otherwise a
+definite error, which means that the request had no effect.
 """
 
 from __future__ import annotations
@@ -38,8 +41,8 @@ CartOutcome = OrderResult | Rejection | PurchaseConflict
 
 
 class Writer:
-    """Does the writes of one frontend. `timeout_ms` is the time of one, over all tries; `gate`
-    bounds how many threads wait at the same time."""
+    """Performs a frontend's writes. `timeout_ms` limits a write over all its attempts. `gate`
+    limits how many threads wait for replicas concurrently."""
 
     def __init__(
         self,
@@ -50,8 +53,9 @@ class Writer:
         on_order: Callable[[Sale], object] = lambda _: None,
         loop_gate: AbstractAsyncContextManager[float] | None = None,
     ) -> None:
-        """`on_order` gets each order of which a customer is told. `loop_gate` replaces `gate` on
-        the event loop. If it is a `Line`, the order routes use it for admission."""
+        """`on_order` is called with each order that is acknowledged to a client. `loop_gate`
+        replaces `gate` on the event loop. If it is a `Line`, the order routes use it for
+        admission."""
         self.line = loop_gate if isinstance(loop_gate, Line) else None
         self._cluster = cluster
         self._gate = SharedGate(gate, cluster.now_ms, loop_gate)
@@ -61,8 +65,8 @@ class Writer:
     async def purchase_async(
         self, purchase: Purchase, *, in_turn: bool = False
     ) -> tuple[PurchaseOutcome, dict[str, float]]:
-        """Return the outcome of a purchase and the ms by tier. Raises OutcomeUnknown, Overloaded,
-        NotServing, BadRequest."""
+        """Return the outcome of a purchase and the ms spent in each tier. Raises OutcomeUnknown,
+        Overloaded, NotServing, BadRequest."""
         outcome, timings = await self.order_async(purchase, in_turn=in_turn)
         return cast("PurchaseOutcome", outcome), timings
 
@@ -74,7 +78,7 @@ class Writer:
     async def order_async(
         self, order: Purchase | PlaceOrder, *, in_turn: bool = False
     ) -> tuple[PurchaseOutcome | CartOutcome, dict[str, float]]:
-        """`purchase_async` or `place_async`, depending on the order."""
+        """Submit a plain purchase or a cart, and record its outcome in the sales statistics."""
         with self._meter.purchase() as timer:
             answer, timings = await self.submit_async(
                 "order", order, order.request_id, in_turn=in_turn
@@ -98,7 +102,8 @@ class Writer:
     async def submit_async(
         self, role: str, payload: object, request_id: str, *, in_turn: bool
     ) -> tuple[object, dict[str, float]]:
-        """Return the group's answer to a write, and the ms by tier. Raises as `purchase`."""
+        """Send a write to a group, with retries. Returns the response and the ms spent in each
+        tier. Raises the same errors as `purchase`."""
         async with self._gate as waited_ms:
             left_ms = self._timeout_ms - waited_ms
             return await self._submit(role, payload, request_id, left_ms, in_turn=in_turn)

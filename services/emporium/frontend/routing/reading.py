@@ -1,8 +1,9 @@
-"""Reads of a frontend: from a copy that is as current, else from the serving replicas in turn.
+"""Serves a frontend's reads from the cache, or else from the serving replicas round-robin.
 
-A read skips a replica that can't answer, or doesn't within the failure timeout. When it has tried
-all, it tries them again, until the deadline. A read that timed out is repeated only once, and a
-list not at all: a list may be slow because it is expensive, and would then slow every replica.
+A read moves on to the next replica if a replica cannot serve it, or does not respond within the
+failure timeout. After trying all replicas, it starts over until the deadline. A read is retried
+after a timeout only once, and a list query never: it may be slow because it is expensive, and would
+then slow down every replica.
 """
 
 from __future__ import annotations
@@ -46,7 +47,7 @@ from emporium.ops.coroutines import blocking, on_loop, run_blocking
 FIRST_PAUSE_MS, LONGEST_PAUSE_MS = 5.0, 80.0
 MOST_TRIES = 200
 CATALOG = "catalog"
-LEADER_FIRST = "leader first"  # routes like LINEARIZABLE after the first attempt
+LEADER_FIRST = "leader first"  # try the leader, then route like LINEARIZABLE
 
 _Lookup = LookupCache | SearchCache | ReadOffers
 _Query = QueryItem | QueryTopic | SearchItems | ReadOffers
@@ -54,9 +55,13 @@ _Query = QueryItem | QueryTopic | SearchItems | ReadOffers
 
 @dataclass(slots=True)
 class ReadResult:
-    """The `answer` of the catalog, None without such an item. `hit`: it is from a copy. `key` is
-    that of the copy; empty where no copy will do. `timings` in ms by tier. `again` reads the same
-    once more, and `again_async` does so in a coroutine; None for the later pages of a list."""
+    """The result of a catalog read.
+
+    `answer` is None if the item does not exist. `key` is the cache key, or empty if the read
+    bypassed the cache, and `hit` says whether the cache served it. `timings` has the ms spent in
+    each tier. `again` and `again_async` repeat the read. They are None for queries that are never
+    cached, such as the later pages of a list.
+    """
 
     answer: CachedAnswer | None
     key: str = ""
@@ -67,7 +72,7 @@ class ReadResult:
 
 
 class Reader:
-    """Does the reads of one frontend."""
+    """Performs a frontend's reads."""
 
     def __init__(
         self,
@@ -79,9 +84,9 @@ class Reader:
         loop_gate: AbstractAsyncContextManager[float] | None = None,
         list_gate: AbstractAsyncContextManager[float] | None = None,
     ) -> None:
-        """`timeout_ms` is the time of a read, `failure_timeout_ms` that of one replica. `gate`
-        bounds how many threads wait for replicas at the same time, and `loop_gate` how many
-        requests on the event loop. `list_gate` replaces that for lists and searches."""
+        """`timeout_ms` limits a whole read, and `failure_timeout_ms` an attempt at one replica.
+        `gate` limits how many threads wait for replicas concurrently, and `loop_gate` does so for
+        requests on the event loop. `list_gate` replaces `loop_gate` for lists and searches."""
         self._cluster = cluster
         self._copies = copies
         self._gate = SharedGate(gate, cluster.now_ms, loop_gate)
@@ -112,8 +117,9 @@ class Reader:
         after: str = "",
         limit: int = 0,
     ) -> ReadResult:
-        """Read the items of a topic (empty: of all) that follow `after`, at most `limit`. There are
-        copies of first pages of full length alone. Raises as `item`."""
+        """Read up to `limit` items that follow `after`, from one topic or, if `topic` is empty,
+        from all. Only a first page without a `limit` is cached. Raises the same errors as
+        `item`."""
         key = "" if after or limit else topic_key(topic)
         query = QueryTopic(topic, level, after, limit)
         return await self._read(key, SearchCache(topic), query, level)
@@ -123,14 +129,15 @@ class Reader:
         return await self._read("", SearchCache(query.topic), query, query.read)
 
     def drop_copies(self, item: str) -> bool:
-        """Drop the copies that this frontend reads first; a later read makes new ones. Returns
-        whether there were any. Raises CallError."""
+        """Drop the cache entries that contain the item, and return whether there were any. A later
+        read refills the cache. Raises CallError."""
         return self._copies.drop(item)
 
     def _read(
         self, key: str, question: _Lookup, query: _Query, level: str
     ) -> Coroutine[object, object, ReadResult]:
-        """A request that holds a permit reads alone, because it has its own queue and timeout."""
+        """Start a read, which equal concurrent reads on the event loop share. A request that holds
+        a permit does not share, because it has its own queue and timeout."""
         fetch = partial(self._fetch, key, question, query, level)
         is_shared = on_loop() and HELD_PERMIT.get() is None
         return self._shared.read(query, fetch) if is_shared else fetch()
@@ -162,7 +169,7 @@ class Reader:
         return read
 
     async def _from_copy(self, key: str, question: _Lookup, read: ReadResult) -> str:
-        """Put a copy into `read`. Return the session for a fill after a miss."""
+        """Look up the cache, and put a hit into `read`. Returns the session for filling a miss."""
         started = self._cluster.now_ms() if self._copies.tier else 0.0
         if isinstance(self._copies, CacheServer):
             found = await self._copies.find_async(key, question)
@@ -181,7 +188,7 @@ class Reader:
     async def ask_async(
         self, role: str, query: object, level: str, timeout_ms: float = inf
     ) -> object:
-        """Return the answer of a replica of the group. `timeout_ms` shortens the read's timeout.
+        """Query a replica of the group, with retries. `timeout_ms` can shorten the read's timeout.
         Raises NotServing, Overloaded, BadRequest, FeatureNotEnabled."""
         async with self.list_gate if _is_list(query) else self._gate as waited_ms:
             return await self._ask(
@@ -245,7 +252,7 @@ class Reader:
         if level == LEADER_FIRST and not tried and (leader := self._cluster.leader(role)):
             return leader.route
         chosen = self._cluster.choose(role, without=tried)
-        if chosen == NO_REPLICA and level == LOCAL:  # one without a majority will do
+        if chosen == NO_REPLICA and level == LOCAL:  # a local read needs no majority
             left = (each for each in self._cluster.healthy(role) if each not in tried)
             return next(left, NO_REPLICA)
         return chosen

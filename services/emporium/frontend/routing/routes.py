@@ -1,7 +1,8 @@
-"""How a frontend reaches each group while links are down or slow (PROTOCOL 2.7).
+"""Chooses how a frontend reaches each group while links are down or slow (PROTOCOL 2.7).
 
-Pure, like the view that owns it. It works from the replicas' vitals, so replicas of a release that
-sends none are always addressed directly.
+Like the `ClusterView` that owns it, this code does no I/O. It uses the replicas' *vitals*, their
+periodic reports about links and disks. Replicas of a release without vitals are always addressed
+directly.
 """
 
 from __future__ import annotations
@@ -40,11 +41,11 @@ class Routes:
         return own
 
     def avoided(self, role: str) -> frozenset[int]:
-        """The replicas through which requests keep being much slower than through another."""
+        """The replicas through which requests are persistently much slower than through others."""
         return self._outliers[role].impaired
 
     def reports_of_leader(self, role: str, now: float) -> list[tuple[Vitals, float]]:
-        """The vitals of the followers that reach a leader, and when each last heard it."""
+        """The vitals of the followers that reach a leader, and when each last heard from it."""
         oldest = now - (1 + INTERVAL_TIMEOUTS) * self._timeout_ms
         found = [
             (each, self.links.received(name) - each.leader_silent_ms)
@@ -54,8 +55,8 @@ class Routes:
         return [(each, heard) for each, heard in found if heard >= oldest]
 
     def relay(self, role: str, followers: Collection[int], previous: int) -> int:
-        """Which of one or more followers gets the leader's requests. `previous` is kept while it is
-        good."""
+        """Choose the follower that relays requests to the leader. `followers` must not be empty.
+        The `previous` relay is kept unless it appears slow."""
         suspects, costs_ms = self._outliers[role].suspects, self._costs_ms[role]
         return min(
             followers,

@@ -1,4 +1,4 @@
-"""The cluster client while traces are on."""
+"""A `ClusterClient` that records spans, used when tracing is enabled."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from emporium.ops.telemetry.tracing import Tracer, sampled
 
 
 class TracedClusterClient(ClusterClient):
-    """Makes a span for each call of a traced request: one for each try of a purchase."""
+    """Creates a span for each call of a traced request, so each retry has its own span."""
 
     def __init__(self, tracer: Tracer, *parts: Any, **more: Any) -> None:
-        """`parts` and `more`: see `ClusterClient`."""
+        """`parts` and `more` are passed to `ClusterClient`."""
         super().__init__(*parts, **more)
         self._tracer = tracer
 

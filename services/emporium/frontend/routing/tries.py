@@ -1,6 +1,6 @@
-"""The tries of one write: which replica is asked next, and which error is the answer in the end.
+"""The retry policy of a write: which replica to try next, and which error to report in the end.
 
-It is pure, without clock, threads and calls: the simulation uses it as the frontend does.
+It uses no clock, threads or network, so the simulation runs the same code as the frontend.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ _NO_HINT = errors.Misdirected()
 
 
 class View(Protocol):
-    """What a write needs of the cluster view."""
+    """The part of the cluster view that the retry policy uses."""
 
     def choose(self, role: str, *, without: frozenset[int] = frozenset()) -> int:
         """See `ClusterView.choose`."""
@@ -28,8 +28,8 @@ class View(Protocol):
 
 
 class Tries:
-    """The tries of one write to the leader of `role` or, `in_turn`, to its replicas. `perhaps_done`
-    is True as soon as a try may have done the write."""
+    """Tracks the attempts of one write. They go to the leader of `role`, or with `in_turn` to its
+    replicas round-robin. `perhaps_done` becomes True once an attempt may have taken effect."""
 
     def __init__(self, view: View, role: str, *, in_turn: bool) -> None:
         self.perhaps_done = False
@@ -50,15 +50,15 @@ class Tries:
                 chosen = self._view.choose(self._role)
             return chosen
         leader = self._view.leader(self._role)
-        hint, self._hint = self._hint, _NO_HINT  # a hint is good for one try
+        hint, self._hint = self._hint, _NO_HINT  # a leader hint is used for one attempt
         if hint.hint >= 0 and (leader is None or hint.epoch > leader.epoch):
             return hint.hint
         return NO_REPLICA if leader is None else leader.route
 
     def failed(self, target: int, error: errors.EmporiumError) -> None:
-        """Note a try without an outcome. Raises the error when another try wouldn't help or would
-        add to the load; but never one that says "surely not done" after a try that may have done
-        the write."""
+        """Record a failed attempt. Raises `error` if a retry would not help or would add to an
+        overload. It never raises a definite rejection once an earlier attempt may have taken
+        effect."""
         if isinstance(error, errors.Misdirected):
             self._hint = error
         elif _is_final(error) and not self.perhaps_done:
@@ -71,12 +71,13 @@ class Tries:
         self._tried |= {target}
 
     def pause_ms(self) -> float:
-        """Return how long to wait for a change of the view before the next try."""
+        """The backoff before the next attempt. A change of the view ends the wait early."""
         pause, self._pause_ms = self._pause_ms, min(2 * self._pause_ms, LONGEST_PAUSE_MS)
         return pause
 
     def given_up(self, request_id: str) -> errors.ServiceError:
-        """Return the error for the client at the deadline. It is true for every try."""
+        """The error to report at the deadline. It is definite only if no attempt can have taken
+        effect."""
         if self.perhaps_done:
             return errors.OutcomeUnknown(request_id)
         return errors.NotServing(f"the {self._role} group is unavailable: {self._reason}")

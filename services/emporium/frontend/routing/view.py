@@ -1,18 +1,22 @@
-"""The cluster as one frontend sees it, from heartbeats and vitals (docs/internals/architecture.md).
+"""Derives a frontend's view of the cluster from the replicas' heartbeats and vitals.
 
-The view is pure: time comes in as an argument, and its callers hold a lock. It decides which
-replica is asked and what is shown; the groups decide what is safe.
+The view does no I/O: time is passed in, and callers hold a lock. It decides only where requests go
+and what is displayed. The groups themselves ensure safety (docs/internals/architecture.md).
 
-A replica is *healthy* while its last heartbeat is younger than the failure timeout and it
-receives this frontend's messages. It is *serving* when it is healthy, caught up and hears a
-majority of its group. The *leader* of a role is the healthy replica of the newest epoch that leads
-and hears a majority, or an unreachable one that a serving follower still hears (PROTOCOL 2.7).
+A replica is *healthy* while its last heartbeat is younger than the failure timeout and it receives
+this frontend's messages. It is *serving* if it is also caught up and reaches a majority of its
+group. A role's *leader* is the healthy replica with the newest epoch that leads and reaches a
+majority, or an unreachable leader that a serving follower still hears from (PROTOCOL 2.7).
 
-The view numbers its changes from 1 and keeps the last 256: `healthy` and `silent` (of a replica),
-`leader` (of a role; replica -1: none), `voter`, `learner`, `caught_up`, `behind`, `transferring`,
-`shutting_down`, `chosen` (a leader, by an operator), `upgrade` (a replica has another revision),
-`nominated` (a replica that this frontend proposes as the leader), and `route` (the replica that now
-gets the requests for the same leader).
+The view numbers its changes from 1 and keeps the last 256. Their kinds are:
+
+- `healthy`, `silent`, `voter`, `learner`, `caught_up`, `behind`, `transferring`, `shutting_down`: a
+  replica has entered this state.
+- `leader`: a role has a new leader, or none if the replica is -1.
+- `chosen`: an operator has chosen the replica as leader.
+- `upgrade`: the replica reports a different revision.
+- `nominated`: this frontend proposes the replica as leader.
+- `route`: the replica now receives the requests for an unchanged leader.
 """
 
 from __future__ import annotations
@@ -50,7 +54,8 @@ class ObservedLeader:
         return self.replica if self.via == NO_REPLICA else self.via
 
     def after(self, other: ObservedLeader) -> bool:
-        """Whether it has replaced the other. The epochs of a restored group start again."""
+        """Whether this leader supersedes `other`. A restored group has a new id and restarts its
+        epochs."""
         return self.group != other.group or self.epoch > other.epoch
 
 
@@ -74,8 +79,8 @@ class _Replica:
 
 
 class ClusterView:
-    """Turns heartbeats into healthy replicas and leaders. `addresses` are the public ones by role,
-    in id order. `first` is the frontend's id, and decides which replica is chosen first."""
+    """Tracks replica health and leaders. `addresses` has each role's public addresses in id order.
+    `first` is the frontend's id, which determines where round-robin selection starts."""
 
     def __init__(
         self,
@@ -85,7 +90,7 @@ class ClusterView:
         leader_only: frozenset[str] = frozenset(),
         request_timeout_ms: float = 5_000.0,
     ) -> None:
-        """Of the roles `leader_only` the leader alone is asked (seeds 002 to 004)."""
+        """Requests for the roles in `leader_only` go only to the leader (presets 002 to 004)."""
         self.leader_only = leader_only
         self.addresses = dict(addresses)
         self._timeout_ms, self._request_timeout_ms = failure_timeout_ms, request_timeout_ms
@@ -105,7 +110,7 @@ class ClusterView:
     # --- input ---
 
     def observe(self, heartbeat: Heartbeat, now: float) -> list[ClusterChange]:
-        """Take a heartbeat in and return the changes. That of an unknown replica is ignored."""
+        """Record a heartbeat, and return the resulting changes. Unknown replicas are ignored."""
         if not 0 <= heartbeat.replica < len(self.addresses.get(heartbeat.role, ())):
             return []
         key = (heartbeat.role, heartbeat.replica)
@@ -140,7 +145,7 @@ class ClusterView:
         return [((link.role, link.replica), own) for link in own.links]
 
     def tick(self, now: float) -> list[ClusterChange]:
-        """Return the changes that come with time."""
+        """Mark timed-out replicas as silent, update the routes, and return the changes."""
         changes: list[ClusterChange] = []
         self._now = now
         for key, replica in self._replicas.items():
@@ -161,7 +166,7 @@ class ClusterView:
         return leader.via == NO_REPLICA and leader.replica not in self._routes.avoided(role)
 
     def calm_ms(self, now: float) -> float:
-        """For how long time alone changes nothing, at most a quarter of the failure timeout. It is
+        """How long the next `tick` can be postponed, up to a quarter of the failure timeout. It is
         0 while any replica is unhealthy or any leader is not reached directly."""
         direct = all(map(self._direct, self._leaders))
         if self._one_way or not direct or not all(each.healthy for each in self._replicas.values()):
@@ -170,12 +175,12 @@ class ClusterView:
         return min(heard + self._timeout_ms - now, self._timeout_ms / 4)
 
     def disconnected(self, role: str, replica: int) -> None:
-        """A stream to a replica has ended: it may have died."""
+        """Record that the stream to a replica has closed. The replica may have crashed."""
         if (role, replica) in self._replicas:
             self._replicas[role, replica].connected = False
 
     def nominated(self, role: str, nomination: Nominate) -> None:
-        """This frontend nominates a leader."""
+        """Record this frontend's nomination of a leader."""
         if self._nominated.get(role) != nomination.replica:
             self._nominated[role] = nomination.replica
             replica, epoch = nomination.replica, nomination.epoch
@@ -196,7 +201,8 @@ class ClusterView:
         return self._leaders.get(role)
 
     def serving(self, role: str) -> tuple[int, ...]:
-        """Return the ids of the serving replicas, which get reads and the purchases of editions."""
+        """The ids of the serving replicas. They get reads, and purchases from an edition's
+        routes."""
         return self._serving.get(role, ())
 
     def healthy(self, role: str) -> tuple[int, ...]:
@@ -208,9 +214,9 @@ class ClusterView:
         )
 
     def choose(self, role: str, *, without: frozenset[int] = frozenset()) -> int:
-        """Return the next serving replica in turn, without those that have failed for this request;
-        NO_REPLICA without one. While nothing changes, the numbers of choices differ by at most
-        1."""
+        """Return the next serving replica in round-robin order, or NO_REPLICA if there is none.
+        `without` has the replicas that already failed this request. While the view is stable, the
+        replicas' selection counts differ by at most 1."""
         choices = [each for each in self._asked(role) if each not in without]
         if not choices:
             return NO_REPLICA
@@ -234,7 +240,7 @@ class ClusterView:
         return now.after(leader) or replica == leader.route != now.route
 
     def _asked(self, role: str) -> tuple[int, ...]:
-        """The replicas of which one answers a read."""
+        """The replicas that `choose` selects from."""
         if role not in self.leader_only:
             return self.serving(role)
         leader = self.leader(role)
@@ -276,7 +282,7 @@ class ClusterView:
         return self._diagnosis.obstacle(path, self._request_timeout_ms)
 
     def nominations(self) -> dict[str, int]:
-        """Which replica this frontend nominates, by role; in mode `leader` alone."""
+        """The replica that this frontend nominates, for each role in mode `leader`."""
         return dict(self._nominated)
 
     def rows(self, now: float) -> list[dict[str, object]]:
@@ -347,7 +353,7 @@ class ClusterView:
         return [self._change(name, heartbeat) for name in names]
 
     def _settle(self, role: str) -> list[ClusterChange]:
-        """Work out again which replicas serve and which one leads."""
+        """Recompute a role's serving replicas and leader, and return the changes."""
         heartbeats = [
             each.heartbeat for (r, _), each in self._replicas.items() if r == role and each.healthy
         ]
@@ -377,7 +383,7 @@ class ClusterView:
     def _relayed(
         self, role: str, direct: ObservedLeader | None, known: ObservedLeader | None
     ) -> ObservedLeader | None:
-        """The leader as reached through a follower, or `direct` if no follower hears it."""
+        """The leader as reached through a follower, or `direct` if no follower hears from it."""
         followers: dict[ObservedLeader, list[int]] = {}
         for vitals, heard in self._routes.reports_of_leader(role, self._now):
             reported = ObservedLeader(vitals.leader, vitals.epoch, vitals.group)
@@ -391,8 +397,8 @@ class ClusterView:
         return replace(leader, via=self._routes.relay(role, followers[leader], previous))
 
     def _missed(self, role: str, leader: ObservedLeader, heard: float) -> bool:
-        """Whether a follower heard the leader long after this frontend last did. The last reports
-        about a dead leader do not qualify."""
+        """Whether a follower heard from the leader more than a failure timeout after this frontend
+        last did. This margin excludes the last reports about a leader that has crashed."""
         seen = self._replicas.get((role, leader.replica))
         if seen is None:
             return 0 <= leader.replica < len(self.addresses[role])

@@ -1,7 +1,8 @@
-"""Scenarios that are played against a running store, step by step, with what each step teaches.
+"""The web UI's guided failure scenarios, with a caption that explains each step.
 
-They are data: the frontends show the list, the supervisor plays them (`lab/lessons/player.py`).
-The numbers and names are those of `emporium scenarios`, which checks the same faults more strictly.
+This module has only data: frontends list the scenarios, and the supervisor runs them against the
+live store (`lab/lessons/player.py`). Their numbers and names match `emporium scenarios`, which
+checks the same faults more strictly.
 """
 
 from __future__ import annotations
@@ -12,12 +13,13 @@ from typing import Final
 BUY, LEADER, HEALTHY, VERDICT = "buy", "leader", "healthy", "verdict"
 KILL, START, PAUSE, RESUME, CUT, HEAL = "kill", "start", "pause", "resume", "cut", "heal"
 LED: Final = "-leader"
-"""After a role: the replica that led it when the lesson first named it."""
+"""The suffix of a target such as `order-leader`, which means the replica that led the group when
+the lesson first used that target."""
 
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One step: what is done, to whom, and two sentences for people."""
+    """A step of a scenario: an action, its caption for the viewer, and its targets."""
 
     verb: str
     caption: str

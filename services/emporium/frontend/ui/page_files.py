@@ -1,8 +1,8 @@
-"""The files of the page for people: two HTML documents, their scripts, styles and pictures.
+"""Loads the web UI's static files: two HTML documents and their scripts, styles and images.
 
-They are read once, at the start. Each has a strong entity tag, so that a browser that returns gets
-304 instead of the file. The content security policy allows what this frontend serves and nothing
-else: no inline script, no inline style, no other host than those of the frontends.
+They are read once at startup. Each has a strong ETag, so that a returning browser gets 304. The
+content security policy allows only what this frontend serves: no inline scripts or styles, and no
+connections except to the store's frontends.
 """
 
 from __future__ import annotations
@@ -23,13 +23,13 @@ KINDS: Final = {
     ".js": "text/javascript; charset=utf-8",
     ".svg": "image/svg+xml",
 }
-"""The content types by ending; a file with another one, as a licence, is plain text."""
+"""Content types by file extension. Any other file, such as a licence, is served as plain text."""
 PLAIN: Final = "text/plain; charset=utf-8"
 
 
 @dataclass(frozen=True)
 class PageFile:
-    """A file and what its answer says of it."""
+    """A static file with its content type (`kind`) and ETag (`tag`)."""
 
     content: bytes
     kind: str
@@ -42,8 +42,8 @@ class PageFile:
 
 
 def headers(others: Iterable[str] = ()) -> dict[str, str]:
-    """The headers of a file. `others` are the origins of the other frontends: when this one is dead
-    the page asks them for an answer, and moves to one that gives it."""
+    """The response headers of a file. `others` are the origins of the other frontends. If this
+    frontend fails, the web UI probes them and moves to a frontend that responds."""
     origins = " ".join(["'self'", *others])
     return {
         "Content-Security-Policy": (

@@ -1,4 +1,4 @@
-"""The page for people at `/`, and its files below `/page/`."""
+"""Serves the web UI at `/`, and its static files under `/page/`."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ VIEW = Parameter[str](
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
-    """The routes."""
+    """Build the web UI's routes."""
     routes = Blueprint("page", __name__)
     files = page_files.read_files()
     first_view = "sale" if dependencies.edition.name == SHOP else "cluster"
@@ -63,8 +63,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
 
 def _others(peers: Peers) -> list[str]:
-    """The origins of the other frontends as this visitor reaches them: by the host name of the
-    request. A policy cannot name an IPv6 address, so for such a host it names only the ports."""
+    """The origins of the other frontends, under the host name that the browser used. A content
+    security policy cannot name an IPv6 address, so such a host becomes a wildcard."""
     host = request.host.partition(":")[0]
     if host.startswith("["):
         host = "*"

@@ -1,4 +1,4 @@
-"""Gives the bodies of requests and responses a field for each declared attribute."""
+"""Adds a field for each declared item or order attribute to request and response bodies."""
 
 from __future__ import annotations
 
@@ -18,8 +18,11 @@ def with_fields(
     absent: Literal["default", "unset", "response"] = "default",
     **options: Any,
 ) -> Callable[[type[S]], type[S]]:
-    """A class decorator that appends an optional field for each attribute. `absent` is the value of
-    an omitted field: in a response, that depends on its kind. `options` are those of a struct."""
+    """A class decorator that appends an optional field for each attribute.
+
+    `absent` selects the value of an omitted field: the attribute's default, UNSET, or for
+    "response", UNSET only if the attribute's kind is sparse. `options` are passed to `defstruct`.
+    """
 
     def field(each: Attribute) -> tuple[str, Any, Any]:
         if absent == "response" and each.kind.sparse:
@@ -40,13 +43,14 @@ def with_fields(
 
 def _type(attribute: Attribute) -> Any:
     value = attribute.kind.json_type
-    if attribute.level >= EXTENDED_LEVEL:  # the bodies' descriptions explain the earlier ones
+    if attribute.level >= EXTENDED_LEVEL:  # older attributes are described in the body's docstring
         value = Annotated[value, Meta(description=attribute.meaning)]
     return value
 
 
 def filled(body: S, record: object) -> S:
-    """A response body, after setting the later attributes of `record`. Most records have none."""
+    """Copy the visible extended attributes (feature level 5 and up) of `record` into `body`, and
+    return `body`. Most records have none."""
     if (values := shown_attributes(record)) is not None:
         for each in declared(type(values)):
             if each.level >= EXTENDED_LEVEL and each.shown:

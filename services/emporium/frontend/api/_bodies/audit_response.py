@@ -22,12 +22,13 @@ _START: Final = b'{"items":['
 
 
 class AuditResponses:
-    """The audits of one frontend."""
+    """Builds a frontend's audit responses, and limits the CPU time that they use."""
 
     def __init__(self, dependencies: FrontendDependencies) -> None:
         self._dependencies = dependencies
         self._requests = OneAtATime(dependencies.limits.request_timeout_ms / 2)
-        # Separate, so that a queue of new requests cannot fail a response that has begun.
+        # Later pages have their own queue, so that new requests cannot make a partly sent response
+        # fail.
         self._later_pages = OneAtATime(dependencies.limits.request_timeout_ms / 2)
 
     def response(self, after: str, limit: int) -> Response:

@@ -1,5 +1,4 @@
-"""What `/v1/cluster`, its history and its events say, as plain documents. Nothing in them is
-secret."""
+"""Builds the JSON documents of `/v1/cluster`, its history and its events. They have no secrets."""
 
 from __future__ import annotations
 
@@ -79,7 +78,7 @@ def _replicas(dependencies: FrontendDependencies) -> list[Document]:
 
 
 def _caches(dependencies: FrontendDependencies) -> list[Document]:
-    """Rows of the caches. They send no heartbeats and count as healthy while there is a stream."""
+    """The rows of the caches. A cache sends no heartbeats, and is healthy while it is connected."""
     return [
         {
             "role": "cache",
@@ -95,7 +94,7 @@ def _caches(dependencies: FrontendDependencies) -> list[Document]:
 
 
 def _frontends(dependencies: FrontendDependencies) -> list[Document]:
-    """Rows of those that always run, and of those that an autoscaler has started."""
+    """The rows of the permanent frontends, and of the autoscaled frontends that are running."""
     peers = dependencies.observer.peers
     reports = peers.reports(dependencies.clock.now_ms())
     viewers = {replica: report.viewers for replica, report in reports.items()}
@@ -128,7 +127,7 @@ def history(dependencies: FrontendDependencies) -> Document:
 
 
 def change(each: HistoryChange) -> Document:
-    """One change."""
+    """The JSON form of a change in the cluster history."""
     return {
         "number": each.number,
         "at": each.at,
@@ -141,7 +140,7 @@ def change(each: HistoryChange) -> Document:
 
 
 def second(each: SalesSecond) -> Document:
-    """One second of sales."""
+    """The JSON form of one second's sales statistics."""
     latencies = dict(each.latencies)
     return {
         "at": each.at,
@@ -155,5 +154,5 @@ def second(each: SalesSecond) -> Document:
 
 
 def gap(each: Gap) -> Document:
-    """One time in which nobody could buy."""
+    """The JSON form of a period of write downtime."""
     return {"from": each.start, "to": each.end}

@@ -40,13 +40,13 @@ from emporium.net.faults import MAXIMUM_DELAY_MS
 from emporium.replication.settings import GROUP_SIZES
 
 MOST_PIECES: Final = 1_000
-MOST_LISTED: Final = 1_000  # items in a page; long texts may make it shorter
+MOST_LISTED: Final = 1_000  # items per page; long strings can shorten a page
 MOST_ORDERS: Final = 256
 USUAL_ORDERS: Final = 50
 MOST_CLIENTS: Final = 64
 DELAY_MS: Final = 300
-"""Of a delay without `ms`: below the failure timeout and above the heartbeat interval of the
-default settings."""
+"""The default `ms` of an injected delay. It lies between the default heartbeat interval and the
+default failure timeout."""
 MOST_SCENARIOS: Final = 99
 READING_MS: Final = 4_000
 LONGEST_READING_MS: Final = 60_000

@@ -1,4 +1,4 @@
-"""The answers to reads."""
+"""Builds the HTTP responses to catalog reads."""
 
 from __future__ import annotations
 
@@ -36,12 +36,13 @@ def read_reply(
     started: float,
     more: Mapping[str, str] | None = None,
 ) -> Reply:
-    """The answer to a read, in one of its forms. `more` has the parameters, besides `after`, of the
-    link to the next page. Raises NotServing without an answer of the catalog."""
+    """The response to a read. `encode` produces the body, which is cached under the format name
+    `form`. `more` has the query parameters of the next-page link, apart from `after`. Raises
+    NotServing if the catalog returned no result."""
     dependencies.observer.meter.read()
     if read.answer is None:
         raise errors.NotServing("the catalog returned no result")
-    if not read.answer.next:  # else the answer has a Link, which a hit lacks
+    if not read.answer.next:  # the response cache cannot reproduce a `Link` header
         dependencies.response_cache.remember(current_request().environ, read, form, encode)
     headers = read_headers(read, dependencies.clock.now_ms() - started)
     headers |= web.link_to_rest("/v1/items", after=read.answer.next, **(more or {}))

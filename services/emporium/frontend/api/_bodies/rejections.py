@@ -42,7 +42,7 @@ class _ItemChanged(errors.RequestError):
 class _Problem(NamedTuple):
     error: Callable[[str], errors.RequestError]
     detail: str
-    value_name: str = ""  # the member for `Rejection.value`
+    value_name: str = ""  # the field of the problem document that gets `Rejection.value`
 
 
 _PROBLEMS: Final = {
@@ -79,8 +79,8 @@ _PROBLEMS: Final = {
 def error_of(
     rejection: shop.Rejection, key: str, items: Sequence[str], prefix: str = ""
 ) -> errors.RequestError:
-    """The error that settles `key`. `items` are the item ids of the request, in order, and `prefix`
-    precedes the name of an invalid field."""
+    """The error that reports a rejection as the final outcome of the idempotency key `key`. `items`
+    are the request's item ids, in order. `prefix` is prepended to the name of an invalid field."""
     found = rejection if isinstance(rejection, _ExplainedRejection) else _NO_DETAILS
     members: _Members = {"reason": rejection.reason}
     if 0 <= rejection.line < len(items):

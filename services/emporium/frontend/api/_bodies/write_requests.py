@@ -42,13 +42,13 @@ Document = dict[str, Any]
 R = TypeVar("R", PlaceOrder, CreateItems, EditItems)
 _LATER_FIELDS: Final = tuple(each.name for each in LATER_CART_ATTRIBUTES)
 CART_FIELDS: Final = ("lines", "customer", "hold_seconds", *_LATER_FIELDS)
-"""Any of these makes an order a cart."""
+"""An order request with any of these fields is a cart."""
 
 
 def batch_document(limits: web.Limits, batch: str, *known: str) -> Document:
-    """The request's JSON body without nulls, since the present fields decide its form. It may
-    exceed the usual size limit if it has the field `batch`. Also raises the errors for 413 and
-    415."""
+    """The request's JSON body without null fields, because the fields that are present determine
+    the request type. The body may exceed the usual size limit if it has the field named by `batch`.
+    Also raises the errors for 413 and 415."""
     http_request = current_request()
     limit = http_request.max_content_length = batch_bodies.limit(limits.max_body_bytes)
     if (http_request.content_length or 0) > limit and web.has_type(web.JSON):
@@ -60,7 +60,7 @@ def batch_document(limits: web.Limits, batch: str, *known: str) -> Document:
 
 
 def cart(key: str, document: Document) -> PlaceOrder:
-    """A `Cart` or `SingleItemCart`."""
+    """Parse a `Cart` or `SingleItemCart` body."""
     body: fields.Cart | fields.SingleItemCart
     if "lines" in document or "item" not in document:
         body = validation.convert(document, fields.Cart)
@@ -78,7 +78,7 @@ def cart(key: str, document: Document) -> PlaceOrder:
 
 
 def new_items(key: str, document: Document) -> CreateItems:
-    """A `NewItem` or `NewItems`."""
+    """Parse a `NewItem` or `NewItems` body."""
     if is_batch := "items" in document:
         items = validation.convert(document, fields.NewItems).items
     else:
@@ -98,7 +98,8 @@ def _state(new: fields.NewItem, prefix: str) -> ItemState:
 
 
 def item_change(key: str, item: str, change: fields.ItemChange) -> ChangeItem | EditItems:
-    """A change to one item. Price and restock alone work at every feature level."""
+    """The request to change one item. If it changes only `price` and `restock`, it is a
+    `ChangeItem`, which works at every feature level."""
     edit = _edit(item, change, "")
     fields.ITEM.parse(item)
     if edit == ItemEdit(item, price=edit.price, restock=edit.restock):
@@ -107,7 +108,7 @@ def item_change(key: str, item: str, change: fields.ItemChange) -> ChangeItem | 
 
 
 def item_changes(key: str, document: Document) -> EditItems:
-    """An `ItemChanges`."""
+    """Parse an `ItemChanges` body."""
     changes = validation.convert(document, fields.ItemChanges).items
     edits = tuple(_edit(each.item, each, f"items[{at}].") for at, each in enumerate(changes))
     return _within_limits(batch_of(EditItems(key, edits)))

@@ -9,7 +9,8 @@ from emporium.http._web.validation import Parameter
 
 Document = dict[str, Any]
 _ANY: Final = (400, 403, 413, 414, 431, 503)
-"""Any route may answer these: to a malformed request, a foreign `Host`, without a free thread."""
+"""The statuses that any route can return: for a malformed or oversized request, a disallowed
+`Host`, or overload."""
 _KIND_OF_PROBLEM: Final = {401: "Unauthorized", 429: "Busy", 503: "Busy"}
 OPERATOR: Final[list[dict[str, list[str]]]] = [{"operator": []}]
 MANAGER: Final[list[dict[str, list[str]]]] = [*OPERATOR, {"manage": []}]
@@ -23,23 +24,24 @@ def ref(kind: str, name: str) -> Document:
 
 
 def content(schema: str, subtype: str = "json") -> Document:
-    """Content of one schema, as JSON or another kind of it."""
+    """A `content` object with the named schema and the media type `application/<subtype>`."""
     return {f"application/{subtype}": {"schema": ref("schemas", schema)}}
 
 
 def body(text: str, schema: str, subtype: str = "json", *headers: str) -> Document:
-    """A response with one schema, and with further headers."""
+    """A response object with the named schema and additional `headers`."""
     found = {"description": text, "content": content(schema, subtype)}
     return found | with_headers(*headers)
 
 
 def with_headers(*names: str) -> Document:
-    """The headers that every response has, and these."""
+    """The `headers` of a response: `names`, and `X-Request-Id`, which every response has."""
     return {"headers": {name: ref("headers", name) for name in ("X-Request-Id", *names)}}
 
 
 def answers(good: dict[int, Document], *bad: int) -> Document:
-    """The responses of an operation: the good ones, those that any route may give, and `bad`."""
+    """The responses of an operation: its successes (`good`), its own error statuses (`bad`), and
+    the errors that any route can return."""
     found = {str(status): answer for status, answer in good.items()}
     for status in sorted({*_ANY, *bad} - {*good}):
         found[str(status)] = ref("responses", _KIND_OF_PROBLEM.get(status, "Problem"))
@@ -47,7 +49,7 @@ def answers(good: dict[int, Document], *bad: int) -> Document:
 
 
 def operation(name: str, text: str, responses: Document, *parameters: str, **more: Any) -> Document:
-    """An operation with its parameters, which are components."""
+    """An operation object. `parameters` are the names of parameter components."""
     found: Document = {"operationId": name, "summary": text, "responses": responses, **more}
     if parameters:
         found["parameters"] = [ref("parameters", each) for each in parameters]
@@ -55,19 +57,19 @@ def operation(name: str, text: str, responses: Document, *parameters: str, **mor
 
 
 def json_request(schema: str) -> Document:
-    """A request body of one schema."""
+    """A required JSON request body with the named schema."""
     return {"required": True, "content": content(schema)}
 
 
 def declared(source: Parameter[Any]) -> Document:
-    """A parameter of `fields.py`."""
+    """The parameter object for a `Parameter` that a route declares."""
     default = {} if source.default is None else {"default": source.default}
     schema = schema_of(source.annotation) | default
     return parameter(source.name, source.location, schema, source.description)
 
 
 def parameter(name: str, where: str, schema: Document, text: str) -> Document:
-    """A parameter; one in the path is required."""
+    """A parameter object. Only path parameters are required."""
     return {
         "name": name,
         "in": where,

@@ -1,4 +1,4 @@
-"""The part of the OpenAPI document about the cluster, and about the page and its files."""
+"""The OpenAPI description of the cluster state routes and the web UI."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ from emporium.ops.deprecated_names import FIELDS, Aliases
 
 
 def paths() -> Document:
-    """The operations."""
+    """The OpenAPI operations, by path."""
     return {**_cluster(), **_own()}
 
 
 def schemas() -> Document:
-    """The records that they return."""
+    """The schemas of the response bodies, by name."""
     found = json_schemas.components(Replica, Cluster, Frontend, FaultInForce, History, Access)
     _add_aliases(found["Cluster"], FIELDS["cluster"])
     _add_aliases(found["Replica"], FIELDS["cluster replica"])

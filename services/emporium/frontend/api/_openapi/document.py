@@ -1,7 +1,7 @@
-"""The OpenAPI document of the frontend. The edition adds its own part, a YAML file.
+"""Assembles the frontend's OpenAPI document. The edition adds its own routes from a YAML file.
 
-Schemas are generated from the structs in `fields.py` and `responses.py`.
-`test_contract.py` compares the document with the app's routes and with every answer in the tests.
+Schemas are generated from the structs in `_bodies/`. `test_contract.py` compares the document with
+the app's routes, and `tests/support/contract.py` validates the responses in the tests against it.
 """
 
 from __future__ import annotations
@@ -62,8 +62,8 @@ _PAGES_TEXT: Final = (
 
 
 def document(edition: Edition) -> Document:
-    """Return the document of a frontend with this edition. Its operations get the answers and the
-    headers that all routes have in common."""
+    """Return the document of a frontend with this edition. The responses and headers that all
+    routes share are added to the edition's operations."""
     found = _own_document(edition)
     part: Document = yaml.safe_load(edition.openapi())
     for kind, components in part.get("components", {}).items():
@@ -404,7 +404,7 @@ def _describe_defaults(schema: Document) -> None:
 
 
 def _allow_nulls(schema: Document) -> None:
-    """Null in an optional field means absent."""
+    """Make optional fields nullable, because the routes treat null as absent."""
     for name, field in schema.get("properties", {}).items():
         if name not in schema["required"] and isinstance(field["type"], str):
             field["type"] = [field["type"], "null"]

@@ -1,5 +1,4 @@
-"""The part of the OpenAPI document about the books, and about what an operator does to the
-store."""
+"""The OpenAPI description of the ledger, audit, scenario and operator routes."""
 
 from __future__ import annotations
 
@@ -22,7 +21,7 @@ from emporium.frontend.api._routes import resume_sales
 
 
 def paths() -> Document:
-    """The operations."""
+    """The OpenAPI operations, by path."""
     pages = [declared(fields.BEFORE_ORDER), declared(fields.ORDER_LIMIT), declared(fields.CUSTOMER)]
     pages += [ref("parameters", each) for each in ("OrderedItem", "State")]
     ledger = answers({200: body("At most `limit` orders", "LedgerPage")}, 401, 409)
@@ -66,7 +65,7 @@ def paths() -> Document:
 
 
 def _operators() -> Document:
-    """What an operator does to the cluster."""
+    """The operations that control the cluster, which require the operator token."""
     done = answers({202: body("The action was accepted", "Fault")}, 401, 409, 415)
     load = answers({202: body("The new load", "Load")}, 401, 409, 415)
     led = answers({200: body("The new leader", "LeaderOfGroup")}, 401, 409, 415)
@@ -132,7 +131,7 @@ def _operators() -> Document:
 
 
 def schemas() -> Document:
-    """The records that they take and return."""
+    """The schemas of the request and response bodies, by name."""
     return json_schemas.components(
         fields.FaultRequest,
         fields.ChosenLeader,

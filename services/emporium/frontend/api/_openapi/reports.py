@@ -20,7 +20,7 @@ from emporium.frontend.api._routes.order_reports import OrderHistory
 
 
 def paths() -> Document:
-    """The operations."""
+    """The OpenAPI operations, by path."""
     availability = operation(
         "showAvailability",
         "Get how many units can be bought now",
@@ -74,7 +74,7 @@ def paths() -> Document:
 
 
 def schemas() -> Document:
-    """Their response bodies."""
+    """The schemas of the response bodies, by name."""
     return json_schemas.components(
         item_export.ItemExportPage,
         _sales.Sales,

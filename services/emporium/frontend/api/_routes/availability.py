@@ -50,7 +50,7 @@ class AvailabilityList(Struct):
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
-    """The route."""
+    """Build the availability route."""
     routes = Blueprint("availability", __name__)
 
     @routes.get(ROUTE)
@@ -70,7 +70,8 @@ def _encoded(names: Sequence[str], offers: object) -> bytes:
 
 
 def availability(names: Sequence[str], offers: Offers) -> list[Availability]:
-    """The results follow `catalog/_orders/sale_rule.py`. Raises NotFound."""
+    """The availability of the named items, by the same logic that the catalog applies to orders
+    (`catalog/_orders/sale_rule.py`). Raises NotFound."""
     items = {each.item: cast("ItemDetails", each) for each in offers.items}
     if unknown := [name for name in names if name not in items]:
         raise errors.NotFound(f"there is no item {unknown[0]}")
@@ -102,8 +103,11 @@ def _of_item(item: ItemDetails, items: Mapping[str, ItemDetails], stamp: int) ->
 
 
 def _unsold(item: ItemDetails, wanted_held: int) -> int:
-    """The stock without holds. A room's `held` lacks the holds that have moved into it, but those
-    of the wanted ticket type are known."""
+    """The stock that `item` would have if all holds were released.
+
+    For an item with a capacity, `held` omits the holds that were moved into it. `wanted_held`, the
+    units held through the requested item, is therefore used as a lower bound.
+    """
     rules = attributes_of(item)
     if rules.capacity is None:
         return item.stock + item.held

@@ -41,7 +41,7 @@ class ClockReset(Struct):
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
-    """The routes."""
+    """Build the clock routes, which require the operator token."""
     routes = Blueprint("clock", __name__)
 
     @routes.before_request
@@ -57,7 +57,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     def reset_clock() -> Response:
         web.no_body()
         response = _ask(dependencies, ResetClock(dry_run=False))
-        # Every frontend's reading of the earlier time has expired by then (PROTOCOL 6.13).
+        # Wait until every frontend's cached reading of the old time has expired (PROTOCOL 6.13).
         dependencies.clock.sleep_ms(MAX_AGE_MS * DRIFT)
         return response
 

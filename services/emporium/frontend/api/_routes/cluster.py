@@ -1,5 +1,7 @@
-"""`/v1/cluster`: the cluster view, as a document and as a stream of events (`live.py`), and
-its history. `/v1/access` names the caller's token."""
+"""`/v1/cluster`: the cluster's state, its history and its event stream (`cluster_events.py`).
+
+This module also serves `/v1/access`, which returns the role and name of the caller's token.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +28,7 @@ STREAM_HEADERS = {
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
-    """The routes."""
+    """Build the cluster routes and `/v1/access`."""
     routes = Blueprint("cluster", __name__)
 
     @routes.get("/v1/cluster")
@@ -50,7 +52,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     @routes.get("/v1/cluster/events")
     @async_route
     async def watch() -> Reply:
-        web.refuse_head()  # without a body there is no stream to follow
+        web.refuse_head()  # a HEAD response has no body to stream
         web.parameters()
         viewer = dependencies.feed.enter(_last_event())
         limits = dependencies.limits
@@ -63,6 +65,6 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
 
 def _last_event() -> int | None:
-    """The number of the viewer's last change; None: it has none."""
+    """The number of the last change that a reconnecting client received; None for a new client."""
     text = header("Last-Event-ID")
     return web.whole_number("Last-Event-ID", text, 0, NEWEST_EVENT) if text else None

@@ -1,9 +1,12 @@
-"""The cluster's events, which are made once for all viewers (`http/_web/feeds.py`).
+"""Produces the cluster's server-sent events, once for all clients (`http/_web/feeds.py`).
 
-There are five kinds of server-sent events: `cluster` has the whole document, after every change and
-each second, which also shows that the stream works; `change` has one change and its number as id,
-so that a viewer that returns with `Last-Event-ID` misses none; `second` has the sales of a second,
-and `gap` a time in which nobody could buy; `step` is one of a scenario that is played.
+- `cluster`: the whole `/v1/cluster` document. It is sent after every change and about once a
+  second, so it also shows that the stream is alive.
+- `change`: one change, with its number as the event id, so that a client can resume with
+  `Last-Event-ID` without missing changes.
+- `second`: the sales statistics of one second.
+- `gap`: a period of write downtime.
+- `step`: a step of the running guided scenario.
 """
 
 from __future__ import annotations
@@ -33,7 +36,7 @@ class Live:
         self.ticker = Ticker("live", self._tick, dependencies.clock)
 
     def gather(self) -> None:
-        """Publish what is new, and the present view when it is due."""
+        """Publish new events and the cluster state, if anything changed or an update is due."""
         seen = self.cluster.last_change
         news = self._parts.observer.tick()
         now, stopped = self._clock.now_ms(), self._parts.observer.stopped_since() is not None
@@ -47,7 +50,7 @@ class Live:
         return _event("cluster", cluster_with_aliases(cluster_document.cluster(self._parts)))
 
     def _facts(self, news: News) -> list[tuple[int, bytes]]:
-        """The events with the number of the last change before each."""
+        """The encoded events, each with its own change number or that of the preceding change."""
         last = self._parts.observer.history.last_number
         return [
             *((each.number, _change_events(each)) for each in news.changes),

@@ -1,5 +1,4 @@
-"""`/v1/cluster/faults`, `leaders` and `load`, and `/v1/scenarios`: an operator breaks the store,
-chooses its leaders, and gives it customers."""
+"""Operator routes that inject faults, transfer leadership, generate load and run scenarios."""
 
 from __future__ import annotations
 
@@ -16,7 +15,7 @@ from emporium.ops.errors import BadRequest, NotServing
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
-    """The routes."""
+    """Build the routes. If `Limits.controls` is off, only the leadership transfer is available."""
     routes = Blueprint("controls", __name__)
     controls, limits = dependencies.controls, dependencies.limits
 

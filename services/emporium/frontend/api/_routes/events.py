@@ -42,7 +42,7 @@ WAIT: Final = Parameter[float](
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
-    """The route."""
+    """Build the event feed route."""
     routes = Blueprint("events", __name__)
     feed = dependencies.events or _feed_without_polls(dependencies)
 
@@ -53,7 +53,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         with access.required_throughout(limits, access.READ):
             cursor, wait_ms = parse_query(web.parameters(AFTER.name, WAIT.name))
             page = await feed.respond(cursor, wait_ms)
-        if records := page.count(b'"customer":"'):  # encoded once for all polls
+        if records := page.count(b'"customer":"'):  # the page is already encoded
             audit.export(
                 limits, routine=records if cursor.position else None, after=cursor.position
             )
@@ -72,6 +72,6 @@ def parse_query(query: Mapping[str, str]) -> tuple[cursors.Cursor, float]:
 
 
 def _feed_without_polls(dependencies: FrontendDependencies) -> EventFeed:
-    """For an app that was built without a feed, and so has no watcher thread."""
+    """A feed without long polling, for an app that was built without a watcher thread."""
     timeout_ms = dependencies.limits.request_timeout_ms
     return EventFeed(FeedSource(dependencies.cluster, timeout_ms, timeout_ms), 0, 0)

@@ -1,4 +1,4 @@
-"""`/v1/item-export`: the editable export, page by page.
+"""`/v1/item-export`: exports the items as CSV for editing, one page at a time.
 
 Class names and docstrings are published in the OpenAPI document.
 """
@@ -25,7 +25,7 @@ from emporium.ops import errors
 
 ROUTE: Final = "/v1/item-export"
 PAGE_ITEMS: Final = 100
-"""Orders wait while the catalog reads a page, together with the items that it uses."""
+"""Pages are small, because orders wait while the catalog reads a page and its used items."""
 
 
 class ItemExportPage(Struct):
@@ -37,7 +37,7 @@ class ItemExportPage(Struct):
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
-    """The route."""
+    """Build the item export route."""
     routes = Blueprint("item_export", __name__)
     reader = dependencies.reader
 

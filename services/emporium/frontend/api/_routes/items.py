@@ -42,13 +42,13 @@ FORM = "v1"
 
 
 def shown(view: ItemView) -> dict[str, object]:
-    """An item as `/v1` shows it, the price in cents."""
+    """The `/v1` representation of an item, with the price in cents."""
     document: dict[str, object] = to_builtins(item_of(view))
     return document
 
 
 def encoded(value: ItemFound | ItemList) -> bytes:
-    """The JSON of an answer as `/v1` shows it."""
+    """Encode an item or a page of items as a `/v1` response body."""
     if isinstance(value, ItemFound):
         return documents.encode(shown(value.view))
     items = [item_of(view) for view in value.items]
@@ -57,7 +57,7 @@ def encoded(value: ItemFound | ItemList) -> bytes:
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
-    """The routes."""
+    """Build the item routes."""
     routes = Blueprint("items", __name__)
     clock, limits = dependencies.clock, dependencies.limits
 
@@ -119,7 +119,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
 
 def _authorized_key(limits: web.Limits) -> str:
-    """The idempotency key of an item write. Raises Unauthorized, BadRequest."""
+    """Authorize an item write, and return its idempotency key. Raises Unauthorized, BadRequest."""
     require_manager(limits)
     logged_keys.mark_public(request.environ, limits)
     web.parameters()

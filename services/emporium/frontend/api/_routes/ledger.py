@@ -1,4 +1,4 @@
-"""`/v1/ledger` and `/v1/audit`: every order, the newest first, and whether the books are right."""
+"""`/v1/ledger` lists orders, newest first. `/v1/audit` checks the replicas and the stock."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from emporium.ops.coroutines import blocking
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
-    """The routes."""
+    """Build the ledger and audit routes."""
     routes = Blueprint("books", __name__)
     reader = OrderReader(dependencies.cluster, dependencies.reader)
     audits = AuditResponses(dependencies)

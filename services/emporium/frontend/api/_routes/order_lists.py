@@ -35,7 +35,9 @@ _Response = TypeVar("_Response")
 
 
 class Listed(NamedTuple):
-    """A page. `at` and `times` are empty below the levels of ListOrdersAt and SelectOrders."""
+    """A page of orders. `at` is the ledger position that it reflects, and `times` has each order's
+    confirmation and cancellation time. They are empty below the feature levels of `ListOrdersAt`
+    and `SelectOrders`, respectively."""
 
     orders: Sequence[Sale]
     next: int | None

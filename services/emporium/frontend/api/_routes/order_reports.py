@@ -1,4 +1,4 @@
-"""`/v1/orders.csv` and an order's history.
+"""Serves the CSV export of orders (`/v1/orders.csv`) and an order's state history.
 
 Class names and docstrings are published in the OpenAPI document.
 """
@@ -58,7 +58,7 @@ class OrderHistory(Struct):
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
-    """The routes."""
+    """Build the CSV export and order history routes."""
     routes = Blueprint("order_reports", __name__)
     limits, reader = dependencies.limits, dependencies.reader
     orders = OrderReader(dependencies.cluster, reader)
@@ -98,7 +98,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
 
 def _times(page: Listed) -> list[list[str]]:
-    """The last two cells of each order. An empty cell means that the event has not happened."""
+    """Each order's `confirmed_at` and `cancelled_at` cells, empty if the event has not happened."""
     cells = [["" if each is None else timestamp(each) for each in pair] for pair in page.times]
     return cells or [["unknown", "unknown"]] * len(page.orders)
 

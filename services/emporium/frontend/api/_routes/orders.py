@@ -1,4 +1,5 @@
-"""`/v1/orders` and `/v1/purchases`: purchases, orders, and the outcome of a request id."""
+"""`/v1/orders` places, reads, confirms and cancels orders. `/v1/purchases` returns the outcome of
+an idempotency key."""
 
 from __future__ import annotations
 
@@ -62,18 +63,19 @@ ORDER = "order"
 ROUTE = "/v1/orders"
 _CONFIRM, _CANCEL = f"{ROUTE}/<number>/confirm", f"{ROUTE}/<number>/cancel"
 FIELDS = (*validation.field_names(fields.Purchase), *write_requests.CART_FIELDS)
-_TRANSFER_CHECK_MS = 500.0  # it delays the response to a write that has succeeded
-PLACED = ("201 CREATED", "200 OK")  # a new order, and one that is repeated
+_TRANSFER_CHECK_MS = 500.0  # short, because `_customer_changed` delays a successful response
+PLACED = ("201 CREATED", "200 OK")  # for a new order, and for a retry
 
 
 def shown(sale: Sale) -> dict[str, object]:
-    """An order as `/v1` shows it, the price of one piece in cents."""
+    """The `/v1` representation of an order, with unit prices in cents."""
     document: dict[str, object] = to_builtins(order_of(sale))
     return document
 
 
 def recorded(outcome: PurchaseOutcome, purchase: Purchase) -> OrderRecorded:
-    """The order of a purchase. Raises NotFound, OutOfStock, Conflict where there is none."""
+    """Return `outcome` if the purchase succeeded. Otherwise raises the error for its rejection,
+    such as NotFound, OutOfStock or Conflict."""
     if isinstance(outcome, OrderRecorded):
         return outcome
     raise _error_of(outcome, purchase)
@@ -95,7 +97,7 @@ def _error_of(
             return rejections.error_of(rejection, key, items)
         case PurchaseRefused(reason=reason) if reason not in REASONS:
             return rejections.error_of(Rejection(reason, line=0), key, items)
-        # The rejections of the first release keep their responses, which name no line.
+        # For compatibility, the rejections that the first release had do not include `line`.
         case PurchaseRefused(reason=reason) if reason == UNKNOWN_ITEM:
             return errors.NotFound(f"there is no item {items[0]}").settling(key)
         case PurchaseRefused(reason=reason):
@@ -103,7 +105,7 @@ def _error_of(
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
-    """The routes."""
+    """Build the order and purchase routes."""
     routes = Blueprint("orders", __name__)
     limits, orders = dependencies.limits, OrderReader(dependencies.cluster, dependencies.reader)
     line, meter = dependencies.writer.line, dependencies.observer.meter
@@ -123,10 +125,10 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         has_secret_key = limits.keys_private or isinstance(purchase, PlaceOrder)
         if has_secret_key and not limits.ordering_needs_token:  # a retry reads the order by its key
             access.reject_invalid_token(limits)
-        if replaces := "replaces" in body:  # an order's key must not extend its own hold
+        if replaces := "replaces" in body:  # otherwise a buyer could extend a hold by replacing it
             access.require(limits, access.SELL)
             audit.begin_write(limits, cancels=True)
-        del body  # thousands of requests may wait below
+        del body  # free it early, because thousands of requests may be waiting below
         web.allow_purchase(limits, purchase.request_id)
         await next_pass()
         order, repeated, headers = await _place(dependencies, purchase, started)
@@ -206,8 +208,9 @@ def _add_reads(routes: Blueprint, dependencies: FrontendDependencies, orders: Or
 def place(
     dependencies: FrontendDependencies, purchase: Purchase | PlaceOrder, started: float
 ) -> tuple[dict[str, object], bool, dict[str, str]]:
-    """Buy: the order as it is shown, whether it existed before, and the headers of the answer.
-    Raises as `Writer.purchase` and `recorded` do."""
+    """Place an order from a request thread. Returns the order's `/v1` representation, whether it
+    already existed, and the response headers. Raises the errors of `Writer.purchase` and
+    `recorded`."""
     order, repeated, headers = run_blocking(_place(dependencies, purchase, started))
     return shown(order), repeated, headers
 
@@ -222,7 +225,7 @@ async def _place(
         match outcome:
             case OrderRecorded() if not outcome.repeated:
                 order, repeated = as_order(outcome.sale), False
-            case OrderRecorded():  # its state may have changed since
+            case OrderRecorded():  # a retry, so the order's state may have changed
                 orders = OrderReader(dependencies.cluster, dependencies.reader)
                 order, repeated = await orders.current(outcome.sale), True
             case OrderResult():
@@ -235,7 +238,8 @@ async def _place(
 
 
 async def _customer_changed(reader: Reader, cart: PlaceOrder) -> str:
-    """Whether a replacement was a transfer. It has succeeded, so a failed read is no error."""
+    """Whether a replacement changed the order's customer, for the audit log: "yes", "no" or
+    "unknown". The replacement has already succeeded, so a failed read must not fail the request."""
     if not (cart.customer and (number := later_of(cart).replaces)):
         return "no"
     with suppress(errors.EmporiumError):
@@ -283,7 +287,8 @@ async def _settle_route(
 async def _settle(
     dependencies: FrontendDependencies, viewer: Viewer, change: SettleOrder, named: str
 ) -> tuple[OrderResult, dict[str, float]]:
-    """Confirm or cancel an order, if the caller may and `named` is empty or the order's key."""
+    """Confirm or cancel an order, if the caller is authorized. `named` is the `request_id` query
+    parameter, which must be empty or the order's idempotency key."""
     async with single_permit():
         if named or viewer.scope < access.SELL:
             change = await _authorized(dependencies, viewer, change, named)
@@ -320,8 +325,12 @@ async def _settle(
 async def _authorized(
     dependencies: FrontendDependencies, viewer: Viewer, change: SettleOrder, named: str
 ) -> SettleOrder:
-    """The request to submit. The catalog compares a confirmation's key, and otherwise the order is
-    read first. Raises OrderKeyRequired, or NotFound: a restore reuses order numbers."""
+    """Arrange for the order's key to be checked, and return the request to submit.
+
+    Where possible, a confirmation carries the key, and the catalog checks it. Otherwise the order
+    is read and checked here. Raises OrderKeyRequired, or NotFound if a token holder names the wrong
+    key. That check matters because a restored store reuses order numbers.
+    """
     number, may_sell = change.number, viewer.scope >= access.SELL
     keys = {named} if may_sell else set(viewer.keys)
     if (
@@ -333,7 +342,7 @@ async def _authorized(
         return KeyedConfirmation(
             change.request_id, number, CONFIRMED, order_key=keys.pop(), carts_only=carts_only
         )
-    if dependencies.faults.lacks_orders():  # the read could deny that a missing order exists
+    if dependencies.faults.lacks_orders():  # the read could wrongly report "not found"
         raise errors.NotServing(ORDERS_MISSING.reason)
     orders = OrderReader(dependencies.cluster, dependencies.reader)
     sale = await orders.find(number, recent=True) if viewer.keys else None
@@ -354,7 +363,7 @@ def _key_error(number: int, *, authorized: bool) -> errors.EmporiumError:
 
 
 def id_of(key: str | None) -> str:
-    """The request id in the header of a purchase. Raises BadRequest."""
+    """Validate an order's required `Idempotency-Key` header. Raises BadRequest."""
     if key is None:
         raise errors.BadRequest(KEY_HEADER, f"{KEY_HEADER} is required and {web.ID_RULE}")
     return web.request_id(KEY_HEADER, key)
@@ -363,8 +372,8 @@ def id_of(key: str | None) -> str:
 def purchase_of(
     request_id: str, document: dict[str, Any], allowed: tuple[str, ...]
 ) -> Purchase | PlaceOrder:
-    """The purchase that a JSON document with FIELDS asks for; `allowed` are its sides. Raises
-    BadRequest."""
+    """Parse an order's JSON body into a plain purchase or a cart. `allowed` lists the valid values
+    of `side`. Raises BadRequest."""
     if not document.keys().isdisjoint(write_requests.CART_FIELDS):
         return write_requests.cart(request_id, document)
     body = validation.convert(document, fields.Purchase)

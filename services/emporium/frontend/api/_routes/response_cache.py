@@ -1,9 +1,11 @@
-"""Answers the reads that it knows: from copies in the frontend's own memory, else from the catalog.
+"""A fast path for repeated reads, which skips routing and parameter validation.
 
-A read that was found good and answered is remembered by its URI as it was sent, with the form of
-the answer; no header changes a read. So it needs no second look at its parameters and no Flask,
-which would take longer than all else that the frontend does for it. The lease holder still decides
-each time whether a copy may be used.
+After a successful read, its raw URI is mapped to its cache key and response format. No header
+affects the result of a read, so a later request with that URI needs neither validation nor Flask,
+which would cost more than the rest of the frontend's work.
+
+The data still comes from the frontend's in-memory cache or from a new read. The lease holder
+decides for every request whether a cache entry may be used.
 """
 
 from __future__ import annotations
@@ -25,12 +27,13 @@ if TYPE_CHECKING:
     from _typeshed.wsgi import WSGIEnvironment
 
 REMEMBERED: Final = 4_096
-URI: Final = "RAW_URI"  # gunicorn's and werkzeug's name for it
+URI: Final = "RAW_URI"  # the WSGI key under which gunicorn and werkzeug store the raw URI
 
 
 @dataclass(frozen=True, slots=True)
 class KnownRead:
-    """What a request asks for: the copy `key`, empty where none will do, or else `again`."""
+    """How to repeat a read. `key` is its cache key, or empty if it bypasses the cache. `again` and
+    `again_async` perform the read after a miss."""
 
     key: str
     route: str
@@ -41,13 +44,14 @@ class KnownRead:
 
 
 def _sent(environ: WSGIEnvironment) -> tuple[str, str]:
-    """The URI as it was sent, with its query, which not every server leaves in it."""
+    """The raw URI and the query string, because not every server includes the query in the URI."""
     return environ.get(URI, ""), environ.get("QUERY_STRING", "")
 
 
 class ResponseCache:
-    """A `ReadyAnswers` and `KnownReads`. `get` returns a copy that may be used now, or None;
-    without it there are never copies. `on_read` is called for each response."""
+    """Implements `ReadyAnswers` and `KnownReads`. `get` returns a currently valid cache entry, or
+    None. It is omitted if the frontend has no in-memory cache. `on_read` is called for each
+    response."""
 
     def __init__(
         self,
@@ -60,14 +64,14 @@ class ResponseCache:
     def remember(
         self, environ: WSGIEnvironment, read: ReadResult, form: str, encode: Encoder
     ) -> None:
-        """Remember that this request was good and asks for this, in this form."""
+        """Record that this request is valid, and how to repeat its read and encode the result."""
         uri = _sent(environ)
         if read.again is None or not uri[0] or environ["REQUEST_METHOD"] != "GET":
             return
         if max(map(len, uri)) > MAX_CACHED_BYTES:
             return
         if len(self._known) >= REMEMBERED:
-            self._known.clear()  # strangers can't fill the memory, and the others come again
+            self._known.clear()  # bounds memory; frequent URIs are soon added again
         route = environ.get(ROUTE, "other")
         self._known[uri] = KnownRead(read.key, route, form, encode, read.again, read.again_async)
 
@@ -77,11 +81,11 @@ class ResponseCache:
         return known is not None and known.again_async is not None
 
     def __call__(self, environ: WSGIEnvironment) -> ReadyAnswer | None:
-        """`respond` for threads."""
+        """The blocking version of `respond`."""
         return run_blocking(self.respond(environ))
 
     async def respond(self, environ: WSGIEnvironment) -> ReadyAnswer | None:
-        """Return the answer to a remembered request; None without one."""
+        """Return the response to a remembered request, or None if the route must handle it."""
         uri = _sent(environ)
         known = self._known.get(uri)
         if known is None or environ["REQUEST_METHOD"] != "GET":
@@ -93,8 +97,8 @@ class ResponseCache:
         else:
             read = await known.again_async() if known.again_async else known.again()
         if read.answer is None or read.answer.next:
-            # There is no such item any more, or the list has grown. The route reads it once more;
-            # from the next request on it reads alone.
+            # The item no longer exists, or the list now has several pages. The route repeats the
+            # read. Forget the URI, so that later requests do not read twice.
             self._known.pop(uri, None)
             return None
         self._on_read()

@@ -1,6 +1,6 @@
-"""`/v1/cluster/resume-sales`: sell without the orders that are missing, or preview that.
+"""`/v1/cluster/resume-sales`: resumes sales that stopped because committed orders are missing.
 
-Class names and docstrings are published in the OpenAPI document.
+GET is a dry run. Class names and docstrings are published in the OpenAPI document.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ class MissingOrders(Struct):
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
-    """The routes."""
+    """Build the routes, which require the operator token."""
     routes = Blueprint("missing_orders", __name__)
 
     @routes.before_request

@@ -1,4 +1,4 @@
-"""`/v1/sales`: revenue, sales over time, and each item's sales beside its stock.
+"""`/v1/sales`: revenue, sales over time, and each item's sales and stock.
 
 Class names and docstrings are published in the OpenAPI document.
 """
@@ -40,7 +40,7 @@ from emporium.http._web.validation import Parameter, string
 from emporium.ops import errors
 
 MAX_ITEMS: Final = 25
-MIN_ITEMS: Final = 10  # of a large catalog; its first items make up for missing best sellers
+MIN_ITEMS: Final = 10  # the report of a large catalog is padded to this size with its first items
 ItemIds = Annotated[
     str,
     string(
@@ -131,7 +131,7 @@ class Sales(Struct):
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
-    """The route."""
+    """Build the sales report route."""
     routes = Blueprint("sales", __name__)
     reader = dependencies.reader
 
@@ -158,7 +158,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
             leading = current.items if current and not whole else ()
             report = None
             if not named and not whole:
-                report = await report_on([*first, *leading])  # it also sums the notable items
+                report = await report_on([*first, *leading])  # also covers `report.notable`
                 names = list(dict.fromkeys([*report.notable, *names]))
                 del names[max(MIN_ITEMS, len(report.notable)) :]
             names = [*leading, *names]
@@ -174,7 +174,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
 
 async def _first_items(reader: Reader) -> tuple[dict[str, ItemView], bool]:
-    """The start of the catalog, and whether that is all of it."""
+    """The catalog's first `MAX_ITEMS` items, and whether it has no others."""
     answer = (await reader.topic_async("", limit=MAX_ITEMS)).answer
     if answer is None or not isinstance(answer.value, ItemList):
         raise errors.NotServing("the catalog returned no result")
@@ -191,7 +191,8 @@ async def _current_sales(reader: Reader) -> CurrentSales:
 async def _figures(
     dependencies: FrontendDependencies, names: list[str], known: dict[str, ItemView]
 ) -> tuple[Mapping[str, ItemFigures | ItemView], dict[str, int]]:
-    """Like `_with_used`, but from level 6 at one instant, and from 7 with the occupied units."""
+    """Like `_with_used`, but reads all items atomically from feature level 6. Also returns the
+    occupied units by item, which are available from level 7."""
     for query in (ReadOccupancy, ReadFigures):
         if feature_level.known_enabled(dependencies.cluster, query.min_level):
             break
@@ -209,7 +210,7 @@ async def _figures(
 async def _with_used(
     reader: Reader, names: list[str], known: dict[str, ItemView]
 ) -> dict[str, ItemView]:
-    """The items, and then those that they use. Raises NotFound."""
+    """The named items, followed by the items that they use. Raises NotFound."""
     views: dict[str, ItemView] = {}
     pending = names[::-1]
     while pending:

@@ -16,7 +16,7 @@ from emporium.replication import levels
 
 
 def blueprint(dependencies: FrontendDependencies) -> Blueprint:
-    """The routes."""
+    """Build the upgrade routes, which require the operator token."""
     routes = Blueprint("upgrade", __name__)
     upgrade = dependencies.upgrade
 
