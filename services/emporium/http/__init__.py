@@ -1,1 +1,1 @@
-"""The public and the health port: the worker, requests from bytes to routes, problem documents."""
+"""The HTTP layer of all roles: the server, overload protection, route helpers and health port."""

@@ -1,10 +1,10 @@
-"""`python -m emporium.http.serve ROLE`: one role as a gunicorn process of its own.
+"""`python -m emporium.http.serve ROLE`: runs one role under gunicorn.
 
-Settings come from the environment and are checked before anything starts. There is exactly one
-worker, whatever happens: two would be two replicas, or two caches, behind one port (PROTOCOL 5.2).
-It is never restarted: when it ends, the master ends too, and whoever started the master sees it
-(PROTOCOL 5.3). The application is built after the fork, because threads and sockets don't survive
-one.
+Settings come from the environment and are validated before anything starts. There is always exactly
+one worker, because two workers would be two replicas, or two caches, behind one port (PROTOCOL
+5.2). The worker is never restarted: when it exits, the master exits too, so that its supervisor
+notices (PROTOCOL 5.3). The application is built after the fork, because its threads and sockets
+must belong to the worker.
 """
 
 from __future__ import annotations
@@ -37,19 +37,20 @@ from emporium.replication import unsupported
 from emporium.replication.wire import Unsupported
 
 STARTER: Final = "emporium.editions.start"
-"""Builds the application. It is above the roles, and they are above this module."""
+"""The module that builds the application. It is imported by name, because it depends on the roles,
+which depend on this package."""
 SERVED: Final = ("frontend", "cache", "catalog", "order")
 KEEP_ALIVE_S: Final = 75
 GRACE_S: Final = 8
-"""From SIGTERM to the end: leadership transfer or drain period, answers in progress, kept
-connections."""
+"""The time allowed from SIGTERM to exit. It covers the leadership transfer or drain period, the
+responses in progress, and closing keep-alive connections."""
 BACKLOG: Final = 4_096
 SWITCH_INTERVAL_S: Final = 0.001
-"""How long a thread may compute before another that waits gets its turn: a fifth of Python's own,
-so that the driver isn't kept from its heartbeats by busy request threads."""
+"""The GIL switch interval. It is a fifth of Python's default, so that busy request threads do not
+delay the heartbeats of a replica's driver."""
 GC_ALLOCATIONS: Final = 20_000
-"""Between two young collections. At Python's default, the objects of a batch in flight would be
-scanned repeatedly, although reference counting frees them all."""
+"""The allocations between two young-generation collections. At Python's default, the objects of a
+batch in flight would be scanned repeatedly, although reference counting frees them all."""
 
 
 class OneWorkerArbiter(Arbiter):  # type: ignore[misc]
@@ -58,7 +59,7 @@ class OneWorkerArbiter(Arbiter):  # type: ignore[misc]
     _spawned = False
 
     def manage_workers(self) -> None:
-        """Start the worker once; end with it."""
+        """Start the worker once, and halt when it exits."""
         if self._spawned and not self.WORKERS:
             raise HaltServer("the worker exited", FatalError.exit_code)
         super().manage_workers()
@@ -82,7 +83,7 @@ class OneWorkerArbiter(Arbiter):  # type: ignore[misc]
 
 
 class LineLogger(Logger):  # type: ignore[misc]
-    """gunicorn's own messages, in the form of all others."""
+    """Writes gunicorn's messages in the store's log format."""
 
     def setup(self, cfg: Any) -> None:
         """Replace gunicorn's handlers."""
@@ -111,7 +112,7 @@ class RoleServer(BaseApplication):  # type: ignore[misc]
         check(self.cfg)
 
     def load(self) -> Any:
-        """Build the application, in the worker. An error ends the process with one line."""
+        """Build the application, in the worker. A store error exits with a one-line message."""
         found = self.found
         logs.configure(found.role, found.replica, found.log_level)
         sys.setswitchinterval(SWITCH_INTERVAL_S)
@@ -119,8 +120,8 @@ class RoleServer(BaseApplication):  # type: ignore[misc]
         try:
             tracing.configure(found.role, found.replica, os.environ)
             application = importlib.import_module(STARTER).build(found)
-            # What is here lives as long as the process. To look for garbage in it would stop all
-            # threads for 40 ms, now and then.
+            # The objects created so far live as long as the process. Scanning them for garbage
+            # would periodically pause all threads for 40 ms.
             gc.freeze()
             return application
         except Unsupported as error:
@@ -150,19 +151,19 @@ def options(found: settings.Settings) -> dict[str, Any]:
         "worker_connections": descriptors.shares().public,
         "backlog": BACKLOG,
         "keepalive": KEEP_ALIVE_S,
-        # The master's own watchdog is off: it would kill a replica that a SIGSTOP or a slow disk
-        # held up, and the health port watches the driver better than it can.
+        # Disable the master's watchdog, which would kill a replica that is stalled by SIGSTOP or a
+        # slow disk. The health port is a better check of liveness.
         "timeout": 0,
         "graceful_timeout": GRACE_S,
         # The rest of the HTTP settings are for gunicorn's own workers, as in `bench/bare_app.py`.
         "limit_request_line": request_limits.REQUEST_LINE_BYTES,
         "limit_request_fields": request_limits.HEADER_FIELDS,
         "limit_request_field_size": request_limits.HEADER_BYTES,
-        # No header changes a request's address or path, not even one that comes from loopback.
+        # No header may override the client address or the path, even in a request from loopback.
         "forwarded_allow_ips": "",
         "forwarder_headers": "",
         "secure_scheme_headers": {},
-        "http_parser": "python",  # not one that happens to be installed
+        "http_parser": "python",  # ignore any optional parser that happens to be installed
         "max_requests": 0,
         "reload": False,
         "preload_app": False,
@@ -181,7 +182,7 @@ def check(cfg: Any) -> None:
 
 
 def check_files(threads: int) -> None:
-    """Raise the limit of open files; refuse one that is too low. Raises SettingsError."""
+    """Raise the open file limit. Raises SettingsError if it is still too low."""
     files = descriptors.raise_limit()
     if files < descriptors.LEAST:
         least = descriptors.LEAST
@@ -197,7 +198,7 @@ def check_files(threads: int) -> None:
 
 
 def main(arguments: list[str], environ: Mapping[str, str]) -> int:
-    """Serve the role of the one argument, or of EMPORIUM_ROLE."""
+    """Serve the role named by the only argument, or else by EMPORIUM_ROLE."""
     role = arguments[0] if arguments else environ.get("EMPORIUM_ROLE", "")
     if len(arguments) > 1 or role not in SERVED:
         sys.stderr.write(f"usage: python -m emporium.http.serve {'|'.join(SERVED)}\n")

@@ -1,7 +1,7 @@
-"""Queues a request for its permit before its handler runs.
+"""Admission control: queues a request for a permit (`request_queue.py`) before its handler runs.
 
-Under overload, most waiting requests time out. Here such a request has cost only its headers: it
-has no task, no timer and no parsed body.
+Under overload, most waiting requests time out. Such a request is cheap here, because only its
+headers have been parsed, and it has neither a task nor a timer.
 """
 
 from __future__ import annotations
@@ -21,7 +21,8 @@ SWEEP_MS: Final = 20.0
 
 
 class Admission(Generic[T]):
-    """The waiting requests in one line, whose permits are all released on the event loop."""
+    """Admits requests through one queue (`line`), whose permits are all released on the event
+    loop."""
 
     def __init__(
         self,
@@ -30,7 +31,7 @@ class Admission(Generic[T]):
         start: Callable[[T, QueuedRequest], object],
         reject: Callable[[list[T], Overloaded], object],
     ) -> None:
-        """`start` gets a request with its permit, and must `end` that."""
+        """`start` is called with a request and its permit, and must call the permit's `end`."""
         self._loop, self._line, self._start, self._reject = loop, line, start, reject
         self._waiting: deque[tuple[T, QueuedRequest]] = deque()
         self._starting = self._sweeping = False
@@ -53,7 +54,8 @@ class Admission(Generic[T]):
             self._loop.call_soon(self._start_granted)
 
     def _start_granted(self) -> None:
-        """A permit that is released meanwhile is used in the next iteration of the loop."""
+        """Start the requests that have a permit. A permit that is released during this call is used
+        in the next iteration of the loop."""
         self._starting, waiting, granted = False, self._waiting, []
         while waiting and waiting[0][1].granted:
             granted.append(waiting.popleft())

@@ -13,13 +13,13 @@ from typing import Final, Generic, TypeVar
 T = TypeVar("T")
 
 ROOM: Final = 64
-"""What a lane starts before the loop turns to others. A small request costs 1."""
+"""The total cost that a lane may start before it yields to the loop. A small request costs 1."""
 REST_MS: Final = 0.1
-"""For each unit by which a large request has exceeded the room."""
+"""How long a lane pauses for each unit of cost by which it has exceeded `ROOM`."""
 
 
 class Lane(Generic[T]):
-    """Starts requests in the order of their arrival."""
+    """Starts the requests of one kind in arrival order, and yields after a total cost of `ROOM`."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, start: Callable[[T, int], int]) -> None:
         """`start` gets a request and its expected cost, and returns the actual cost."""

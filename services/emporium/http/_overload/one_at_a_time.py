@@ -1,6 +1,6 @@
-"""Bounds the share of a route that computes for long in a request thread.
+"""Runs the requests of a CPU-heavy route one at a time.
 
-Threads share the interpreter with the event loop, so a dozen of them would leave it almost no time.
+Request threads share the GIL with the event loop, so a dozen busy threads would starve the loop.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ MAX_REST_MS: Final = 1_000.0
 
 
 class OneAtATime:
-    """The turns of one route."""
+    """Serializes and throttles the requests of one route."""
 
     def __init__(self, queue_timeout_ms: float) -> None:
         self._line = RequestPermits(1, queue_timeout_ms, MAX_WAITING).line()
@@ -26,8 +26,11 @@ class OneAtATime:
 
     @contextmanager
     def turn(self, *, selling: int) -> Iterator[None]:
-        """Raises Overloaded. While orders are decided, the newest at the wall clock time `selling`,
-        a turn begins with a rest as long as the CPU time of the previous turn."""
+        """Run the block exclusively. Raises Overloaded.
+
+        `selling` is the Unix time in ms at which an order was last decided. If that is recent, the
+        block starts only after a pause as long as the CPU time of the previous block.
+        """
         with self._line:
             if SYSTEM.stamp_ms() - selling < SELLING_MS:
                 SYSTEM.sleep_ms(self._rest_until - SYSTEM.now_ms())

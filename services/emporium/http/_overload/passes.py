@@ -1,4 +1,4 @@
-"""Lets many concurrent orders go through each stage of the frontend together.
+"""Moves concurrent orders through each stage of the frontend in batches.
 
 They are read, parsed, validated, sent and answered in separate iterations of the event loop. A
 short stage that repeats without system calls stays in the CPU's caches, and runs much faster.
@@ -12,12 +12,12 @@ from contextvars import ContextVar
 from typing import Final
 
 MIN_ORDERS: Final = 8
-"""Fewer concurrent orders would only wait for the additional iterations."""
+"""With fewer concurrent orders, the additional loop iterations would only add latency."""
 IN_PASSES: Final = ContextVar("in passes", default=False)
 
 
 @types.coroutine
 def next_pass() -> Generator[None, None, None]:
-    """End a stage of the current request."""
+    """End a stage of the current request, by yielding to the loop if `IN_PASSES` is set."""
     if IN_PASSES.get():
         yield

@@ -1,9 +1,9 @@
-"""A bound on the purchases of one client per minute: a token bucket for each (off by default).
+"""Limits each client's purchases per minute with a token bucket. The limit is off by default.
 
-A client is an address, or the part of its request ids before the colon. The address is that of the
-connection: behind a proxy it is the proxy's, and all its clients share one bucket, because anybody
-can send a header with another address. There, clients are told apart by their request ids, which
-stops a program with a fault, not an attacker.
+A client is identified by its address, or by the part of its idempotency keys before the colon. The
+address comes from the connection, because forwarding headers can be forged, so all clients behind a
+proxy share one bucket. Key prefixes can tell such clients apart, which stops a buggy program but
+not an attacker.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from emporium.ops.clock import SYSTEM, Clock
 
 MINUTE_MS: Final = 60_000.0
 MOST_CLIENTS: Final = 10_000
-"""The number of buckets that are kept; beyond it the one that was used longest ago is dropped."""
+"""The maximum number of buckets. Beyond it, the least recently used bucket is dropped."""
 MAX_KEYS: Final = 50_000
 """The number of idempotency keys whose retries are recognized."""
 ADDRESS, KEY = "address", "key"
@@ -25,10 +25,10 @@ ADDRESS, KEY = "address", "key"
 
 @dataclass(slots=True)
 class PurchaseRate:
-    """Buckets by client. A bucket holds `per_minute` tokens and fills in a minute. Safe for several
-    threads."""
+    """A token bucket per client, which holds `per_minute` tokens and refills in a minute.
+    Thread-safe."""
 
-    per_minute: int  # 0: no bound
+    per_minute: int  # 0 means unlimited
     by: str = ADDRESS
     clock: Clock = SYSTEM
     most_clients: int = MOST_CLIENTS
@@ -49,7 +49,8 @@ class PurchaseRate:
         return 0.0
 
     def take(self, address: str, request_id: str) -> float:
-        """Take a token of this client: 0, or the ms until there is one."""
+        """Consume one of the client's tokens and return 0, or return the ms until one is
+        available."""
         if not self.per_minute:
             return 0.0
         client = address if self.by == ADDRESS else request_id.partition(":")[0]

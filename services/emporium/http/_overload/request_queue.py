@@ -1,16 +1,17 @@
-"""Bounds how many requests wait for other processes at the same time, first come, first served.
+"""Limits how many requests wait for other processes concurrently, and queues the excess.
 
-Some request threads must stay free to answer what needs no other process (PROTOCOL 5.1). So a
-request takes a permit before it calls another process. When all permits are taken, it is queued. It
-holds no thread meanwhile: it has done nothing yet, so its work is broken off (`Queued`), and the
-worker restarts it when it has a permit. A request that can't be restarted (in tests, under other
-servers) is refused. On the event loop, a request simply awaits its permit, and an order does so
-before its handler runs (`admission.py`).
+Some request threads must stay free for requests that need no other process (PROTOCOL 5.1). A
+request therefore acquires a *permit* before it calls another process, and is queued if none is
+free. A queued request holds no thread: it has had no effect yet, so its handler is aborted with
+`Queued`, and the worker restarts it once it has a permit. A request that cannot be restarted (in
+tests, or under another server) is rejected. On the event loop, a request simply awaits its permit,
+and an order does so before its handler runs (`admission.py`).
 
-There are lines for different kinds of requests, and they take turns: a read doesn't wait for all
-the purchases that came before it. A line is bounded in number and in time. A request for a
-thread that would wait for too long, as the line has moved lately, is refused at once. On the event
-loop it waits all the same, which costs almost nothing and keeps the order of arrival.
+Each kind of request has its own FIFO queue (`Line`). Queues that share permits are served
+round-robin, so a read does not wait for all earlier purchases. A queue has a maximum length and a
+timeout. A request that needs a thread is rejected immediately if the queue's recent throughput
+predicts a timeout. On the event loop it waits anyway, which costs almost nothing and preserves the
+arrival order.
 """
 
 from __future__ import annotations
@@ -31,13 +32,14 @@ from emporium.ops.errors import Overloaded
 from emporium.ops.telemetry.request_load import REQUEST_LOAD
 
 PACE_MS: Final = 700.0
-"""A line's pace is that of about the last 700 ms. By a few turns alone, one slow sync would look
-like a long wait for the hundreds behind it."""
+"""The time constant of a queue's moving average of throughput. With only a few samples, one slow
+disk sync would predict a long wait for the hundreds of requests behind it."""
 _thread = threading.local()
 
 
 class Queued(BaseException):
-    """The request has to wait for a permit. Not an Exception: no handler may answer it."""
+    """Aborts a request that must wait for a permit. It is a BaseException, so that error handlers
+    do not turn it into a response."""
 
 
 class HeldPermit:
@@ -50,31 +52,33 @@ class HeldPermit:
 
 
 class QueuedRequest(HeldPermit):
-    """A request that can be restarted. Its fields are guarded by the lock of the permits."""
+    """A request that can wait in a queue. `RequestPermits.lock` guards its fields."""
 
     __slots__ = ("_wake", "begun", "granted", "line", "spent", "until")
     since: float
 
     def __init__(self, wake: Callable[[QueuedRequest], object]) -> None:
-        """`wake` is called once, when there is a permit, by the thread that gave it back."""
-        self.line: Line | None = None  # where it is queued, or has a permit to use
-        self.begun = False  # a thread has worked for it before it was queued
+        """`wake` is called once the request gets a permit, by the thread that released the
+        permit."""
+        self.line: Line | None = None  # set while it is queued or has an unused permit
+        self.begun = False  # its handler had started before it was queued
         self.granted = False  # it has a permit that it hasn't used yet
         self.spent = False  # it can't be queued any more
-        self.since = self.until = 0.0  # ms
+        self.since = self.until = 0.0  # the start and the deadline of its wait, in ms
         self._wake = wake
 
     @property
     def queued(self) -> bool:
-        """Whether it is still to be woken."""
+        """Whether the request is still waiting for a permit."""
         return self.line is not None and not self.granted
 
     def wake(self) -> None:
-        """Its permit is there."""
+        """Signal that the request has been granted a permit."""
         self._wake(self)
 
     def expire(self, now: float) -> bool:
-        """Whether it has waited too long. It has then left the queue, and will be refused."""
+        """Dequeue the request if it has timed out. If this returns True, the caller must reject
+        it."""
         return self.line is not None and now > self.until and self.line.withdraw(self)
 
     async def await_permit(self, granted: Wakeup) -> bool:
@@ -85,7 +89,7 @@ class QueuedRequest(HeldPermit):
         return await granted.wait(self.until - line.now_ms()) or not line.withdraw(self)
 
     def end(self) -> None:
-        """The request is over: a permit that it didn't use is given back."""
+        """Finish the request: leave the queue, or release a permit that is still granted."""
         if self.line is not None:
             self.line.give_up(self)
 
@@ -95,14 +99,15 @@ HELD_PERMIT: Final[ContextVar[HeldPermit | None]] = ContextVar("permit", default
 
 
 def arrival_ms(clock: Clock) -> float:
-    """When the current request arrived if it has been admitted, and otherwise the time."""
+    """When the current request began to wait for its `HELD_PERMIT`, or without one, the time
+    now."""
     permit = HELD_PERMIT.get()
     return clock.now_ms() if permit is None or permit.since is None else permit.since
 
 
 @contextmanager
 def serving(request: QueuedRequest) -> Iterator[None]:
-    """Within the block this thread works for that request."""
+    """Make `request` this thread's current request within the block."""
     _thread.request = request
     try:
         yield
@@ -115,13 +120,14 @@ def _own_request() -> QueuedRequest | None:
 
 
 def restarted() -> bool:
-    """Whether this thread's request was broken off before, and is counted already."""
+    """Whether this thread's request was restarted after `Queued`, and so has already been
+    counted."""
     request = _own_request()
     return request is not None and request.begun
 
 
 class RequestPermits:
-    """The permits of one process."""
+    """A pool of permits, and the queues that share it."""
 
     def __init__(
         self,
@@ -130,23 +136,23 @@ class RequestPermits:
         most_waiting: int = 0,
         clock: Clock = SYSTEM,
     ) -> None:
-        """All are free. In each line at most `most_waiting` requests wait, for at most
-        `patience_ms` each; 0: none."""
+        """Each queue holds up to `most_waiting` requests, so 0 disables queueing. `patience_ms` is
+        the queue timeout."""
         self.free = permits
         self.patience_ms = patience_ms
         self.most_waiting = most_waiting
         self.clock = clock
-        self.lock = threading.Lock()  # guards the permits and all lines
-        self.lines: deque[Line] = deque()  # the next one first
+        self.lock = threading.Lock()  # guards the permits and all queues
+        self.lines: deque[Line] = deque()  # in round-robin order, the next queue first
 
     def line(self) -> Line:
-        """A new line."""
+        """Create a queue that shares these permits."""
         made = Line(self)
         self.lines.append(made)
         return made
 
     def release(self) -> None:
-        """Give a permit back: the next line's first request gets it."""
+        """Release a permit. It goes to the first request of the next nonempty queue, if any."""
         with self.lock:
             line = None if self.free else next((each for each in self.lines if each.busy), None)
             if line is None:
@@ -159,24 +165,26 @@ class RequestPermits:
 
 
 class Line:
-    """One line of requests. As a context it is a permit: entering gives the ms that the request has
-    waited for it, and raises Overloaded, Queued."""
+    """A FIFO queue of requests that wait for a permit.
+
+    As a context manager, it holds a permit. Entering returns the ms that the request has waited, or
+    raises Overloaded or Queued.
+    """
 
     def __init__(self, permits: RequestPermits) -> None:
-        """Nobody waits."""
         self._permits = permits
         self._waiting: deque[QueuedRequest] = deque()
-        self._pace = 1.0  # turns in a ms while requests wait
-        self._moved = 0.0  # when the last turn was, or the first request came (ms)
+        self._pace = 1.0  # permits granted per ms while requests wait
+        self._moved = 0.0  # the time of the last grant, or when the queue became nonempty (ms)
 
     @property
     def busy(self) -> bool:
-        """Whether requests wait."""
+        """Whether any request is waiting."""
         return bool(self._waiting)
 
     @property
     def wait_ms(self) -> float:
-        """How long one more request would wait, as the line has moved lately."""
+        """The estimated wait of a new request, based on the queue's recent throughput."""
         return len(self._waiting) / self._pace
 
     def __enter__(self) -> float:
@@ -186,10 +194,10 @@ class Line:
             if request is not None and request.granted and request.line in permits.lines:
                 request.granted, request.spent, request.line = False, True, None
                 return permits.clock.now_ms() - request.since
-            if permits.free > 0:  # so nobody waits
+            if permits.free > 0:  # implies that all queues are empty
                 permits.free -= 1
                 if request is not None:
-                    request.spent = True  # what it does from now on can't be restarted
+                    request.spent = True  # it may have effects now, so it cannot be restarted
                 return 0.0
             if request is None or request.spent:
                 reason = "no-permit"
@@ -206,7 +214,7 @@ class Line:
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        """Give the permit back."""
+        """Release the permit."""
         self._permits.release()
 
     async def __aenter__(self) -> float:
@@ -227,11 +235,12 @@ class Line:
         raise self.rejection("long-wait")
 
     async def __aexit__(self, *_: object) -> None:
-        """Give the permit back."""
+        """Release the permit."""
         self._permits.release()
 
     def request(self, request: QueuedRequest) -> bool:
-        """Grant a free permit without a wake-up, or queue the request. False: the line is full."""
+        """Grant a free permit without a wake-up, or queue the request. False if the queue is
+        full."""
         permits = self._permits
         with permits.lock:
             if permits.free > 0:
@@ -251,8 +260,8 @@ class Line:
         return self._permits.clock.now_ms()
 
     def join(self, request: QueuedRequest) -> str | None:
-        """Queue a request that no thread has begun, if others wait. Returns why it is refused,
-        empty when it is queued, and None when a thread can begin it."""
+        """Queue a request before its handler starts, if other requests are waiting. Returns "" if
+        it was queued, the reason if it is rejected, and None if a thread can start it now."""
         with self._permits.lock:
             if not self._waiting:
                 return None
@@ -262,7 +271,7 @@ class Line:
             return reason
 
     def _refusal(self) -> str:
-        """Why one more request can't wait; empty when it can."""
+        """The reason to reject a new request, or "" if it can be queued."""
         permits = self._permits
         if len(self._waiting) >= permits.most_waiting:
             return "queue-full"
@@ -278,7 +287,7 @@ class Line:
         REQUEST_LOAD.waiting(1)
 
     def take_first(self) -> QueuedRequest:
-        """The request whose turn it is: it has a permit. The caller holds the lock."""
+        """Dequeue the first request and grant it a permit. The caller holds the lock."""
         now = self._permits.clock.now_ms()
         self._pace = self._pace * math.exp((self._moved - now) / PACE_MS) + 1 / PACE_MS
         self._moved = now
@@ -288,7 +297,7 @@ class Line:
         return request
 
     def withdraw(self, request: QueuedRequest) -> bool:
-        """Take a request out of the line; False when it has its permit, or wasn't queued."""
+        """Remove a request from the queue. Returns False if it has a permit or was not queued."""
         with self._permits.lock:
             if request.granted or request not in self._waiting:
                 return False
@@ -298,7 +307,7 @@ class Line:
             return True
 
     def give_up(self, request: QueuedRequest) -> None:
-        """The request is over, wherever it was."""
+        """Remove a finished request from the queue, or release the permit that it was granted."""
         if not request.granted and self.withdraw(request):
             return
         with self._permits.lock:

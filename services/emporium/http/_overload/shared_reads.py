@@ -16,7 +16,8 @@ from emporium.ops.coroutines import Wakeup
 T = TypeVar("T")
 
 MAX_WAIT_MS: Final = 20.0
-"""For the previous request, so that a stalled replica does not delay readers twice."""
+"""The longest wait for the previous request, so that a stalled replica does not delay readers
+twice."""
 
 
 class _Request(Generic[T]):
@@ -24,8 +25,8 @@ class _Request(Generic[T]):
 
     def __init__(self) -> None:
         self.sent = False
-        self.due: Wakeup | None = None  # wakes the next request
-        self.readers: list[asyncio.Future[T]] = []  # apart from the first, which sends it
+        self.due: Wakeup | None = None  # wakes the next request when this request ends
+        self.readers: list[asyncio.Future[T]] = []  # all readers except the one that sends it
 
 
 class SharedReads(Generic[T]):

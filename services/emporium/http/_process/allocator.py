@@ -12,14 +12,15 @@ _OPTIONS = {
     _M_ARENA_MAX: 1,
     # A large dict whose keys change is rebuilt regularly. In the heap, each copy leaves a hole.
     _M_MMAP_THRESHOLD: 512 * 1024,
-    # That setting would leave this one at 128 KiB, and every batch would shrink the heap.
+    # Setting the mmap threshold fixes the trim threshold at 128 KiB. Raise it, or every batch would
+    # shrink the heap.
     _M_TRIM_THRESHOLD: 4 * 1024 * 1024,
 }
 
 
 def limit_fragmentation() -> None:
-    """Call it before threads start."""
+    """Configure glibc's allocator. Call this before any thread starts."""
     if sys.platform == "linux":
-        with contextlib.suppress(OSError, AttributeError):  # another C library
+        with contextlib.suppress(OSError, AttributeError):  # the C library is not glibc
             for option, value in _OPTIONS.items():
                 ctypes.CDLL(None).mallopt(option, value)

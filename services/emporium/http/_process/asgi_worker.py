@@ -53,8 +53,8 @@ def _listen(sock: socket.socket, worker: AsgiWorker, dispatcher: Dispatcher) -> 
 
 
 async def _serve(worker: AsgiWorker, responder: Responder) -> None:
-    """Serve until the worker stops, then finish the open requests. The master ends that after
-    `graceful_timeout`."""
+    """Serve until the worker stops, then finish the open requests. gunicorn's master kills the
+    worker after `graceful_timeout`."""
     loop, table = asyncio.get_running_loop(), ConnectionTable(worker.timeouts)
     coroutines.use_loop(loop)
     if started := getattr(worker.wsgi, "extensions", {}).get(ON_LOOP_START):
@@ -117,7 +117,8 @@ class AsgiWorker(Worker):  # type: ignore[misc]
         return Config(**settings)
 
     async def callback_notify(self) -> None:
-        """For such subclasses: tell the master that this worker is alive."""
+        """Tell the master that this worker is alive. For subclasses that expect uvicorn's
+        worker."""
         self.notify()
 
     def init_process(self) -> None:
@@ -176,6 +177,6 @@ class AsgiWorker(Worker):  # type: ignore[misc]
 
 
 class FrontendAsgiWorker(AsgiWorker):
-    """A frontend stays open for a while after SIGTERM."""
+    """A frontend's worker, which keeps serving for `DRAIN_MS` after SIGTERM."""
 
     drain_ms = DRAIN_MS

@@ -30,13 +30,14 @@ MAX_REQUEST_BYTES: Final = 1 << 20
 
 
 def fork_on_request(requests: socket.socket) -> str:
-    """Returns the role in each fork, and an empty string here once the launcher has gone."""
+    """Fork a child for each request. Returns the role in a child, and an empty string in the server
+    once the launcher has gone."""
     channels: dict[int, socket.socket] = {}
     exits, wakeup = socket.socketpair()
     wakeup.setblocking(False)  # noqa: FBT003
     signal.signal(signal.SIGCHLD, lambda _number, _frame: None)
     signal.set_wakeup_fd(wakeup.fileno())
-    with contextlib.ExitStack() as own:  # a fork keeps nothing of this
+    with contextlib.ExitStack() as own:  # a child releases all these resources too
         for each in (requests, exits, wakeup):
             own.enter_context(each)
         own.callback(signal.set_wakeup_fd, -1)
@@ -73,7 +74,7 @@ def _report_exits(channels: dict[int, socket.socket]) -> None:
 
 
 def _become(role: str, directory: str, settings: dict[str, str], log: int) -> None:
-    """Give this fork what the launcher gives a program that it executes."""
+    """Set up the child's session, output, directory and environment as the launcher would."""
     os.setsid()
     for stream in (sys.stdout, sys.stderr):
         os.dup2(log, stream.fileno())

@@ -1,15 +1,15 @@
-"""The health port: a small server of its own in each process.
+"""The health port: a small separate HTTP server in each process, for probes and metrics.
 
-| path | answer |
+| path | response |
 |---|---|
 | `/healthz` | 200 while the driver's last step is younger than `alive_within_ms`, else 503 |
 | `/readyz` | 200 when the process may be given requests, else 503 with the reason |
 | `/metrics` | all metrics in Prometheus's text format |
-| `/status` | the status as JSON: what `emporium status` prints |
+| `/status` | the status as JSON, which `emporium status` prints |
 
-Liveness is about the driver alone: a replica that lost its group is alive, and restarting it would
-not help. The server has threads of its own, few and with a time limit, so that a full pool of
-request threads never looks like a dead process.
+Liveness depends only on the driver, the loop that runs a replica. A replica that has lost contact
+with its group is alive, and restarting it would not help. The server has a few threads of its own,
+with a timeout, so that an exhausted pool of request threads never looks like a dead process.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ from emporium.ops.telemetry import logs
 from emporium.ops.telemetry.metrics import Metrics, Status
 from emporium.ops.telemetry.request_load import REQUEST_LOAD
 
-REQUEST_TIMEOUT_S: Final = 5.0  # for a whole request and its answer
+REQUEST_TIMEOUT_S: Final = 5.0  # for a whole request and its response
 LONGEST_DETAIL: Final = 200
 _log = logs.logger("health")
 
@@ -55,7 +55,7 @@ class Health:
 
 @dataclass(frozen=True, slots=True)
 class Page:
-    """One answer of the health port."""
+    """A response of the health port."""
 
     status: HTTPStatus
     content_type: str
@@ -68,7 +68,7 @@ def _text(status: HTTPStatus, text: str) -> Page:
 
 
 def page(path: str, health: Health, metrics: Metrics) -> Page:
-    """The answer for a path."""
+    """The response for a path."""
     match path.partition("?")[0]:
         case "/healthz":
             age = health.step_age_ms()
@@ -110,7 +110,7 @@ class _Handler(BaseHTTPRequestHandler):
     sys_version = ""
 
     def do_GET(self) -> None:
-        """Answer; an error inside is answered 500 and logged."""
+        """Handle a request. An internal error is logged and returns 500."""
         host = {"HTTP_HOST": self.headers["Host"]} if "Host" in self.headers else {}
         try:
             if cross_site.foreign_host(host, self.server.hosts):
@@ -124,15 +124,15 @@ class _Handler(BaseHTTPRequestHandler):
             )
         self._write(answer)
 
-    do_HEAD = do_GET  # noqa: N815 (the base's form)
+    do_HEAD = do_GET  # noqa: N815 (the base class requires this name)
 
     def send_error(self, code: int, message: str | None = None, explain: str | None = None) -> None:
-        """The problem document of a request that the base refuses."""
+        """Send a problem document for a request that the base class rejects."""
         status = HTTPStatus(code)
         self.close_connection = True
         self.request_version = (
             self.protocol_version
-        )  # else a request without a version gets no head
+        )  # otherwise the response to a request without a version has no headers
         if status is HTTPStatus.NOT_IMPLEMENTED:
             methods = "GET, HEAD"
             refusal = _refusal(HTTPStatus.METHOD_NOT_ALLOWED, f"allowed methods: {methods}")
@@ -170,8 +170,8 @@ class HealthServer(socketserver.ThreadingMixIn, HTTPServer):
         metrics: Metrics,
         hosts: frozenset[str] | None = None,
     ) -> None:
-        """Listen. Port 0 takes a free one. `hosts` are the names that it answers to, besides this
-        machine's own; None: any. Raises FatalError when the port is taken."""
+        """Listen on `port`, or on a free port if it is 0. `hosts` are the allowed `Host` names
+        besides loopback, and None allows any. Raises FatalError if the port is in use."""
         self.hosts = hosts
         self.health = health
         self.metrics = metrics
@@ -193,11 +193,11 @@ class HealthServer(socketserver.ThreadingMixIn, HTTPServer):
         return int(self.server_address[1])
 
     def start(self) -> None:
-        """Begin to answer."""
+        """Start serving in a background thread."""
         self._thread.start()
 
     def stop(self) -> None:
-        """Close the port; answers in progress may still go out."""
+        """Close the port. Responses in progress may still be sent."""
         if self._thread.is_alive():
             with contextlib.suppress(OSError):
                 self.socket.shutdown(socket.SHUT_RDWR)  # ends the thread's poll
@@ -211,8 +211,8 @@ class HealthServer(socketserver.ThreadingMixIn, HTTPServer):
         self.server_name, self.server_port = "emporium", self.port
 
     def get_request(self) -> tuple[Any, Any]:
-        """The next connection. Raises OSError. When the system has no room for a connection,
-        another one is ended, or the loop waits for a moment before it tries again."""
+        """Accept the next connection. Raises OSError. If the system is out of resources, first
+        close another connection, or pause briefly if there is none."""
         try:
             return super().get_request()
         except OSError as error:
@@ -225,35 +225,36 @@ class HealthServer(socketserver.ThreadingMixIn, HTTPServer):
             raise
 
     def process_request(self, request: Any, client_address: Any) -> None:
-        """Start a thread for each connection. When there are too many, the oldest of the address
-        that has the most is ended: probes are complete and answered within milliseconds."""
+        """Start a thread for the connection. At the limit, close the oldest connection of the
+        address that has the most. Probes are unlikely to be hit, because they finish within
+        milliseconds."""
         last = self._permits.take(request, str(client_address[0]), SYSTEM.now_ms())
         if last is not None:
             _end(last)
         try:
             super().process_request(request, client_address)
-        except RuntimeError:  # the system has no thread: the next probe may succeed
+        except RuntimeError:  # no thread is available; the next probe may succeed
             self._permits.give_back(request)
             self.shutdown_request(request)
 
     def service_actions(self) -> None:
-        """End the connections that take too long; called at least once a second."""
+        """Close the connections that have timed out. Called at least once a second."""
         for late in self._permits.overdue(SYSTEM.now_ms()):
             _end(late)
 
     def process_request_thread(self, request: Any, client_address: Any) -> None:
-        """Give the permit back, also after an error."""
+        """Serve the connection and release its permit, even after an error."""
         try:
             super().process_request_thread(request, client_address)
         finally:
             self._permits.give_back(request)
 
-    def handle_error(self, request: Any, client_address: Any) -> None:  # noqa: ARG002 the base's
+    def handle_error(self, request: Any, client_address: Any) -> None:  # noqa: ARG002 (override)
         """Log errors of closed connections at level debug only."""
         _log.debug("a connection broke", exc_info=True)
 
 
 def _end(connection: socket.socket) -> None:
-    """Shut the connection down; its thread sees the end, and closes it."""
+    """Shut the connection down. Its thread then reads EOF and closes it."""
     with contextlib.suppress(OSError):  # it has just been closed
         connection.shutdown(socket.SHUT_RDWR)

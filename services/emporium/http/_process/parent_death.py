@@ -1,4 +1,4 @@
-"""Ties a worker's life to its master's."""
+"""Makes a gunicorn worker exit when its master dies."""
 
 from __future__ import annotations
 
@@ -11,8 +11,9 @@ _PR_SET_PDEATHSIG = 1  # prctl(2)
 
 
 def die_with_parent() -> None:
-    """On Linux: a kill -9 of the master takes the worker with it, so that the port is free and
-    no second life goes on. Elsewhere the worker notices within a second."""
+    """On Linux, have the kernel kill this worker when the master dies, even by `kill -9`. That
+    frees the port and leaves no orphaned worker running. Elsewhere the worker notices within a
+    second."""
     if sys.platform == "linux":
         with contextlib.suppress(OSError, AttributeError):
             ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)

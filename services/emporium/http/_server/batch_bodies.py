@@ -11,8 +11,8 @@ ROUTES: Final = frozenset({("POST", "/v1/orders"), ("POST", "/v1/items"), ("PATC
 
 
 def limit(max_body_bytes: int) -> int:
-    """The body limit of `ROUTES`. A setting below the default applies to them too. The value
-    decides, not the variable's presence, because the chart always sets it."""
+    """The body limit of `ROUTES`. A `max_body_bytes` below the default applies to them too. This
+    tests the value, and not whether it was set, because the Helm chart always sets it."""
     if max_body_bytes < DEFAULT_BODY_BYTES:
         return max_body_bytes
     return max(max_body_bytes, BATCH_BODY_BYTES)

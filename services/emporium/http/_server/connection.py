@@ -1,11 +1,11 @@
-"""A client's HTTP connection: httptools parses its requests, and `Dispatcher` answers them.
+"""A client's HTTP connection: httptools parses its requests, and `Dispatcher` serves them.
 
 A connection is in one state at a time, and serves one request at a time:
 
     IDLE ──► RECEIVING ──► SERVING ──► SENDING ──► IDLE or CLOSING
 
-The parser gets no byte of the next request until the client has taken the previous response. That
-bounds the memory of a pipelining client, and keeps a rejection behind the responses before it.
+The parser gets no byte of the next request until the previous response has left the write buffer.
+That bounds the memory of a pipelining client, and keeps a rejection behind earlier responses.
 """
 
 from __future__ import annotations
@@ -40,19 +40,23 @@ if TYPE_CHECKING:
 UNREAD_BYTES: Final = 16 * 1024
 """Reading pauses while this much input waits behind a request."""
 DISCARDED_BYTES: Final = 32 * 1024 * 1024
-"""Read from a closing connection. Many clients send a whole oversized body before they read."""
+"""How much input a closing connection reads and discards. Many clients send a whole oversized body
+before they read the response."""
 PIECES_PER_ITERATION: Final = 512
-"""Parsed before other connections run. A body of one-byte chunks has millions of pieces."""
+"""How many input fragments are parsed before yielding to other connections. A body of one-byte
+chunks has millions of fragments."""
 SEND_BUFFER_BYTES: Final = 128 * 1024
-"""In the kernel, per connection. The default grows to megabytes for a client that does not read."""
+"""The kernel's send buffer per connection. By default, it grows to megabytes for a client that does
+not read."""
 STREAM_BUFFER_BYTES: Final = 32 * 1024
-"""For an event stream, so that a slow client gets the newest state rather than buffered states."""
+"""The send buffer of an event stream. It is small, so that a slow client gets the newest state
+rather than buffered states."""
 _ORIGIN: Final = re.compile(rb"\Ahttps?://(?:[^/?#]*@)?([^/?#]*)/?", re.IGNORECASE)
-_OTHER_PROTOCOL: Final = re.compile(rb"\s*+[^ ]++ ++[^ ]++ ++(?!HTTP/)")  # httptools knows RTSP
+_OTHER_PROTOCOL: Final = re.compile(rb"\s*+[^ ]++ ++[^ ]++ ++(?!HTTP/)")  # httptools allows RTSP
 
 
 class Dispatching(Protocol):
-    """The part of `_dispatcher.Dispatcher` that a connection uses."""
+    """The part of `dispatcher.Dispatcher` that a connection uses."""
 
     loop: asyncio.AbstractEventLoop
     table: ConnectionTable
@@ -68,7 +72,7 @@ class Dispatching(Protocol):
 
 
 class ClientConnection(asyncio.Protocol):
-    """One client connection. `environ` is its request, from the end of the headers."""
+    """One client connection. `environ` is its current request, once the headers are complete."""
 
     # Python's fast attribute access covers only 30 attributes outside of slots.
     __slots__ = (
@@ -86,8 +90,8 @@ class ClientConnection(asyncio.Protocol):
         self.url = b""
         self.interrupted = False  # the client has left, or has sent another request
         self.status = 0  # of the last response
-        self.retry_at = -math.inf  # an earlier request ignores the `Retry-After` of a queue
-        self.stalls = dispatcher.stalls  # before this connection was accepted
+        self.retry_at = -math.inf  # a request before this time has ignored `Retry-After`
+        self.stalls = dispatcher.stalls  # the stall count when this connection was accepted
         self._dispatcher, self._table = dispatcher, dispatcher.table
         self._output = self._table.output
         self._limits = RequestLimits(dispatcher.max_body_bytes)
@@ -95,7 +99,7 @@ class ClientConnection(asyncio.Protocol):
         self._headers: list[tuple[bytes, bytes]] | None = []  # None: trailers are ignored
         self._receiving = True
         self._serving = False  # the dispatcher has the request
-        self._responded = False  # the response is complete, but the client has not taken it
+        self._responded = False  # the response is complete, but partly unsent
         self._yielded = False  # parsing continues in the next iteration of the loop
         self._upgrade = self._eof = self._closed = self._keep_alive = self._last = False
         self._reading_paused = self._writing_paused = False
@@ -168,7 +172,7 @@ class ClientConnection(asyncio.Protocol):
         self._set_option(socket.SO_LINGER, struct.pack("ii", 1, 0))
 
     def queued_bytes(self) -> int:
-        """The output that the client has not taken, including the kernel's part."""
+        """The bytes that the client has not received, including those in the kernel's buffer."""
         if self._transport.is_closing():
             return 0
         sock = self._transport.get_extra_info("socket")
@@ -196,7 +200,8 @@ class ClientConnection(asyncio.Protocol):
         self._body.clear()
         self._headers, self.environ = None, self.environ if self._serving else {}
         self._limits.reset()
-        self._parser = _CLOSED  # its own has any unfinished header, and refers to this connection
+        # Drop the old parser, which holds any partial header and a reference to this connection.
+        self._parser = _CLOSED
         if not self._serving:
             self._hold(0)
 
@@ -315,11 +320,11 @@ class ClientConnection(asyncio.Protocol):
         self._feed(head)
 
     def on_url(self, url: bytes) -> None:
-        """Take a part of the request target."""
+        """Append a fragment of the request target."""
         self.url += url
 
     def on_header(self, name: bytes, value: bytes) -> None:
-        """Take a header. The parser leaves trailing whitespace in its value."""
+        """Record a header. The parser leaves trailing whitespace in its value."""
         if self._headers is not None:
             self._headers.append((name.lower(), value.rstrip(b" \t")))
         elif name.lower() == b"proxy-connection":  # the parser obeys it even in a trailer
@@ -355,7 +360,7 @@ class ClientConnection(asyncio.Protocol):
         self._limits.chunk_begins()
 
     def on_body(self, body: bytes) -> None:
-        """Take a part of the body."""
+        """Append a fragment of the body."""
         self._body += body
 
     def on_message_complete(self) -> None:
@@ -396,13 +401,13 @@ class ClientConnection(asyncio.Protocol):
         self.write(b"%x\r\n%b\r\n" % (len(data), data) if chunked else data)
 
     async def drain(self) -> None:
-        """Wait until the client has taken all output, or has left."""
+        """Wait until the transport's write buffer is empty, or the client has disconnected."""
         while self._writing_paused:
             self._drained = Wakeup()
             await self._drained.wait()
 
     def on_response_complete(self) -> None:
-        """Go on with the next request, once the client has taken this response."""
+        """Continue with the next request, once this response has left the write buffer."""
         self._serving, self.environ = False, {}
         self._limits.reset()
         if self._held:
@@ -417,17 +422,17 @@ class ClientConnection(asyncio.Protocol):
         self._receiving, self.interrupted, self._on_interrupt = True, self._eof, None
         self.url, self._headers = b"", []
         self._table.move(self, State.IDLE)
-        if self._unread or self._eof:  # later, or a pipeline of quick requests would recurse
+        if self._unread or self._eof:  # deferred, or fast pipelined requests would recurse
             self._yielded = True
             self._dispatcher.loop.call_soon(self._parse)
 
     def pause_writing(self) -> None:
-        """The client is behind."""
+        """Called by the transport when output is left in its write buffer."""
         self._writing_paused = True
         self._table.behind(self, self._transport.get_write_buffer_size())
 
     def resume_writing(self) -> None:
-        """The client has taken everything."""
+        """Called by the transport when its write buffer is empty again."""
         self._writing_paused = False
         if self._drained is not None:
             self._drained.set()

@@ -1,4 +1,4 @@
-"""The public connections of a worker by state: their timeouts, and which to close when full."""
+"""Tracks a worker's client connections by state, to time them out and to evict them when full."""
 
 from __future__ import annotations
 
@@ -15,11 +15,12 @@ from emporium.ops.telemetry import logs
 from emporium.ops.telemetry.request_load import REQUEST_LOAD
 
 UNSENT_BYTES: Final = 32 * 1024 * 1024
-"""Of all connections together."""
+"""The limit on the unsent output of all connections together."""
 HTTPS_WEIGHT: Final = 8
 """An HTTPS connection can take the memory of this many plain connections."""
 HANDSHAKE_GRACE_MS: Final = 1_000.0
-"""No younger handshake is evicted. Otherwise none would finish while new clients keep coming."""
+"""A TLS handshake is not evicted before this age. Otherwise none would finish while new clients
+keep arriving."""
 MANY_HANDSHAKES: Final = 256
 """With this many in progress, new clients wait for them instead of evicting other connections."""
 _log = logs.logger("worker")
@@ -32,18 +33,18 @@ class State(IntEnum):
     IDLE = 1  # kept alive between requests
     RECEIVING = 2
     SERVING = 3
-    SENDING = 4  # the client has not taken all output
+    SENDING = 4  # output is waiting for the client to read
     CLOSING = 5
     HANDSHAKE = 6  # NEW, over HTTPS
 
 
 @dataclass(frozen=True, slots=True)
 class Timeouts:
-    """In milliseconds."""
+    """The timeouts of a connection, in milliseconds."""
 
     request_ms: float = 10_000.0  # from the connection or the first byte to the end of a request
     idle_ms: float = 75_000.0
-    response_ms: float = 15_000.0  # for a client to take any of its queued output
+    response_ms: float = 15_000.0  # for a client to read any of its queued output
     closing_ms: float = 2_000.0
     stopping_ms: float = 2_000.0  # at shutdown, for a request that may already be on its way
 
@@ -61,7 +62,7 @@ class Connection(Protocol):
 
 
 class ConnectionTable:
-    """For the event loop's thread only."""
+    """The open connections, and when each entered its state. For the event loop's thread only."""
 
     def __init__(self, timeouts: Timeouts, clock: Clock = SYSTEM) -> None:
         self._timeouts, self._clock = timeouts, clock
@@ -89,7 +90,7 @@ class ConnectionTable:
             self._secure.add(connection)
 
     def move(self, connection: Connection, state: State) -> None:
-        """Start the timeout of a state. A removed connection is ignored."""
+        """Move a connection to `state` and restart its timeout. A removed connection is ignored."""
         former = self._states.get(connection)
         if former is not None:
             del self._since[former][connection]
@@ -111,7 +112,7 @@ class ConnectionTable:
         return state is not None
 
     def behind(self, connection: Connection, unsent_bytes: int) -> None:
-        """Note output that a client has not taken. Closes the connection if memory is short."""
+        """Record a slow client's unsent output. Closes the connection if memory is short."""
         self.move(connection, State.SENDING)
         if sum(self._unsent.values()) + unsent_bytes > UNSENT_BYTES:
             self._abort(connection)
@@ -159,7 +160,8 @@ class ConnectionTable:
             self._drop_reader(each)
 
     def _close_finished(self, state: State, moment: float) -> None:
-        """A connection stays while it has queued output, or no limit would cover that output."""
+        """Close the connections that entered `state` before `moment`. A connection with queued
+        output stays open, because no limit would cover that output after the close."""
         for connection in self._older(state, moment):
             if self._stop_at < math.inf:
                 self.output.forget(connection)  # the kernel delivers it after the process exits

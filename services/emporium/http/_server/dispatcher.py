@@ -41,12 +41,14 @@ if TYPE_CHECKING:
 VIEWER_CHECK_MS: Final = 1_000.0
 LARGE_BODY_BYTES: Final = SMALL_BODY_BYTES
 BYTES_PER_COST: Final = 256
-"""Parsing this much of a body takes about as long as serving a small request."""
+"""The body size that costs 1 in a `Lane`. Parsing it takes about as long as serving a small
+request."""
 PROMPT_REJECTIONS: Final = 20
 """Responses with `Retry-After` per second that are sent at once. The others are held back, so that
 clients that ignore the header cannot spin."""
 _REJECTION_COST: Final = 4
-"""In its lane. Thousands of requests time out together, and each may be repeated at once."""
+"""The cost of a rejection in its `Lane`. Thousands of requests can time out together, and each may
+be retried immediately."""
 _INVALID: Final = range(400, 406)
 _RETRYABLE: Final = 429  # the lowest status that may have `Retry-After`
 
@@ -57,7 +59,7 @@ _Request = tuple[ClientConnection, float]  # with the time of its arrival
 
 
 class Responder:
-    """Finds the response to a request of a WSGI application."""
+    """Produces the response to a request, on the event loop or else in a request thread."""
 
     long_bodies: LongBodies | None = None  # without a dispatcher, every body is buffered
 
@@ -84,7 +86,7 @@ class Responder:
         return reply
 
     def problem(self, path: str, refused: RequestRefused) -> Reply:
-        """The response to a request that no route has answered, in the edition's form."""
+        """The error response to a request that no route has handled, in the edition's format."""
         options: dict[str, Any] = {"retry_after_ms": refused.retry_after_ms}
         if self._error_form is not None:
             options["form"] = partial(self._error_form, path)
@@ -93,8 +95,8 @@ class Responder:
 
 
 class Dispatcher:
-    """What the connections of one event loop share. `on_stall` must discard the connections that
-    wait to be accepted."""
+    """Schedules the requests of all connections on one event loop. After a stall of the process,
+    the `on_stall` callbacks must discard the connections that wait to be accepted."""
 
     def __init__(
         self,
@@ -107,9 +109,9 @@ class Dispatcher:
         self.loop, self.table, self.max_body_bytes = loop, table, max_body_bytes
         self.problem: Callable[[str, RequestRefused], Reply] = responder.problem
         self.budget = InputBudget(clock)
-        self.date = ""  # the header
+        self.date = ""  # the cached `Date` header line
         self.stalls = 0
-        self.orders = 0  # that have or await a permit of `_admissions`
+        self.orders = 0  # the requests that hold or await a permit of `_admissions`
         self.on_stall: list[Callable[[], object]] = []
         self._responder, self._clock = responder, clock
         self._writes, self._large, self._others = (Lane(loop, self._start) for _ in range(3))
@@ -121,15 +123,17 @@ class Dispatcher:
         self._viewers: dict[Viewer, Wakeup] = {}
 
     def tick(self) -> None:
-        """Call it at least once a second."""
+        """Detect stalls, refresh `date` and expire connections. Call this at least once a
+        second."""
         self._notice_stall(now := self._clock.now_ms())
         self._ticked = now
         self.date = f"Date: {formatdate(self._clock.stamp_ms() / 1000, usegmt=True)}"
         self.table.expire()
 
     def _notice_stall(self, now: float) -> None:
-        """Requests may have waited in the kernel for any time while the process was suspended, and
-        their keys may have been rejected and forgotten since (PROTOCOL 3.3)."""
+        """Detect that the process was suspended, so that requests from before then are not served.
+        They may have waited in the kernel for any length of time, and their idempotency keys may
+        since have been rejected and forgotten (PROTOCOL 3.3)."""
         if now - self._ticked > MAX_STALL_MS:
             self._ticked = now
             self.stalls += 1
@@ -215,7 +219,7 @@ class Dispatcher:
         longest_ms = min(2 * self._responder.queue_timeout_ms, timeout_ms)
         for (connection, arrived), reply in zip(requests, replies, strict=True):
             delay_ms = self._delay_ms(reply, arrived)
-            if arrived < connection.retry_at:  # its next request would come at once again
+            if arrived < connection.retry_at:  # this client ignores `Retry-After`, so slow it down
                 delay_ms = max(delay_ms, arrived + longest_ms - now)
             connection.retry_at = now + delay_ms + RETRY_AFTER_MS
             self.loop.call_later(
@@ -228,7 +232,7 @@ class Dispatcher:
         return self.problem(environ["PATH_INFO"], refused)
 
     def _delay_ms(self, reply: Reply, arrived: float) -> float:
-        """How long to hold a response back."""
+        """How long to delay a response that has `Retry-After` (see `PROMPT_REJECTIONS`)."""
         now = self._clock.now_ms()
         wait_ms = arrived + RETRY_AFTER_MS - now
         if wait_ms <= 0 or not any(name == "Retry-After" for name, _ in reply.headers):
@@ -239,8 +243,8 @@ class Dispatcher:
         return wait_ms if self._prompt > PROMPT_REJECTIONS else 0.0
 
     async def _stream(self, connection: ClientConnection, reply: Reply, viewer: Viewer) -> None:
-        """Send events until the stream is over. A slow client skips intermediate states, because
-        new events are collected only after it has taken the previous events."""
+        """Send events until the stream ends. A slow client skips intermediate states, because new
+        events are collected only after the previous events have been sent."""
         viewer.feed.on_news(self._wake_viewers)
         connection.set_send_buffer(STREAM_BUFFER_BYTES)
         connection.on_interrupt(self._wake_viewers)

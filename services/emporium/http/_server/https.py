@@ -20,9 +20,9 @@ from emporium.ops.config.settings import Settings
 from emporium.ops.telemetry import logs
 
 SLICE_BYTES: Final = 4 * 1024
-"""Passed to OpenSSL at once, because a memory BIO never shrinks."""
+"""The most data passed to OpenSSL at a time. It is small, because a memory BIO never shrinks."""
 RECORD_BYTES: Final = 16 * 1024
-"""The largest TLS record, and the most input that may wait in the lane of handshakes."""
+"""The largest TLS record, and the most input that may wait for a queued handshake."""
 _log = logs.logger("worker")
 
 
@@ -31,7 +31,7 @@ def certificate_of(settings: Settings) -> CertificateFiles[ssl.SSLContext]:
 
     def load() -> ssl.SSLContext:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.options |= ssl.OP_NO_RENEGOTIATION  # it would bypass the lane
+        context.options |= ssl.OP_NO_RENEGOTIATION  # it would bypass handshake throttling
         context.set_alpn_protocols(["http/1.1"])
         load_pair(context, settings.https_cert_file, settings.https_key_file)
         return context
@@ -43,12 +43,13 @@ def certificate_of(settings: Settings) -> CertificateFiles[ssl.SSLContext]:
 
 
 class HttpsConnection(ClientConnection):
-    """The timeouts and budgets apply from the TCP connection on, and count encrypted output."""
+    """A client connection over TLS. Timeouts and memory budgets apply from the TCP connect onward,
+    and count the encrypted output."""
 
     secure = True
     _established = False
     _ended = False  # the client has sent `close_notify`
-    _tls: ssl.SSLObject | None = None  # a silent client needs none
+    _tls: ssl.SSLObject | None = None  # created when the first input is processed
 
     def __init__(
         self,
@@ -77,7 +78,8 @@ class HttpsConnection(ClientConnection):
                 self._handshakes.add(self, 0)
 
     def shake_hands(self, _expected_cost: int) -> int:
-        """Process the queued input, and return its cost in the lane, which depends on the key."""
+        """Process the queued handshake input, and return its CPU time as a `Lane` cost. That time
+        depends on the certificate's key."""
         started, data, self._waiting = time.thread_time(), self._waiting, b""
         if not self.closed:
             self._decrypt(data)
@@ -104,7 +106,7 @@ class HttpsConnection(ClientConnection):
                     continue
         except ssl.SSLError as error:
             _log.debug("TLS failed: %s", error, extra=logs.fields(of=str(self.client)))
-            self._flush()  # the alert
+            self._flush()  # send the TLS alert
             self.abort()
             return
         self._flush()
@@ -133,8 +135,8 @@ class HttpsConnection(ClientConnection):
             super().write(alert)
 
     def abort(self) -> None:
-        """Between responses, nothing is truncated, so send `close_notify` first. It bypasses the
-        output budget, which may be the caller."""
+        """Close immediately. Between responses nothing is truncated, so `close_notify` is sent
+        first. That write bypasses the output budget, which may be the caller of this method."""
         if self._receiving and not self._transport.is_closing():
             self._transport.write(self._close_notify())
         super().abort()

@@ -9,16 +9,16 @@ from emporium.http._server.malformed import RequestRefused
 from emporium.ops.clock import Clock
 
 SLOW_MS: Final = 1_000.0
-"""When memory is short, a request that has been arriving for this long gives way to others."""
+"""When memory is short, a request that has been arriving for this long is rejected to make room."""
 SMALL_LOAN_BYTES: Final = 8 * 1024
-"""Larger loans leave a quarter of the budget to requests such as a browser's."""
+"""A quarter of the budget is reserved for loans up to this size, such as a browser's requests."""
 
 
 class Borrower(Protocol):
     """The part of a connection that the budget uses."""
 
     def reject(self, refused: RequestRefused) -> None:
-        """Answer the unfinished request, and return its memory."""
+        """Reject the unfinished request, and release its memory."""
 
 
 class InputBudget:
@@ -29,7 +29,7 @@ class InputBudget:
 
     def __init__(self, clock: Clock) -> None:
         self._clock, self._reserved = clock, batch_bodies.PROCESS.free // 4
-        self._unfinished: dict[Borrower, float] = {}  # since when, the oldest first
+        self._unfinished: dict[Borrower, float] = {}  # when each began to borrow, oldest first
 
     def resize(self, borrower: Borrower, held: int, size: int, *, unfinished: bool) -> int | None:
         """Change a loan of `held` bytes to cover `size`. Returns the new loan, or None if there is

@@ -33,7 +33,8 @@ class Listener:
         protocol: Callable[[], asyncio.Protocol],
         handshakes: Lane[Any] | None = None,
     ) -> None:
-        """Start accepting. Each `protocol` enters itself in `table`. HTTPS has `handshakes`."""
+        """Start accepting. Each connection from `protocol` adds itself to `table`. `handshakes` is
+        given only for HTTPS."""
         self._loop = asyncio.get_running_loop()
         self._socket, self._table, self._max_connections = sock, table, max_connections
         self._protocol, self._handshakes = protocol, handshakes

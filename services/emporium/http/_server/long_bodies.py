@@ -1,8 +1,8 @@
-"""Responses that are too large to keep in memory.
+"""Streams responses that are too large to keep in memory.
 
-The route returns the first piece, so an early error still gets its status. Each further piece is
-produced after the client has taken the previous piece. One thread does that for all responses in
-turn, so a slow client holds no thread.
+The route returns the first chunk, so an early error still gets its status code. Each further chunk
+is produced after the previous chunk has been sent. One thread produces the chunks of all responses,
+so a slow client holds no thread.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from emporium.ops.telemetry import logs
 
 MAX_BODIES: Final = 32
 REST: Final = "emporium.rest_of_body"
-"""In the WSGI environment, a list to which a route may add an iterator of nonempty pieces."""
+"""The WSGI environment key of a list to which a route may add an iterator of nonempty chunks."""
 _log = logs.logger("worker")
 
 
@@ -47,7 +47,7 @@ class LongBodies:
         return self._open >= MAX_BODIES
 
     async def send(self, connection: ClientConnection, reply: Reply, rest: Iterator[bytes]) -> None:
-        """If `rest` fails, the connection closes without the last chunk."""
+        """Stream a response. If `rest` fails, the connection closes without the final chunk."""
         loop = asyncio.get_running_loop()
         piece, reply.body = reply.body, b""
         self._open += 1

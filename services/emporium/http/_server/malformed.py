@@ -18,7 +18,7 @@ _SLUGS: Final = {
 }
 
 Form = Callable[[dict[str, Any]], tuple[int, Any]]
-"""Makes the status and the body of an error from its problem document."""
+"""Converts a problem document to the status and body of an edition's error format."""
 
 
 class RequestRefused(Exception):

@@ -48,8 +48,8 @@ def environ(
     server: tuple[str, int] | None,
     client: tuple[str, int] | None,
 ) -> WSGIEnvironment:
-    """A request without its body. No header changes its address or path. Raises ValueError or
-    httptools' error for an invalid target."""
+    """The WSGI environment of a request, without its body. No header can override the client
+    address or the path. Raises ValueError or an httptools error for an invalid target."""
     found: WSGIEnvironment = _start(method, target, version, server).copy()
     found["REMOTE_ADDR"] = client[0] if client else ""
     for name, value in headers:
@@ -94,7 +94,8 @@ def _start(
 
 @lru_cache(256)
 def _environ_key(name: bytes) -> str:
-    """Empty for a name with an underscore, which could pass for another header."""
+    """A header's WSGI key. Empty for a name with an underscore, which could spoof another
+    header."""
     if b"_" in name:
         return ""
     key = name.decode("latin-1").upper().replace("-", "_")
@@ -131,7 +132,7 @@ def is_chunked(request: WSGIEnvironment) -> bool:
 
 @lru_cache(256)
 def _spelled(name: str) -> str:
-    """Capitalized, because some clients compare header names case-sensitively."""
+    """The capitalized header name and a colon. Some clients compare names case-sensitively."""
     if not _NAME.fullmatch(name):
         raise ValueError(f"invalid response header name {name!r}")
     return f"{_SPELLINGS.get(name.lower()) or name.title()}: "

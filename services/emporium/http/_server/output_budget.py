@@ -1,4 +1,4 @@
-"""Bounds the output that clients have not taken, in this process and in the kernel.
+"""Bounds the output that is buffered for slow clients, in this process and in the kernel.
 
 A write only adds to an estimate. The kernel is asked once a second, and when the estimate reaches
 the limit. TCP_USER_TIMEOUT would not bound the total, and macOS lacks it.
@@ -30,7 +30,7 @@ def kernel_bytes(sock: socket.socket) -> int:
             size = sock.getsockopt(socket.SOL_SOCKET, _SO_NWRITE)
         else:
             size = int.from_bytes(fcntl.ioctl(sock, termios.TIOCOUTQ, bytes(4)), sys.byteorder)
-    except (OSError, ValueError):  # the latter: closed
+    except (OSError, ValueError):  # ValueError means that the socket is closed
         return 0
     return size
 
@@ -39,10 +39,10 @@ class Sender(Protocol):
     """The part of a connection that the budget uses."""
 
     def queued_bytes(self) -> int:
-        """The output that the client has not taken."""
+        """The number of bytes that the client has not received."""
 
     def reset_on_close(self) -> None:
-        """Have the kernel drop that output when the connection closes."""
+        """Have the kernel drop queued output when the connection closes."""
 
 
 @dataclass(slots=True)
@@ -97,7 +97,7 @@ class OutputBudget:
             self._total -= backlog.size
 
     def expire(self, timeout_ms: float) -> None:
-        """Drop the connections whose clients have taken nothing for this long."""
+        """Drop the connections whose clients have read no queued output for `timeout_ms`."""
         now = self._clock.now_ms()
         if now - self._measured_at >= MEASURE_MS:
             self._measure()
@@ -111,7 +111,7 @@ class OutputBudget:
             size = connection.queued_bytes()
             if not size:
                 del self._backlogs[connection]
-            elif size < backlog.size and backlog.measured:  # at first, a receive buffer just fills
+            elif size < backlog.size and backlog.measured:  # ignore the initial buffer fill
                 backlog.since = now
                 self._backlogs[connection] = self._backlogs.pop(connection)
                 self._on_progress(connection)

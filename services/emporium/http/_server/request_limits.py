@@ -16,16 +16,18 @@ from emporium.http._server.malformed import RequestRefused
 REQUEST_LINE_BYTES: Final = 4_094
 HEADER_FIELDS: Final = 50
 HEADER_BYTES: Final = 16 * 1024
-"""One header line. By default nginx passes 8 KiB, and a login proxy's cookies can fill them."""
+"""The limit of one header line. nginx allows 8 KiB by default, which a login proxy's cookies can
+fill."""
 HEAD_BYTES: Final = 64 * 1024
-"""The request line and all headers together."""
+"""The limit of the request line and all headers together."""
 SIZE_LINE_BYTES: Final = 256
 TRAILER_BYTES: Final = 4_096
-"""All trailers together."""
+"""The limit of all trailers together."""
 MOST_FRAMING: Final = 8
 """A chunked body may take this many times its limit on the wire. One-byte chunks take six."""
-_HEADER_OVERHEAD: Final = 128  # bytes of Python objects
-_PARSED_BYTES: Final = 4  # per byte of a small body, which is parsed before it waits for a permit
+_HEADER_OVERHEAD: Final = 128  # bytes of Python objects per header
+# The memory per byte of a small body, which is parsed before it waits for a permit.
+_PARSED_BYTES: Final = 4
 SMALL_BODY_BYTES: Final = 4_096
 _TOKEN: Final = rb"[!#$%&'*+\-.^_`|~0-9A-Za-z]+"
 _EXTENSION: Final = rb";" + _TOKEN + rb"(?:=(?:" + _TOKEN + rb'|"[ !#-\[\]-~]*"))?'
@@ -55,16 +57,16 @@ class RequestLimits:
         self._limit: int | None = None  # of the body; None until the headers are complete
         self._line = b""  # the current line
         self._lines = 0
-        self._remaining = 0  # of the body or the current chunk
-        self._body = 0  # its announced size so far
+        self._remaining = 0  # bytes left in the body or the current chunk
+        self._body = 0  # the body's announced size so far
         self._trailer_bytes: int | None = None  # None until the last chunk
 
     def transfer_budget(self) -> None:
         """Do nothing: the connection accounts for the memory of its request."""
 
     def memory_bytes(self) -> int:
-        """What the request takes while it arrives or waits. Only received bytes count, so that an
-        announced length alone cannot exhaust the budget."""
+        """The estimated memory of the request while it arrives or waits. Only received bytes count,
+        so that an announced length alone cannot exhaust the budget."""
         if self._limit is None:
             return 2 * self.received + _HEADER_OVERHEAD * self._lines
         body = self._body - self._remaining

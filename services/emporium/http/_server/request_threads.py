@@ -1,8 +1,8 @@
-"""The threads that answer requests. The one that became free last takes the next request.
+"""A pool of request threads, in which the most recently idle thread gets the next request.
 
-Its stack and its data are still in the processor's caches; `ThreadPoolExecutor` wakes the thread
-that has been idle for the longest. All threads are started at once: later the system might have
-none.
+That thread's stack and data are still in the CPU caches, whereas `ThreadPoolExecutor` wakes the
+thread that has been idle longest. All threads are started up front, because the system might be
+unable to create them later.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ class RequestThreads:
     """`count` threads that call `work` with each job."""
 
     def __init__(self, count: int, work: Callable[[Any], None]) -> None:
-        """Start them. Raises RuntimeError when the system has too few."""
+        """Start the threads. Raises RuntimeError if the system cannot create them all."""
         self._work = work
         self._lock = threading.Lock()
         self._idle: list[_Place] = []
@@ -47,7 +47,7 @@ class RequestThreads:
         place.job = job
         place.taken.release()
 
-    def shutdown(self, wait: bool = False) -> None:  # noqa: FBT001, FBT002 (an executor's)
+    def shutdown(self, wait: bool = False) -> None:  # noqa: FBT001, FBT002 (as in Executor)
         """End the threads when the jobs are done; `wait` has no effect."""
         del wait
         with self._lock:
@@ -62,7 +62,7 @@ class RequestThreads:
             self._work(job)
 
     def _next(self, place: _Place) -> Any:
-        """The next job; None at the end."""
+        """Wait for the next job. Returns None after shutdown."""
         place.job = None
         with self._lock:
             if self._waiting:

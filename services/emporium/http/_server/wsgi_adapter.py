@@ -47,7 +47,7 @@ class WsgiAdapter:
         """Raises RuntimeError if the threads cannot be started."""
         self._app, self._queue_timeout_ms = app, queue_timeout_ms
         self._threads = RequestThreads(threads, operator.call)
-        self._lines: dict[tuple[str, str], Line] = {}  # where requests have queued, by target
+        self._lines: dict[tuple[str, str], Line] = {}  # the queue last used, by method and URI
 
     async def respond(self, environ: WSGIEnvironment) -> Reply:
         """Raises RequestRefused under overload, and whatever the application raises."""
@@ -57,7 +57,7 @@ class WsgiAdapter:
             (environ["REQUEST_METHOD"], environ["RAW_URI"]),
         )
         try:
-            # Under overload, a request like an earlier one is queued without costing a thread.
+            # If this method and URI had to queue before, join that queue without using a thread.
             line = self._lines.get(target)
             reason = None if line is None else line.join(request)
             if reason is None:
@@ -131,7 +131,7 @@ class WsgiAdapter:
             if close is not None:
                 close()
             raise
-        if close is not None:  # its callbacks may kill this process
+        if close is not None:  # run it after sending, because its callbacks may kill this process
             reply.sent = partial(self._threads.submit, partial(_close, close))
         reply.body = b"".join(parts)
         return reply

@@ -1,1 +1,2 @@
-"""What routes are built from: the app, access, validation, replies and the shared routes."""
+"""Building blocks for routes: the Flask app, authorization, validation, replies and shared
+routes."""

@@ -39,7 +39,7 @@ class Scope(IntEnum):
 READ: Final = Scope.READ
 SELL: Final = Scope.SELL
 OPERATOR: Final = Scope.OPERATOR
-_CHECKED: Final = "emporium.token"  # in a request's environment
+_CHECKED: Final = "emporium.token"  # the WSGI environment key that caches the result of `caller`
 _SHARED: Final = {role: Holder(role, role) for role in ROLES}
 _NOBODY: Final = Holder("", "")
 _INVALID: Final = Holder(ANONYMOUS, "")
@@ -70,7 +70,8 @@ def token_of(limits: Limits, authorization: str | None) -> str:
 
 
 def _bearer(authorization: str | None) -> str:
-    """Empty for another scheme, such as the Basic credentials that a proxy passes on."""
+    """The bearer token. Empty for another scheme, such as Basic credentials that a proxy passes
+    on."""
     scheme, _, token = (authorization or "").partition(" ")
     return token.strip() if scheme.lower() == "bearer" else ""
 
@@ -105,7 +106,7 @@ def caller(limits: Limits, environ: WSGIEnvironment | None = None) -> Holder:
 
 
 def caller_token(limits: Limits, environ: WSGIEnvironment | None = None) -> str:
-    """`token_of` a request, by default the current one."""
+    """The role of a request's token (see `token_of`). Defaults to the current request."""
     return "operator" if limits.faults else caller(limits, environ).role
 
 
@@ -126,7 +127,8 @@ def require(limits: Limits, scope: Scope) -> None:
 
 
 def invalid_token(environ: WSGIEnvironment) -> tuple[Limits, Holder] | None:
-    """If `caller` has found a request's token invalid, its limits and the token's former holder."""
+    """If `caller` found the request's token invalid, return the app's limits and the token's former
+    holder, who is anonymous unless the token was revoked. Otherwise return None."""
     limits, holder = environ.get(_CHECKED, (None, None))
     if holder is not _NOBODY or not (token := _bearer(environ.get("HTTP_AUTHORIZATION"))):
         return None
@@ -135,7 +137,8 @@ def invalid_token(environ: WSGIEnvironment) -> tuple[Limits, Holder] | None:
 
 
 def reject_invalid_token(limits: Limits) -> None:
-    """For routes that accept an order's key instead of a token. Raises Unauthorized."""
+    """Raises Unauthorized if the request has a bearer token that is invalid. For routes that also
+    accept an order's key instead of a token."""
     environ = current_request().environ
     if caller(limits, environ) is _NOBODY and _bearer(environ.get("HTTP_AUTHORIZATION")):
         raise errors.OrderKeyRequired("the bearer token is invalid or has been revoked")
@@ -143,7 +146,8 @@ def reject_invalid_token(limits: Limits) -> None:
 
 @contextmanager
 def required_throughout(limits: Limits, scope: Scope) -> Iterator[None]:
-    """`require` before and after a block, whose polls end early if the token is revoked."""
+    """Check `scope` before and after the block. Its long polls end early if the token is
+    revoked."""
     require(limits, scope)
     environ = current_request().environ
     if limits.named and (holder := caller(limits)).digest:
@@ -169,7 +173,7 @@ def require_archiver(limits: Limits) -> None:
         if hmac.compare_digest(given, f"Bearer {archive_token(each)}".encode()):
             environ[_CHECKED] = limits, Holder(ARCHIVER, "")
             return
-    if not has(limits, OPERATOR):  # archivers recognize 0.3.0 by its other message
+    if not has(limits, OPERATOR):  # archivers recognize release 0.3.0 by its different message
         raise errors.Unauthorized("this route requires the archive token or the operator token")
 
 

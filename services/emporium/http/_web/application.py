@@ -1,7 +1,8 @@
-"""The Flask app of every role: trace ids, counts, ready answers, and errors in one form.
+"""The base Flask app of every role, with trace ids, metrics, a read fast path and error handling.
 
-Every answer has an `X-Request-Id`: that of the request, when it has the allowed form, or a new one.
-It is the trace id in the logs and has nothing to do with the request id of a purchase.
+Every response has an `X-Request-Id`, which is copied from the request if it is well-formed, and
+generated otherwise. It is the trace id in the logs, and is unrelated to a purchase's idempotency
+key (`request_id`).
 """
 
 from __future__ import annotations
@@ -41,7 +42,7 @@ TRACED: Final = "emporium.traced"
 
 @dataclass(frozen=True, slots=True)
 class ReadyAnswer:
-    """An answer that is given without Flask: a JSON document."""
+    """A JSON response that is produced without Flask."""
 
     route: str
     body: bytes
@@ -50,8 +51,8 @@ class ReadyAnswer:
 
 
 ReadyAnswers = Callable[["WSGIEnvironment"], ReadyAnswer | None]
-"""Returns the answer to a frequent request, before Flask reads it; None for all others. An error
-that it raises is answered by Flask, as if the request's route had raised it."""
+"""The fast path: returns the response to a frequent request before Flask sees it, or None for other
+requests. Flask handles its errors as if the route had raised them."""
 _FAILED: Final = "emporium.failed"
 
 
@@ -98,8 +99,11 @@ def _name_route(_endpoint: str | None, _values: dict[str, Any] | None) -> None:
 
 
 def _admit(limits: Limits) -> None:
-    """Audits writes. Raises Forbidden for another host name or another site's page, Unauthorized in
-    a private store, and the error of a request that has failed already."""
+    """Check a request before its route runs, and record a write in the audit log.
+
+    Raises Forbidden for a disallowed `Host` or a cross-site write, Unauthorized in a private store,
+    and any error that the fast path has already raised.
+    """
     environ = current_request().environ
     if cross_site.foreign_host(environ, limits.hosts):
         raise errors.Forbidden(cross_site.FOREIGN_HOST)
@@ -113,19 +117,19 @@ def _admit(limits: Limits) -> None:
 
 
 class RestOfPath(BaseConverter):
-    """`<rest:name>` in a rule: all that is left of the path."""
+    """The URL converter `<rest:name>`, which matches the rest of the path."""
 
     part_isolating = False
     regex = r"[\s\S]+"
 
 
 class Traced:
-    """Gives every request its trace id, in the log lines and in the answer, and counts it."""
+    """WSGI middleware that gives each request a trace id, tries the fast path, and counts and logs
+    the response."""
 
     def __init__(
         self, app: WSGIApplication, metrics: Counted | None, ready_answers: ReadyAnswers
     ) -> None:
-        """Wrap `app`."""
         self._app = app
         self._metrics = metrics
         self._ready_answers = ready_answers
@@ -178,8 +182,8 @@ class Traced:
             request_log.add(level, request_log.Answer(method, route, status, took_ms, key, public))
 
     def identify(self, environ: WSGIEnvironment) -> tuple[str, str]:
-        """The trace id of a request, and the context of what is done for it: its `traceparent`, or
-        the trace id."""
+        """The request's trace id and its trace context. The context is the `traceparent` header if
+        that is valid, and otherwise the trace id."""
         trace_id, traceparent = environ.get("HTTP_X_REQUEST_ID", ""), environ.get(TRACEPARENT, "")
         of_caller = traceparent and logs.id_in(traceparent)
         if not trace_id or not TRACE_FORM.fullmatch(trace_id):
@@ -209,7 +213,8 @@ def _answer_error(error: Exception) -> Response:
 
 
 def _paths() -> str:
-    """The beginnings of all paths: who asks for those of another edition or role sees it."""
+    """The message for an unknown path. It lists the top-level paths, so that a caller can tell that
+    it has reached the wrong edition or role."""
     first = {rule.rule.split("/")[1] for rule in current_app.url_map.iter_rules()}
     known = sorted(f"/{each}" for each in first if each and "<" not in each)
     return f"no such path; available paths: {', '.join(known)}"

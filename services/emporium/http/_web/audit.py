@@ -1,7 +1,8 @@
 """Decides which requests enter the audit log, and with which outcome.
 
 A write is recorded before its route runs, so that a crash cannot hide it, and again with its
-outcome. An export is recorded before it is sent. Routine reads and invalid tokens are summed.
+outcome. An export is recorded before it is sent. Routine reads and invalid tokens are only counted,
+and their totals are written periodically.
 """
 
 from __future__ import annotations
@@ -35,7 +36,8 @@ _SELLING: Final = frozenset(
     {"/v1/orders", "/v1/orders/<number>/confirm", "/buy", "/buy/<number>"}
     | {"/order", "/orders", "/orders/", "/orders/<number_or_name>"}
 )
-"""A backend calls these thousands of times per second, and the ledger is their record."""
+"""The routes of ordinary selling, which is not audited. A shop's backend calls them thousands of
+times per second, and the ledger already records the orders."""
 
 
 @dataclass(slots=True)
@@ -46,7 +48,7 @@ class _Write:
 
 
 def start(limits: Limits, settings: CommonSettings) -> None:
-    """Write the sums until the process stops. A frontend also records changed shared tokens."""
+    """Start writing the totals periodically. A frontend also records changed shared tokens."""
     if log := limits.audit:
         Ticker("audit", log.flush).start()
         PROCESS.on_stop(log.flush)
@@ -74,9 +76,9 @@ def begin_write(limits: Limits, *, cancels: bool = False) -> None:
 
 
 def written_with_key(limits: Limits, *, verified: bool = True) -> None:
-    """Record a write that needed no token. It has no line before it runs, and none if it changes
-    nothing, since anyone could otherwise fill the log. For the same reason, unknown outcomes are
-    summed unless the key was `verified`."""
+    """Record a write that an order's key authorized instead of a token. Nothing is logged before it
+    runs, or if it changes nothing, because anyone could otherwise fill the log. For the same
+    reason, unknown outcomes are only counted unless the key was `verified`."""
     environ = current_request().environ
     if limits.audit and _WRITE not in environ:
         (subject,) = audit_fields.subjects(environ, with_fields=False)
@@ -97,7 +99,7 @@ def denied() -> None:
 
 
 def note(outcome: str, **result: object) -> None:
-    """Give the outcome of the current write, where its status does not tell it."""
+    """Set the outcome of the current write, for cases that its HTTP status does not distinguish."""
     if write := current_request().environ.get(_WRITE):
         write.result.update(result, outcome=outcome)
 
@@ -111,14 +113,16 @@ def finish_write(environ: WSGIEnvironment, status: int) -> None:
 
 
 def requeue_write(environ: WSGIEnvironment) -> None:
-    """Record that a write has had no effect yet, and begins again when it is its turn."""
+    """Record that a write was queued before it had any effect, and will be restarted."""
     if write := environ.pop(_WRITE, None):
         write.log.write(FINISHED, (each | {"outcome": "queued"} for each in write.lines))
 
 
 def export(limits: Limits, *, routine: int | None = None, **extent: object) -> None:
-    """Record that the current response has customer ids. For a read that programs make all day,
-    `routine` is its number of records, which is summed unless staff read them. Raises NotServing.
+    """Record that the current response contains customer ids. Raises NotServing.
+
+    For a read that programs make routinely, `routine` is its number of records. Such reads are only
+    counted, unless they use a staff token.
     """
     environ = current_request().environ
     if limits.audit and _WRITE not in environ:

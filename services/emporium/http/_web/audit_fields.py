@@ -1,4 +1,4 @@
-"""What an audit line shows of a request that no route has validated yet."""
+"""Extracts the fields of an audit log line from a request that has not been validated yet."""
 
 from __future__ import annotations
 
@@ -27,10 +27,11 @@ SHOWN: Final = frozenset(
         *("loss", "delay_ms", "duplicate", "cut", "disk_delay_ms"),
     )
 )
-"""Any other field, even a misspelled one, may hold a token, a key or a customer id."""
+"""The fields that may be logged. Any other field, even a misspelled one, may hold a token, a key or
+a customer id."""
 _MAX_VALUE: Final = 16_000
 _ADDRESSES: Final = re.compile(r"(([0-9a-fA-F]{0,5}[\[\].:, ])+[0-9a-fA-F]{0,5})")
-_NUMBER: Final = re.compile(r"[0-9]{1,15}")  # shorter than any key
+_NUMBER: Final = re.compile(r"[0-9]{1,15}")  # too short to be an idempotency key
 
 
 def origin(environ: WSGIEnvironment, holder: Holder) -> dict[str, object]:
@@ -47,7 +48,7 @@ def origin(environ: WSGIEnvironment, holder: Holder) -> dict[str, object]:
 
 
 def subjects(environ: WSGIEnvironment, *, with_fields: bool) -> list[dict[str, object]]:
-    """What a write is about, and the values that it gives. A batch has one subject per item."""
+    """The targets of a write, with the submitted values. A batch has one entry per item."""
     in_path = _in_path(environ[ROUTE], "/" + environ["PATH_INFO"].lstrip("/"))
     given = _form(environ.get("QUERY_STRING", "")) | _body(environ) if with_fields else {}
     batch = given.pop("items", None)

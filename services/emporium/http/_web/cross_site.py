@@ -1,10 +1,11 @@
-"""Protection from web pages of other sites (cross-site requests and DNS rebinding).
+"""Protects against cross-site request forgery and DNS rebinding.
 
-A browser lets any page send requests anywhere, and names the page's site in each: in
-`Sec-Fetch-Site` (where the shop is reached by TLS or on this machine), in `Origin` (with everything
-but a plain GET), in `Referer`. Programs send none of these and are not restricted. A page can also
-give a name of its own the address 127.0.0.1, and then has the same origin as a shop that listens
-there (DNS rebinding): so on loopback a shop answers only to its own names.
+A browser lets any page send requests anywhere, but identifies the page's site in `Sec-Fetch-Site`
+(over TLS or loopback), in `Origin` (except for a plain GET) or in `Referer`. Other clients send
+none of these headers and are not restricted.
+
+In DNS rebinding, a site points its own host name at 127.0.0.1, and so gets the same origin as a
+store that listens there. A store on loopback therefore accepts only its own host names.
 
 Behind a plain-HTTP reverse proxy that rewrites `Host`, the web UI's `Origin` differs from `Host`.
 The UI therefore sends `Emporium-Same-Origin`. A browser lets another site's page send a custom
@@ -25,7 +26,7 @@ FOREIGN_HOST: Final = (
     " `emporium up --allowed-hosts` or EMPORIUM_ALLOWED_HOSTS"
 )
 OWN: Final = ("same-origin", "none")
-"""Values of `Sec-Fetch-Site` for a page of the shop's own, and for an address that was typed."""
+"""The values of `Sec-Fetch-Site` for the store's own pages, and for a URL that the user entered."""
 
 
 def is_loopback(host: str) -> bool:
@@ -39,7 +40,7 @@ def is_loopback(host: str) -> bool:
 
 
 def foreign_page(environ: Mapping[str, Any]) -> str:
-    """Which header of a request says that another site's page sent it; empty for none."""
+    """The name of the header that marks the request as cross-site, or "" if none does."""
     site = environ.get("HTTP_SEC_FETCH_SITE")
     if site is not None:
         return "" if site.strip() in OWN else "Sec-Fetch-Site"
@@ -54,8 +55,8 @@ def foreign_page(environ: Mapping[str, Any]) -> str:
 
 
 def foreign_host(environ: Mapping[str, Any], names: frozenset[str] | None) -> bool:
-    """Whether the request was sent to a name that isn't the shop's; `names` are its own besides
-    those of this machine, None where it answers to any."""
+    """Whether the request's `Host` is disallowed. `names` are the allowed names besides loopback,
+    and None allows any name."""
     host = environ.get("HTTP_HOST")
     return names is not None and host is not None and not _is_ours(str(host), names)
 
@@ -67,7 +68,8 @@ def _is_ours(host: str, names: frozenset[str]) -> bool:
 
 @lru_cache(maxsize=256)
 def _authority(address: str) -> str:
-    """Host and port of an origin or an address as `Host` has them; `null` has none."""
+    """The host and port of an origin or URL, in the format of `Host`. Empty for the origin
+    `null`."""
     try:
         parts = urlsplit(address.strip())
     except ValueError:

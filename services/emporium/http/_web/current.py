@@ -43,7 +43,7 @@ LOOP_REQUEST: Final[ContextVar[Request | None]] = ContextVar("request", default=
 
 
 def current_request() -> Request:
-    """Raises RuntimeError outside a request."""
+    """The request that is being served. Using it outside a request raises RuntimeError."""
     return LOOP_REQUEST.get() or flask.request
 
 

@@ -48,7 +48,7 @@ def _rows(text: str) -> tuple[int, ...]:
 
 
 def _chunks(copy: DigestCopy) -> list[bytes]:
-    """The document in chunks, which the items and their alias share."""
+    """Encode the document in chunks. `items` and its deprecated alias share the same chunks."""
     fields = msgspec.structs.asdict(copy.digest) | {"rows": copy.rows}
     del fields["items"]
     chunks = [dump(fields)[:-1].encode()]

@@ -1,5 +1,8 @@
-"""JSON documents in answers, and the form of every problem (RFC 9457): for the app, for the worker,
-which answers requests that don't reach the app, and for the health port."""
+"""Encodes JSON response bodies, and builds problem documents (RFC 9457).
+
+It is shared by the app, the health port, and the worker, which responds to requests that never
+reach the app.
+"""
 
 from __future__ import annotations
 
@@ -13,10 +16,11 @@ from emporium.contracts._messages.failures import RETRY_AFTER_MS
 
 PROBLEM_TYPE: Final = "urn:emporium:problem:"
 SCOPE: Final = "this request"
-"""What `definite` is about: an earlier request under the same request id may still be open."""
+"""The scope of `definite`. An earlier attempt with the same idempotency key may still take
+effect."""
 ERROR_FORM: Final = "emporium.error_form"
-"""Names an app's extension that makes the status and the body of an error from its path and its
-problem document."""
+"""The key of the app extension that converts a request path and a problem document to the status
+and body of the edition's error format."""
 _SLUGS: Final = {
     400: "bad-request",
     403: "forbidden",
@@ -49,7 +53,7 @@ def slug_of(status: int) -> str:
 
 
 def retry_after(milliseconds: float = RETRY_AFTER_MS) -> str:
-    """The value of the header `Retry-After`: whole seconds, 1 at least."""
+    """The value of the `Retry-After` header: seconds, rounded up, and at least 1."""
     return str(max(1, math.ceil(milliseconds / 1000)))
 
 

@@ -1,4 +1,4 @@
-"""The part of an app that comes from the edition: its routes, and its form of errors."""
+"""Adds an edition's routes and error format to an app."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from emporium.http._web.web import KEY_HEADER
 
 PROBLEM: Final = "application/problem+json"
 OWN_PATHS: Final = re.compile("/|/page/.*|/v1/.*", re.DOTALL)
-"""Errors of these are problem documents in every edition."""
+"""Errors on these paths are problem documents in every edition."""
 
 
 def add_edition(app: Flask, edition: Edition, role: str, dependencies: Any) -> None:
-    """Add the routes that the edition has at `role`. `dependencies` are the role's own."""
+    """Register the edition's routes for `role`, which are built from that role's `dependencies`."""
     routes = edition.routes(role, dependencies)
     if routes is not None:
         app.register_blueprint(routes)
@@ -32,7 +32,7 @@ def _error_at(edition: Edition, path: str, problem: dict[str, Any]) -> tuple[int
 
 
 def _in_form(edition: Edition, response: Response) -> Response:
-    """The answer, and where it is an error, in the edition's form."""
+    """Convert an error response to the edition's format. Other responses are unchanged."""
     if response.mimetype != PROBLEM or OWN_PATHS.fullmatch(request.path):
         return response
     problem = response.get_json()

@@ -1,13 +1,14 @@
-"""Server-sent events that are produced once, for any number of viewers.
+"""Broadcasts server-sent events, encoded once, to any number of clients (*viewers*).
 
-A producer publishes facts and the whole state after them. Some facts have a number of their own, by
-which a viewer that returns says what it has had; the others have that of the fact before them. A
-viewer gets the facts that it hasn't had, as far as they are kept, and the newest state. It gets
-more only when it has taken all that was sent before: so a slow viewer misses states in between, and
-the memory that it needs is bounded.
+A producer publishes incremental events (*facts*) together with the complete state after them. Some
+facts have their own number, from which a reconnecting viewer resumes. The others carry the number
+of the preceding fact. A viewer gets the retained facts that it has missed, and the newest state. It
+gets more only after its earlier output has been sent, so a slow viewer skips intermediate states
+and needs bounded memory.
 
-The worker's event loop sends the events (`asgi.py`), so no viewer holds a thread. Under Flask, the
-response raises `Follows` after its first events, for a server that can continue it.
+The worker's event loop sends the events (`_server/dispatcher.py`), so no viewer holds a thread.
+Under Flask, the response raises `Follows` after its first events, for a server that can continue
+it.
 """
 
 from __future__ import annotations
@@ -24,15 +25,16 @@ from emporium.ops.errors import Overloaded
 
 REMEMBERED_FACTS: Final = 512
 LOOKING_MS: Final = 60_000.0
-"""How long an answer goes on. Then the viewer reconnects, and others get a chance at its place."""
+"""The maximum duration of a stream. The viewer then reconnects, which gives other clients a chance
+to get its slot."""
 RETRY_AFTER_MS: Final = 15_000
 
 
 class Follows(BaseException):
-    """The answer continues without its thread. Not an Exception: no handler may answer it."""
+    """Tells the server to continue a stream without its request thread. It is a BaseException, so
+    that error handlers do not turn it into a response."""
 
     def __init__(self, viewer: Viewer) -> None:
-        """The further events are those of `viewer`."""
         super().__init__()
         self.viewer = viewer
 
@@ -41,7 +43,7 @@ class Feed:
     """The events of one process and their viewers. Safe for several threads."""
 
     def __init__(self, most_viewers: int, clock: Clock = SYSTEM) -> None:
-        """At most `most_viewers` at the same time."""
+        """`most_viewers` limits the number of concurrent viewers."""
         self._most = most_viewers
         self._clock = clock
         self._lock = threading.Lock()
@@ -63,14 +65,14 @@ class Feed:
         self._tell = tell
 
     def publish(self, facts: Sequence[tuple[int, bytes]], state: bytes) -> None:
-        """Publish facts, whose numbers never fall, and the state after them."""
+        """Publish facts, whose numbers must not decrease, and the state after them."""
         self.publish_lazily(facts, lambda: state)
 
     def publish_lazily(self, facts: Sequence[tuple[int, bytes]], make: Callable[[], bytes]) -> None:
-        """Like `publish`, but without viewers the state is made only if one enters."""
+        """Like `publish`, but if there are no viewers, `make` is not called until one connects."""
         state = cache(make)
         if self._viewers:
-            state()  # in this thread, not on the event loop
+            state()  # build it now, so that the event loop need not
         with self._lock:
             self._facts.extend(facts)
             self._published += len(facts)
@@ -79,7 +81,7 @@ class Feed:
         self._news()
 
     def end(self) -> None:
-        """End the answers of all viewers, also of later ones, after the events that there are."""
+        """End all current and future streams, once they have sent the events published so far."""
         self.ended = True
         self._news()
 
@@ -88,9 +90,8 @@ class Feed:
             self._tell()
 
     def enter(self, after: int | None) -> Viewer:
-        """Add a viewer that has had the facts up to the number `after`, or needs none of the old
-        ones (None). Raises
-        Overloaded when there are too many already."""
+        """Add a viewer that resumes after the fact number `after`, or that gets only new facts if
+        `after` is None. Raises Overloaded if there are too many viewers."""
         with self._lock:
             if len(self._viewers) >= self._most:
                 raise Overloaded(
@@ -103,14 +104,15 @@ class Feed:
             return viewer
 
     def _missed(self, after: int) -> int:
-        """How many of the kept facts follow the one with the number `after`."""
+        """The number of retained facts that follow the fact numbered `after`."""
         for place, (number, _) in enumerate(self._facts):
             if number >= after:
                 return len(self._facts) - place - (number == after)
         return 0
 
     def new_events(self, viewer: Viewer) -> bytes:
-        """The events that this viewer hasn't had."""
+        """The facts that the viewer has not received, and the newest state. Empty if nothing is
+        new."""
         with self._lock:
             if viewer.edition == self._edition:
                 return b""
@@ -123,11 +125,11 @@ class Feed:
         return b"".join((*new, state()))
 
     def late(self, until: float) -> bool:
-        """Whether this moment has passed."""
+        """Whether the deadline `until` has passed."""
         return self._clock.now_ms() >= until
 
     def leave(self, viewer: Viewer) -> None:
-        """Free the viewer's place. It may have left before."""
+        """Free the viewer's slot. Idempotent."""
         with self._lock:
             self._viewers.discard(viewer)
 
@@ -136,21 +138,21 @@ class Viewer:
     """One viewer of a feed. One thread at a time uses it."""
 
     def __init__(self, feed: Feed, seen: int, until: float) -> None:
-        """The viewer has had the first `seen` facts, and no state."""
+        """The viewer skips the first `seen` facts, and its stream ends at the time `until`."""
         self.feed = feed
         self.seen = seen
-        self.edition = 0  # of the state that it has had
-        self.taken_over = False  # the worker continues the answer
+        self.edition = 0  # the version of the last state that it received
+        self.taken_over = False  # the server continues the stream outside the request thread
         self.is_revoked: Callable[[], bool] = lambda: False
         self._until = until
 
     @property
     def over(self) -> bool:
-        """Whether its answer ends with the next events."""
+        """Whether the stream ends after the next events."""
         return self.feed.ended or self.feed.late(self._until) or self.is_revoked()
 
     def new_events(self) -> bytes:
-        """The events that it hasn't had; empty when there are none."""
+        """The events that this viewer has not received; empty if there are none."""
         return b"" if self.is_revoked() else self.feed.new_events(self)
 
     def leave(self) -> None:
@@ -158,11 +160,11 @@ class Viewer:
         self.feed.leave(self)
 
     def answer_closed(self) -> None:
-        """End the viewer with its request, unless the worker continues the answer."""
+        """Leave the feed when the Flask response closes, unless the server continues the stream."""
         if not self.taken_over:
             self.leave()
 
     def follow(self) -> Follows:
-        """The exception that ends the thread's part of the answer."""
+        """Return the exception that hands the stream from the request thread to the server."""
         self.taken_over = True
         return Follows(self)

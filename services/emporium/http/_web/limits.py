@@ -12,13 +12,14 @@ from emporium.ops.telemetry._audit_log import AuditLog
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """An empty token matches no request. `faults` opens every route to every caller."""
+    """An app's limits and tokens. An empty token matches no request. `faults` opens every route to
+    every caller."""
 
     max_body_bytes: int = 65_536
     operator_token: str = field(default="", repr=False)
     faults: bool = False
     purchases: PurchaseRate = field(default_factory=partial(PurchaseRate, 0))
-    hosts: frozenset[str] | None = None  # its names, besides this machine's own; None: any
+    hosts: frozenset[str] | None = None  # allowed `Host` names besides loopback; None allows any
     orders_private: bool = False  # reading an order requires its idempotency key or a token
     request_timeout_ms: int = 5_000
     sell_token: str = field(default="", repr=False)

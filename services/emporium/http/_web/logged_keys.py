@@ -1,4 +1,4 @@
-"""Idempotency keys in logs.
+"""Decides how idempotency keys appear in logs.
 
 A secret key authorizes cancelling its order, so keys are logged as digests unless the route has
 marked the key as public.
@@ -25,7 +25,8 @@ def mark_public(environ: WSGIEnvironment, limits: Limits) -> None:
 
 
 def is_public(environ: WSGIEnvironment, status: int) -> bool:
-    """Whether the key may be logged. A key that the request did not settle may belong to a cart."""
+    """Whether the key may be logged. The status must be a final outcome for the key, because the
+    key could otherwise belong to a cart, and be secret."""
     return status in _SETTLING and bool(environ.get(_PUBLIC))
 
 

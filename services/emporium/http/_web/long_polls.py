@@ -14,9 +14,10 @@ from emporium.ops.clock import SYSTEM
 from emporium.ops.coroutines import Wakeup, on_loop
 
 ON_INTERRUPT: Final = "emporium.on_interrupt"
-"""In a WSGI environment: registers a callback for when the client leaves or sends more."""
+"""The WSGI environment key of a function that registers a callback for when the client disconnects
+or sends more data."""
 ON_WAIT: Final = "emporium.on_wait"
-"""In a WSGI environment, optionally: is called with a poll that begins to wait."""
+"""The WSGI environment key of an optional callback, which gets a poll when it starts to wait."""
 
 
 class LongPoll:

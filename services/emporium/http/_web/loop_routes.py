@@ -51,7 +51,7 @@ class Queue(NamedTuple):
     """Where the POST requests of a route wait for their permit, before its handler runs."""
 
     line: Line
-    admits: Callable[[WSGIEnvironment], bool]  # whether this caller may take a place
+    admits: Callable[[WSGIEnvironment], bool]  # whether this caller may join the queue
     count_rejection: Callable[[Overloaded], object] | None = None
 
 
@@ -78,7 +78,7 @@ class KnownReads(Protocol):
     """Repeats reads that have passed their route's checks before."""
 
     def knows(self, environ: WSGIEnvironment) -> bool:
-        """Whether this is such a read."""
+        """Whether this request repeats a remembered read."""
 
     async def respond(self, environ: WSGIEnvironment) -> ReadyAnswer | None:
         """The response, or None if the route has to make it."""
@@ -127,7 +127,7 @@ class LoopRoutes:
             return reply
 
     def line_for(self, environ: WSGIEnvironment) -> Line | None:
-        """Route a POST request, and return the line in which it must wait, if any."""
+        """Route a POST request, and return the queue in which it must wait, if any."""
         match = environ[_MATCH] = self._match(environ["PATH_INFO"], "POST")
         queue = match.view.queue if match else None
         return queue.line if queue and queue.admits(environ) else None
@@ -135,7 +135,8 @@ class LoopRoutes:
     def rejections(
         self, requests: Iterable[tuple[WSGIEnvironment, float]], error: Overloaded
     ) -> list[Reply]:
-        """Count, log and answer queued requests, which are given with their times of arrival."""
+        """Build, count and log the rejections of queued requests, given with their arrival
+        times."""
         shared, replies = problems.problem_reply(error), []
         for environ, arrived in requests:
             match: _Match = environ[_MATCH]

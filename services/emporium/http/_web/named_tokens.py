@@ -23,7 +23,7 @@ class NamedTokens:
         self._path, self._audit = Path(path), audit
         self._polls: dict[LongPoll, Holder] = {}
         self.holders: dict[str, Holder] = {}
-        self.revoked: dict[str, Holder] = {}  # the latest, to name them in the audit log
+        self.revoked: dict[str, Holder] = {}  # recently revoked, to name them in the audit log
         self._file = WatchedFiles(_named_tokens.FILE_NAME, [path], self._load, self.holders)
         self.ticker = Ticker("tokens", self.reload)
 
@@ -47,7 +47,8 @@ class NamedTokens:
         return self.ticker.until_next(RELOAD_MS)
 
     def _load(self) -> dict[str, Holder]:
-        """Valid lines apply even beside an invalid line, which must not delay a revocation."""
+        """Load the file. Valid lines apply even if others are invalid, so that a mistake cannot
+        delay a revocation."""
         text = _named_tokens.read_text(self._path)
         valid, problem = _named_tokens.parse(text)
         kept = self.holders.keys() & _named_tokens.digests_in(text)

@@ -44,7 +44,7 @@ def require_token(limits: Limits) -> None:
 
 
 def forbid_caching(response: Response) -> Response:
-    """Proxies can be configured to cache responses without regard to `Authorization`."""
+    """Add `no-store`, because a proxy can be configured to cache despite `Authorization`."""
     if current_request().environ.get(ROUTE) not in OPEN_ROUTES:
         response.headers.set(*NO_STORE)
     return response

@@ -1,6 +1,7 @@
-"""Decides whether the key of a plain purchase may be logged.
+"""Decides whether the idempotency key of a plain purchase may be logged.
 
-Only the outcome tells: the request may be the retry of a one-line cart, whose key is a credential.
+This depends on the outcome: the request may be the retry of a one-line cart, whose key is a
+credential.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from emporium.http._web.limits import Limits
 
 
 def note_outcome(limits: Limits, outcome: object, *, repeated: bool = False) -> None:
-    """Audit the outcome, and mark the request's key as public if it is an order that shows it."""
+    """Audit the outcome. If it is an order other than a cart, mark the request's key as public."""
     if isinstance(outcome, OrderRecorded):
         repeated, outcome = outcome.repeated, outcome.sale
     if not isinstance(outcome, Sale):

@@ -1,16 +1,16 @@
 """The routes that the replicas of both groups have in common.
 
-| route | who | what |
+| route | access | purpose |
 |---|---|---|
 | `GET /v1/status` | public | the replica's status |
 | `GET /v1/digest` | operator | count and digest of its state, to compare replicas |
-| `GET /v1/faults` | operator | the faults of its streams and disk |
-| `POST /v1/faults` | operator | one rule, `{"cut": [name, ...]}` or `{"disk_delay_ms": ms}` |
-| `DELETE /v1/faults` | operator | no faults any more |
-| `PUT /v1/voters/{id}` | operator | add a voter to the group (PROTOCOL 1.5); at its leader |
-| `DELETE /v1/voters/{id}` | operator | remove one |
+| `GET /v1/faults` | operator | the injected faults of its streams and disk |
+| `POST /v1/faults` | operator | add one rule, `{"cut": [name, ...]}` or `{"disk_delay_ms": ms}` |
+| `DELETE /v1/faults` | operator | remove all faults |
+| `PUT /v1/voters/{id}` | operator | add a voter to the group, at its leader (PROTOCOL 1.5) |
+| `DELETE /v1/voters/{id}` | operator | remove a voter |
 
-While a fault hook has shut the replica down, only `recover` and the fault routes work.
+After a simulated crash (`fault_hooks`), only `recover` and the fault routes work.
 """
 
 from __future__ import annotations
@@ -64,7 +64,8 @@ class Replica(Protocol):
     def ask(
         self, payload: object, timeout_ms: float, request_id: str = ""
     ) -> tuple[object, dict[str, float]]:
-        """The service's answer and the ms by tier. Raises EmporiumError."""
+        """Send a request to the replica's service, and return its response and the ms spent in each
+        tier. Raises EmporiumError."""
 
     def status(self) -> Mapping[str, Any]:
         """The replica's status."""
@@ -72,17 +73,17 @@ class Replica(Protocol):
     def change_voters(
         self, replica: int, timeout_ms: float, *, voter: bool
     ) -> tuple[list[int], bool]:
-        """Add a voter to the group, or remove one: the ids of the new set, and whether the change
-        has begun just now. Raises EmporiumError."""
+        """Add or remove a voter. Returns the ids of the new voter set, and whether this call
+        started the change. Raises EmporiumError."""
 
     def nominate(self, replica: int, epoch: int) -> None:
         """Deliver a nomination (PROTOCOL 2.5). Raises NotServing."""
 
     def log_activity(self, fact: object) -> None:
-        """Log a fact of `contracts.activity`."""
+        """Write a record of `contracts.activity` to the activity log."""
 
     def require_started(self) -> None:
-        """Raises NotServing while it can't be stopped or started."""
+        """Raises NotServing while the fault hooks cannot stop or restart the replica."""
 
     def shutdown(self) -> None:
         """Fault hook: stop as in a crash."""
@@ -168,14 +169,15 @@ def _add_voter_routes(
 
 
 def fault_hooks(replica: Replica, limits: web.Limits, recover_ms: float) -> Blueprint:
-    """`shutdown` and `recover`, the seeds' simulated crash; GET as there, or POST."""
+    """Build `/shutdown` and `/recover`, which simulate a crash and a restart. They accept GET, as
+    in the course designs, and POST."""
     routes = Blueprint("hooks", __name__)
 
     @routes.route("/shutdown", methods=["GET", "POST"])
     def shut_down() -> Response:
         _allow_hook(limits)
         replica.require_started()
-        if replica.up:  # asked again, nothing happens and nothing is logged
+        if replica.up:  # a repeated request has no effect and is not logged
             replica.log_activity(FaultHookCalled("shutdown"))
         replica.shutdown()
         return web.answer({"result": "Succeed"}, 200, {"Cache-Control": "no-store"})
@@ -204,7 +206,7 @@ def _faults(replica: Replica) -> Response:
 
 
 def _rules(document: dict[str, Any]) -> list[dict[str, Any]]:
-    """One rule for the table, one for each name in a list of cuts, or a disk delay."""
+    """Validate a fault request, and return its rules. A `cut` list becomes one rule per process."""
     if "disk_delay_ms" in document:
         if len(document) > 1:
             raise errors.BadRequest(
@@ -223,7 +225,7 @@ def _rules(document: dict[str, Any]) -> list[dict[str, Any]]:
 
 
 def timing_headers(timings: Mapping[str, float]) -> dict[str, str]:
-    """The headers of an answer that the replica gave."""
+    """The `Cache-Control` and `Server-Timing` headers of a replica's response."""
     parts = [f"{tier};dur={took:.3f}" for tier, took in timings.items()]
     headers = {"Cache-Control": "no-store"}
     return {**headers, "Server-Timing": ", ".join(parts)} if parts else headers

@@ -1,4 +1,4 @@
-"""The request id that a caller gives, as a header or as a parameter, and what it opens."""
+"""Reads a request's idempotency key (`request_id`), and checks whether it may read an order."""
 
 from __future__ import annotations
 
@@ -13,7 +13,8 @@ from emporium.ops.random_ids import new_request_id
 
 
 def given(fields: Mapping[str, object]) -> str:
-    """The caller's request id; empty without one. Raises BadRequest, also for two that differ."""
+    """The key from the header or the `request_id` field, or "" if there is none. Raises BadRequest
+    if it is malformed, or if the two differ."""
     key, field = header(KEY_HEADER), fields.get("request_id")
     if key is not None and field is not None and key != field:
         raise errors.BadRequest("request_id", f"request_id and {KEY_HEADER} must be equal")
@@ -23,8 +24,8 @@ def given(fields: Mapping[str, object]) -> str:
 
 
 def of_purchase(fields: Mapping[str, object], limits: web.Limits) -> str:
-    """The request id of a purchase, the caller's or a new one. Raises BadRequest, TooMany,
-    Unauthorized."""
+    """Authorize and rate-limit a purchase, and return the caller's key or a new key. Raises
+    BadRequest, TooMany, Unauthorized."""
     access.require_buyer(limits)
     request_id = given(fields) or new_request_id()
     web.allow_purchase(limits, request_id)
@@ -38,8 +39,8 @@ def of_change(fields: Mapping[str, object], limits: web.Limits) -> str:
 
 
 def may_read(limits: web.Limits, shown: str, own: str) -> bool:
-    """Whether a caller who has `shown` this request id may read the order whose `own` it is: by its
-    number alone unless orders are private, else with that id or any token."""
+    """Whether a caller who presents the key `shown` may read the order with the key `own`. A
+    presented key must match. Without a key, the caller needs a token only if orders are private."""
     if shown:
         return hmac.compare_digest(shown.encode(), own.encode())
     return not limits.orders_private or access.has(limits, access.READ)

@@ -1,6 +1,7 @@
-"""Writes the log lines of answered requests in batches, after their responses.
+"""Writes the request log in batches, after the responses have been sent.
 
-By itself, a line costs half as much as its order. A killed process loses its last lines.
+Writing each line separately costs half as much as handling an order. The drawback is that a killed
+process loses its last lines.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ log = logs.logger("web")
 
 
 class Answer(Struct, gc=False):
-    """What a line tells about a request."""
+    """The data of one request's log line."""
 
     method: str
     route: str
@@ -44,11 +45,12 @@ class Answer(Struct, gc=False):
         }
 
 
-_waiting: list[tuple[int, int, str, Answer]] = []  # after its level, time and trace
+_waiting: list[tuple[int, int, str, Answer]] = []  # level, time, trace id and data
 
 
 def add(level: int, answer: Answer) -> None:
-    """Log the current request: in a thread at once, and on the event loop soon."""
+    """Log the current request: immediately in a thread, or with the next batch on the event
+    loop."""
     if not on_loop():
         if logs.wanted(log, level, MESSAGE):
             log.log(level, MESSAGE, extra=logs.fields(**answer.fields()))

@@ -1,4 +1,4 @@
-"""A span for each request to the public port, while traces are on."""
+"""Creates a span for each request to the public port, when tracing is enabled."""
 
 from __future__ import annotations
 
@@ -18,17 +18,16 @@ if TYPE_CHECKING:
 
 TRACEPARENT: Final = "HTTP_TRACEPARENT"
 ROUTE: Final = "emporium.route"
-"""Where the app notes the rule of an answered request."""
-_IN_A_PATH: Final = "/:@!$&'()*+,;=~"  # as they are (RFC 3986, 3.3)
+"""The WSGI environment key under which the app stores the matched route pattern."""
+_IN_A_PATH: Final = "/:@!$&'()*+,;=~"  # not percent-encoded (RFC 3986, 3.3)
 
 
 class RequestSpans:
-    """Goes on with the trace that `traceparent` names, or begins one. The app finds the span's own
-    context in the place of that header. Names and attributes are those of OpenTelemetry's semantic
+    """WSGI middleware that continues the trace in `traceparent`, or starts a new trace. It replaces
+    that header with the new span's context. Names and attributes follow OpenTelemetry's semantic
     conventions for HTTP servers."""
 
     def __init__(self, app: WSGIApplication, tracer: Tracer) -> None:
-        """Wrap `app`."""
         self._app = app
         self._tracer = tracer
 
@@ -66,7 +65,7 @@ def request_span(tracer: Tracer, environ: WSGIEnvironment) -> Iterator[Callable[
         if (route := environ.get(ROUTE)) is not None:
             span.update_name(f"{name} {route}")
             span.set_attribute("http.route", route)
-            if "<" not in route.replace("<item>", ""):  # the route has no place for a key
+            if "<" not in route.replace("<item>", ""):  # the path cannot contain a secret key
                 _set_path(span, environ["PATH_INFO"])
 
 

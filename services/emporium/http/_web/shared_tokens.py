@@ -27,5 +27,6 @@ def record(log: AuditLog, tokens: Mapping[str, Sequence[str]]) -> None:
 
 
 def _fingerprint(token: str) -> str:
-    """Short and slow to compute, because a person may have chosen the token."""
+    """A hash that is short and slow to compute, because a person may have chosen a guessable
+    token."""
     return hashlib.pbkdf2_hmac("sha256", token.encode(), b"emporium-audit", 10_000, 3).hex()

@@ -171,7 +171,7 @@ def _unwrapped(info: inspect.Type) -> inspect.Type:
 
 
 def _rule(info: inspect.Type) -> str:
-    """What the type allows; empty where msgspec's own message has to do."""
+    """The type's constraint as an error message, or "" to fall back to msgspec's message."""
     match info:
         case inspect.Metadata(type=inner, extra=extra):
             return str((extra or {}).get("rule") or _rule(inner))

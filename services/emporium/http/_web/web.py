@@ -1,9 +1,10 @@
-"""What the routes of all roles share: reading requests strictly, and answering.
+"""Helpers for the routes of all roles: strict request parsing, and JSON responses.
 
-Every input is checked, and an error names the field: query parameters and JSON fields that a route
-doesn't know are refused, as are repeated ones.
+Every input is validated, and an error names the field. Unknown or duplicate query parameters and
+JSON fields are rejected.
 
-A route takes at most: 3,072 bytes of query, `max_body_bytes` of body, 16 parameters.
+A route accepts a query of up to 3,072 bytes and 16 parameters, and a body of up to
+`max_body_bytes`.
 """
 
 from __future__ import annotations
@@ -39,14 +40,14 @@ from emporium.ops.config.settings import CommonSettings
 from emporium.ops.telemetry._audit_log import AuditLog
 
 LONGEST_QUERY: Final = 3_072
-"""Bytes: 200 characters of a topic are up to 2,400, as `%F0%9F%98%80` for each."""
+"""In bytes. A topic of 200 characters needs up to 2,400 if each is encoded like `%F0%9F%98%80`."""
 MOST_PARAMETERS: Final = 16
 LONGEST_ID: Final = 128
 REMEMBERED_QUERIES: Final = 4_096
 KEY_HEADER: Final = "Idempotency-Key"
 JSON: Final = "application/json"
 CHANGES: Final = "emporium.changes"
-"""Marks a GET that changes something."""
+"""The WSGI environment key that marks a GET request as a write."""
 INTEGER: Final = re.compile(r"-?[0-9]{1,16}")
 ID_FORM: Final = re.compile(r"[A-Za-z0-9._:-]{16,128}")
 ID_RULE: Final = "must be 16 to 128 characters from A-Z a-z 0-9 . _ : -"
@@ -60,7 +61,7 @@ class Counted(Protocol):
 
 
 def limits_of(settings: CommonSettings) -> Limits:
-    """The limits in the settings. Starts to follow the file of named tokens."""
+    """Build the `Limits` from the settings, and start watching the file of named tokens."""
     audit_log, named = AuditLog(settings.role, settings.replica, settings.output_dir), None
     if settings.tokens_file:
         named = NamedTokens(
@@ -92,7 +93,7 @@ def limits_of(settings: CommonSettings) -> Limits:
 
 
 def own_names(settings: CommonSettings) -> frozenset[str] | None:
-    """The host names that a process answers to, besides this machine's own; None: any."""
+    """The `Host` names that a process accepts besides loopback, or None if it accepts any name."""
     listed = (*settings.frontend, *settings.cache, *settings.catalog, *settings.order)
     names = frozenset(address.host.lower() for address in listed) | set(settings.allowed_hosts)
     return names if cross_site.is_loopback(settings.host) else None
@@ -106,7 +107,7 @@ def link_to_rest(path: str, **query: str) -> dict[str, str]:
     return {"Link": f'<{path}?{urllib.parse.urlencode(given)}>; rel="next"'}
 
 
-# --- answers ---
+# --- responses ---
 
 
 def allow_purchase(limits: Limits, request_id: str) -> None:
@@ -134,14 +135,14 @@ def allow_purchase(limits: Limits, request_id: str) -> None:
 def answer(
     value: object, status: int | str = 200, headers: Mapping[str, str] | None = None
 ) -> Response:
-    """A JSON answer."""
+    """A JSON response."""
     return raw_answer(documents.encode(value), status, headers)
 
 
 def raw_answer(
     body: bytes, status: int | str = 200, headers: Mapping[str, str] | None = None
 ) -> Response:
-    """An answer whose JSON is encoded already."""
+    """A response whose JSON is already encoded."""
     return Response(body, status, headers, content_type="application/json")
 
 
@@ -149,13 +150,13 @@ def raw_answer(
 
 
 def parameters(*known: str) -> dict[str, str]:
-    """The query's parameters; others than `known` and repeated ones are refused. Raises
-    BadRequest, TooLarge."""
+    """The query parameters. Duplicates and names outside `known` are rejected. Raises BadRequest,
+    TooLarge."""
     return form_fields(current_request().query_string, *known)
 
 
 def form_fields(query: bytes, *known: str) -> dict[str, str]:
-    """The fields of a query, or of a form, which is written alike. Raises as `parameters`."""
+    """Parse a query string or a URL-encoded form. Raises the same errors as `parameters`."""
     if not query:
         return {}
     if len(query) > LONGEST_QUERY:
@@ -192,12 +193,12 @@ _pairs: Final = cached_if_short(_parse_query, REMEMBERED_QUERIES)
 
 
 def path_after(prefix: str, field: str, decoded: str) -> str:
-    """The rest of the path after `prefix`, read as a query is: + is a space, %2B a plus sign.
-    `decoded` is what the server made of it, for servers that don't keep the original. Raises
-    BadRequest when it isn't UTF-8."""
+    """The rest of the path after `prefix`, decoded like a query: + is a space, and %2B a plus sign.
+    `decoded` is the server's own decoding, which is the fallback if the server does not keep the
+    raw URI. Raises BadRequest for invalid UTF-8."""
     _, found, rest = str(request.environ.get("RAW_URI", "")).partition("?")[0].partition(prefix)
     try:
-        # PATH_INFO has a character for each byte (PEP 3333); `decoded` has lost what isn't UTF-8.
+        # Check PATH_INFO, which keeps every byte (PEP 3333). `decoded` has lost any invalid UTF-8.
         request.environ["PATH_INFO"].encode("latin-1").decode()
         rest = urllib.parse.unquote_plus(rest, errors="strict")
     except UnicodeError:
@@ -206,7 +207,7 @@ def path_after(prefix: str, field: str, decoded: str) -> str:
 
 
 def json_body(*known: str) -> dict[str, Any]:
-    """The body's JSON object; other fields than `known` and repeated ones are refused. Raises
+    """The body's JSON object. Duplicate fields and fields outside `known` are rejected. Raises
     BadRequest, and the errors for 413 and 415."""
     return json_fields(body(JSON), *known)
 
@@ -228,7 +229,7 @@ def body(*kinds: str) -> bytes:
 
 
 def json_fields(content: bytes, *known: str) -> dict[str, Any]:
-    """The fields of a JSON object; others than `known` and repeated ones are refused. Raises
+    """Parse a JSON object. Duplicate fields and fields outside `known` are rejected. Raises
     BadRequest."""
     try:
         document = _DECODER.decode(content.removeprefix(codecs.BOM_UTF8).decode())
@@ -253,8 +254,8 @@ def reject_unknown_fields(
 
 
 def _body(current: Request) -> bytes:
-    """The whole body. Raises the error for 413 also when no length was announced: Flask would cut
-    such a body without an error."""
+    """The whole body. Raises the error for 413 even without a `Content-Length`, in which case Flask
+    would silently truncate the body."""
     limit = current.max_content_length
     if current.content_length is not None or limit is None:
         return current.get_data(cache=False)
@@ -265,7 +266,7 @@ def _body(current: Request) -> bytes:
 
 
 def refuse_head() -> None:
-    """Flask lets HEAD through to GET; some routes must refuse it. Raises MethodNotAllowed."""
+    """Raises MethodNotAllowed for a HEAD request, which Flask passes to every GET route."""
     if current_request().method == "HEAD":  # always served by Flask
         rule = request.url_rule
         methods = set() if rule is None else set(rule.methods or ())
@@ -279,9 +280,8 @@ def refuse_foreign_pages() -> None:
 
 
 def changes_something() -> None:
-    """Mark this request as a change. Routes that take GET and change something, as the seeds'
-    do, call it first. Raises MethodNotAllowed for HEAD, Forbidden for what another site's page
-    sends."""
+    """Mark this request as a write. A GET route with side effects, as in the course designs, calls
+    this first. Raises MethodNotAllowed for HEAD, and Forbidden for a cross-site request."""
     request.environ[CHANGES] = True
     refuse_head()
     refuse_foreign_pages()
@@ -290,7 +290,7 @@ def changes_something() -> None:
 
 
 def has_body() -> bool:
-    """Whether the request has one, counted or chunked."""
+    """Whether the request has a body: a nonzero `Content-Length`, or chunked encoding."""
     return bool(current_request().content_length or header("Transfer-Encoding"))
 
 
@@ -323,14 +323,15 @@ _DECODER: Final = json.JSONDecoder(object_pairs_hook=_object, parse_constant=_no
 
 
 def whole_number(field: str, text: str, low: int, high: int) -> int:
-    """The number in `text`: digits, with a minus sign where `low` allows it. Raises BadRequest."""
+    """Parse a decimal integer from `low` to `high`. Raises BadRequest."""
     if INTEGER.fullmatch(text) and low <= int(text) <= high:
         return int(text)
     raise errors.BadRequest(field, f"{field} must be an integer from {low} to {high}")
 
 
 def json_number(field: str, value: object, low: int, high: int) -> int:
-    """A JSON number without a fraction: 1.0 is one, as in JSON Schema. Raises BadRequest."""
+    """Validate a JSON integer from `low` to `high`. As in JSON Schema, 1.0 is an integer. Raises
+    BadRequest."""
     number = value if isinstance(value, int | float) and not isinstance(value, bool) else None
     if number is not None and low <= number <= high and number == int(number):
         return int(number)
@@ -338,26 +339,27 @@ def json_number(field: str, value: object, low: int, high: int) -> int:
 
 
 def words(field: str, value: object, longest: int) -> str:
-    """1 to `longest` characters of text. Raises BadRequest."""
+    """Validate a string of 1 to `longest` characters. Raises BadRequest."""
     if isinstance(value, str) and is_text(value, longest):
         return value
     raise errors.BadRequest(field, f"{field} must be 1 to {longest} characters, {RULE}")
 
 
 def formed(field: str, value: object, form: re.Pattern[str], rule: str) -> str:
-    """A text of a stated form. Raises BadRequest."""
+    """Validate a string against the pattern `form`. Raises BadRequest, with `rule` as its
+    message."""
     if isinstance(value, str) and form.fullmatch(value):
         return value
     raise errors.BadRequest(field, f"{field} {rule}")
 
 
 def request_id(field: str, value: object) -> str:
-    """The request id of a purchase. Raises BadRequest."""
+    """Validate an idempotency key. Raises BadRequest."""
     return formed(field, value, ID_FORM, ID_RULE)
 
 
 def choice(field: str, value: object, allowed: tuple[str, ...]) -> str:
-    """One of a few words. Raises BadRequest."""
+    """Validate that the value is one of the `allowed` strings. Raises BadRequest."""
     if isinstance(value, str) and value in allowed:
         return value
     raise errors.BadRequest(field, f"{field} must be one of {', '.join(allowed)}")
@@ -367,10 +369,10 @@ def choice(field: str, value: object, allowed: tuple[str, ...]) -> str:
 
 
 def is_operator(limits: Limits) -> bool:
-    """Whether the caller has shown the operators' token, or needs none."""
+    """Whether the caller has the operator token, or `Limits.faults` opens every route."""
     return access.has(limits, access.OPERATOR)
 
 
 def require_operator(limits: Limits) -> None:
-    """Raises Unauthorized for a caller who is no operator."""
+    """Raises Unauthorized unless `is_operator`."""
     access.require(limits, access.OPERATOR)
