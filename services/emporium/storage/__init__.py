@@ -1,1 +1,1 @@
-"""The journal of a replica, its data folder and backups."""
+"""A replica's durable storage: its SQLite journal, its data directory, and backups."""

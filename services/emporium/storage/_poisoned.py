@@ -4,7 +4,7 @@ The kernel marks a page as clean when it fails to write it. Reads still show tha
 syncs succeed without writing it. Each file is therefore replaced by a synced copy, and only the
 copies are verified. They have the same bytes, so an interruption at any point loses nothing.
 
-The note `poisoned` names the last transaction that the replica can have acknowledged. A copy that
+The file `poisoned` names the last transaction that the replica can have acknowledged. A copy that
 reaches this transaction has every vote and entry, so the replica remains a voter.
 """
 
@@ -29,13 +29,14 @@ _log = logs.logger("journal")
 
 
 def reason_in(note: Path) -> str:
-    """The first line of a note, whose contents a failing disk may have lost. Raises OSError."""
+    """The first line of a `poisoned` or `conflict` file, whose contents a failing disk may have
+    lost. Raises OSError."""
     text = note.read_text(encoding="utf-8", errors="replace").strip("\0 \n")
     return text.partition("\n")[0] or "no reason recorded"
 
 
 def repair(directory: Path, keys_of: KeysOf, progress: Progress) -> None:
-    """Delete the note of a poisoned journal if a copy has all acknowledged transactions. Raises
+    """Delete the `poisoned` file if a copy of the journal has all acknowledged transactions. Raises
     OSError and JournalError while the disk still fails or is full."""
     note, path = directory / POISONED, directory / JOURNAL
     acknowledged = [slot for slot in map(decode, note.read_bytes().splitlines()) if slot]
@@ -68,7 +69,8 @@ def _verify(path: Path, acknowledged: list[Slot], keys_of: KeysOf, progress: Pro
 
 
 def _rewrite(path: Path) -> None:
-    """Raises Corrupt if the device fails during the copy, and OSError."""
+    """Replace a file with a synced copy. Raises Corrupt if the device fails during the copy, and
+    OSError."""
     copy = path.with_name(f"{path.name}.copy")
     try:
         with path.open("rb") as source, copy.open("wb") as target:

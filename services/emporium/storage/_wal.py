@@ -1,11 +1,11 @@
-"""Tells how far SQLite's write-ahead log has grown since the last checkpoint.
+"""Measures how far SQLite's write-ahead log has grown since the last checkpoint.
 
 An estimate would be off by a factor of a hundred: keys may share one index page, or each split a
 page of its own. Python's `sqlite3` has no WAL hook, so this reads the file, whose format is stable
 (https://sqlite.org/fileformat2.html#walformat). SQLite overwrites the log from its start with a new
 salt, so a frame is current if it has the header's salt.
 
-The answers only decide when to checkpoint. SQLite has no lock on this file that closing it could
+The result only decides when to checkpoint. SQLite has no lock on this file that closing it could
 drop.
 """
 
@@ -32,7 +32,7 @@ class WriteAheadLog:
         self._salt, self._frames = self._header()[1], max(frames, 0)
 
     def has_grown_by(self, frames: int) -> bool:
-        """Whether at least so many pages were appended since the last checkpoint."""
+        """Whether at least `frames` pages were appended since the last checkpoint."""
         page_bytes, salt = self._header()
         if salt == self._salt:
             frames += self._frames

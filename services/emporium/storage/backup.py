@@ -1,8 +1,8 @@
-"""Backups of a group's state, and the check of a whole journal.
+"""Encodes and decodes backups of a group's state, and verifies journals.
 
-A backup has the state, the ids of the voters and the position in the log. It has no incarnation and
-no vote: a replica that starts from it starts a new group, so that a copy of an old vote is never
-used (PROTOCOL 1.8). It is read and written line by line, because it may be larger than the memory:
+A backup has the state, the voters' ids and the log position. It has no incarnation and no vote: a
+replica that starts from it forms a new group, so an old vote is never reused (PROTOCOL 1.8). A
+backup is read and written line by line, because it may not fit in memory:
 
     {"format": "emporium-backup", "version": 3, "checksum": …, "body": {…}}
     a line for each row of the state
@@ -11,7 +11,7 @@ used (PROTOCOL 1.8). It is read and written line by line, because it may be larg
 `body` has the fields of `Backup`. The checksums are BLAKE2b over the body's canonical text, and
 over the lines of the rows.
 
-`restore` begins a new group from one.
+The module `restore` forms a new group from a backup.
 """
 
 from __future__ import annotations
@@ -42,14 +42,15 @@ from emporium.storage.sqlite_access import check_version, connect_read_only, ret
 
 FORMAT, VERSION = "emporium-backup", 3
 VERSIONS = tuple(formats.backup for formats in levels.FORMATS.values())
-"""These share one layout. The version follows the feature level of the state."""
+"""All supported versions share one layout. The version follows the feature level of the state."""
 LONGEST_LINE = 1 << 30
-"""A head is bounded by the catalogue, a row by the request: what is longer is no backup."""
+"""The maximum line length in characters. The catalog's size bounds a snapshot, and the request size
+bounds a row, so no valid backup has a longer line."""
 
 
 @dataclass(frozen=True, slots=True)
 class Backup:
-    """The state of a group after `index`, as one replica had applied it, but for its rows."""
+    """A backup's header: the state of a group after applying entry `index`, without the rows."""
 
     role: str
     group: str  # id of the group it was taken from
@@ -57,9 +58,9 @@ class Backup:
     epoch: int  # of the entry at `index`
     chain: str  # chain hash of the log at `index`
     voters: tuple[int, ...]  # ids only
-    ledger_length: int  # rows, which from feature level 3 on are not all orders
-    ledger_chain: str  # the ledger's chain hash there
-    head: str  # what the state machine's head() gave
+    ledger_length: int  # in rows; from feature level 3 on, not every row is an order
+    ledger_chain: str  # the ledger's chain hash at that length
+    head: str  # the snapshot, from the state machine's `head()`
     stamp: int = 0  # when it was taken, ms since 1970; 0: unknown
 
     @property
@@ -68,11 +69,11 @@ class Backup:
         return levels.FORMATS[levels.of_snapshot(self.head)].backup
 
 
-# --- the lines ---
+# --- the file format ---
 
 
 def encode_backup(backup: Backup) -> str:
-    """The backup as its first line."""
+    """Encode the header, which is the first line of a backup."""
     body = asdict(backup)
     document = {
         "format": FORMAT,
@@ -84,7 +85,7 @@ def encode_backup(backup: Backup) -> str:
 
 
 def backup_lines(backup: Backup, texts: Iterable[str]) -> Iterator[str]:
-    """All lines of a backup; `texts` are those of its rows."""
+    """Yield all lines of a backup. `texts` are its encoded rows."""
     yield encode_backup(backup)
     digest, count = hashlib.blake2b(digest_size=16), 0
     for text in texts:
@@ -96,7 +97,7 @@ def backup_lines(backup: Backup, texts: Iterable[str]) -> Iterator[str]:
 
 
 def decode_backup(text: str) -> Backup:
-    """The backup in its first line. Raises Corrupt, and JournalError for another version."""
+    """Decode a backup's first line. Raises Corrupt, and JournalError for an unsupported version."""
     try:
         document = json.loads(text)
     except ValueError:
@@ -140,8 +141,8 @@ def _from_body(body: dict[str, Any]) -> Backup:
 
 
 def read_rows(lines: Iterator[str], count: int) -> Iterator[str]:
-    """The texts of the `count` rows that follow a backup's first line; then check its last line.
-    Raises Corrupt, at the end."""
+    """Yield the `count` rows that follow a backup's header, then verify the checksum in its last
+    line. Raises Corrupt, but only after all rows have been yielded."""
     digest = hashlib.blake2b(digest_size=16)
     for line in islice(lines, count):
         digest.update(line.encode())
@@ -155,8 +156,8 @@ def read_rows(lines: Iterator[str], count: int) -> Iterator[str]:
 
 
 def read_lines(path: Path) -> Iterator[str]:
-    """The lines of a backup's file, also after a copy has changed their endings or added a byte
-    order mark. Raises OSError and Corrupt."""
+    """Yield the lines of a backup file, tolerating converted line endings and a byte order mark.
+    Raises OSError and Corrupt."""
     with path.open(encoding="utf-8-sig") as file:
         try:
             while line := file.readline(LONGEST_LINE):
@@ -165,7 +166,7 @@ def read_lines(path: Path) -> Iterator[str]:
             raise Corrupt(f"the backup is not valid UTF-8: {error}") from None
 
 
-# --- the check of a journal ---
+# --- journal verification ---
 
 
 @dataclass(frozen=True, slots=True)
@@ -177,12 +178,12 @@ class JournalReport:
     format_version: int = 0
     incarnation: str = ""
     counter: int = 0
-    high_water_mark: int = -1  # -1: no readable slot
+    high_water_mark: int = -1  # the durability marker's transaction count; -1 if unreadable
     voted_epoch: int = 0
     candidate: int = -1
     group: str = ""  # chain hash of the bootstrap entry; empty before the group has formed
     snapshot_index: int = 0
-    first_index: int = 0  # of the entries that are kept; 0 when none is
+    first_index: int = 0  # the first retained entry; 0 if there is none
     last_index: int = 0
     last_epoch: int = 0
     last_chain: str = ""
@@ -208,14 +209,17 @@ def read_journal(
     *,
     untrusted: bool = False,
 ) -> tuple[JournalReport, rows.Contents | None]:
-    """Check the entries, their chain, the format version and the high-water mark of a journal; of
-    the state's rows only the last one, or every row, with `show_rows` for the progress: `keys_of`
-    checks that they follow one another. Returns what it found, and of an intact journal the
-    contents, but for the rows. With `untrusted`, a journal that is only poisoned or behind its
-    marker has contents too.
+    """Verify a journal's entries, hash chain, format version and durability marker.
 
-    `path` is the data folder or the journal in it. It only reads, as of one moment, and a process
-    that uses the journal doesn't notice; but never call it inside that process.
+    By default only the last ledger row is checked. With the progress callback `show_rows`, every
+    row is checked, and `keys_of` verifies that each row follows its predecessor.
+
+    Returns a report and, if the journal is intact, its contents without the rows. With `untrusted`,
+    the contents are also returned if the journal is merely poisoned or behind its marker.
+
+    `path` is the data directory or the journal file. This function reads a consistent view without
+    writing, so it does not disturb a process that is using the journal. Never call it from inside
+    that process.
     """
     try:
         path = path / JOURNAL if path.is_dir() else path
@@ -237,7 +241,7 @@ def _check_journal(
     problems = [f"the journal is marked as poisoned; see {note}"] if exists(note) else []
     slots = read_slots(
         path.with_name(HIGH_WATER_MARK)
-    )  # first: the journal only moves away from it
+    )  # read first, so that a concurrent commit cannot make the journal appear to be behind
     try:
         contents = retry_busy(lambda: _read(path, show_rows, keys_of))
     except Unsupported as error:

@@ -1,34 +1,33 @@
-"""A replica's data folder: its lock, and whether its journal can be trusted at a start.
+"""Locks a replica's data directory, and decides at startup whether its journal can be trusted.
 
     journal.sqlite (-wal, -shm)   the journal
-    high-water-mark               how far the journal has been
-    poisoned                      a note: a write or an fsync failed, don't trust the journal
-    conflict                      a note: the group has lost entries that are committed here
-    missing-rows                  proofs of committed rows that it lacks (see `_proofs_file`)
-    restore                       a backup from which a new group is to begin (see `restore`);
-                                  it is called restore.used as soon as the group has formed
-    restored-7.sqlite             its rows, or those of another replica, until they become the
-                                  journal
+    high-water-mark               the durability marker: the last transaction the journal reached
+    poisoned                      a write, fsync or checksum failed, so the journal is untrusted
+    conflict                      the group has lost entries that are committed here
+    missing-rows                  proofs of committed rows that are missing (see `_proofs_file`)
+    restore                       the header of a backup from which a new group will form (see
+                                  `restore`); renamed to restore.used once the group has formed
+    restored-7.sqlite             rows from that backup or from another replica; the file later
+                                  becomes the journal
     rejoin                        from `emporium up`: the group has formed before
     price-decimals                the decimal places of the prices (see `_decimals_file`)
     private                       the store is private (see `_private_file`)
     failed-once                   a simulated failure has happened (see `failing_journal`)
-    lock                          held by the process that runs; its id is in it
-    set-aside-1, -2 …             journals that were not trusted, with all that belongs to them;
-                                  never deleted
+    lock                          locked by the running process, and contains its PID
+    set-aside-1, -2 …             quarantined journals and their related files; never deleted
 
-| what is found                                                    | outcome   |
-|------------------------------------------------------------------|-----------|
-| a whole journal, not behind its high-water mark                  | intact    |
-| a poisoned journal whose copy verifies (`_poisoned`)             | intact    |
-| neither journal nor high-water mark                              | fresh     |
-| a journal that is broken, behind its high-water mark or poisoned | amnesiac  |
-| a high-water mark without a journal                              | amnesiac  |
+| found at startup                                          | outcome  |
+|-----------------------------------------------------------|----------|
+| a valid journal that is not behind its durability marker  | intact   |
+| a poisoned journal whose copy verifies (`_poisoned`)      | intact   |
+| neither a journal nor a marker                            | fresh    |
+| a journal that is corrupt, behind its marker or poisoned  | amnesiac |
+| a marker without a journal                                | amnesiac |
 
-An amnesiac replica has forgotten its votes, so that it may not vote: the old files are set aside,
-and a new journal with a new incarnation makes it a learner (PROTOCOL 1.6). A sole voter has no
-peer to recover from, so its files stay in place and every start fails until an operator acts.
-Other replicas keep their files until a leader can replace them (`node/_halted.py`).
+An amnesiac replica may have forgotten votes, so it must not vote. Its old files are quarantined,
+and a new journal with a new incarnation makes it a learner (PROTOCOL 1.6). A sole voter has no peer
+to recover from, so its files stay in place and every start fails until an operator acts. Other
+replicas keep their files until a leader can replace them (`node/_halted.py`).
 """
 
 from __future__ import annotations
@@ -58,37 +57,35 @@ from emporium.storage.journal_failures import POISONED, is_full
 INTACT, FRESH, AMNESIAC = "intact", "fresh", "amnesiac"
 
 RESTORE, RESTORED = files.RESTORE, "restore.used"
-"""The backup, in a data folder, from which a new group begins, and its name afterwards."""
+"""The file names of a restored backup's header, before and after the new group has formed."""
 
 _LOCK, _SET_ASIDE = "lock", "set-aside-"
 _MOST_SET_ASIDE = 10_000
 _RETRY_LOCK_MS = 50.0
 
-# The high-water mark goes last: a move that was cut short is then found as a high-water mark
+# The durability marker is moved last, so that an interrupted quarantine is detected as a marker
 # without a journal.
 _MARKERS = (HIGH_WATER_MARK, files.FORMAT_1_MARKER)
 _TRUSTED_FILES = (JOURNAL, f"{JOURNAL}-wal", f"{JOURNAL}-shm", POISONED, CONFLICT, *_MARKERS)
 
 _OF_A_JOURNAL = (JOURNAL, *_MARKERS, RESTORE, RESTORED_ROWS)
-"""Without any of these files a journal begins with nothing."""
+"""If none of these files exists, a new journal has no local data to start from."""
 
 
 @dataclass(frozen=True, slots=True)
 class Opened:
-    """An open journal, and how it was found."""
+    """An open journal, and the condition in which startup found it."""
 
     journal: Storage
     durable: Durable
     outcome: str  # INTACT, FRESH or AMNESIAC
-    sentence: str  # for the log
+    sentence: str  # a log message that describes the outcome
 
 
 class FolderLock:
-    """The lock of a folder, for one process at a time. The system releases it when the process
-    dies."""
+    """An exclusive lock on a directory. The kernel releases it when the process dies."""
 
     def __init__(self, folder: Path, clock: Clock = SYSTEM) -> None:
-        """The folder isn't locked yet."""
         self._path = folder / _LOCK
         self._clock = clock
         self._file = -1
@@ -99,7 +96,7 @@ class FolderLock:
         return self._file >= 0
 
     def acquire(self, wait_ms: float) -> None:
-        """Take the lock, waiting for another process to go (PROTOCOL 5.4).
+        """Acquire the lock, waiting for another process to release it (PROTOCOL 5.4).
 
         Raises DataFolderInUse after `wait_ms`, and OSError.
         """
@@ -115,7 +112,8 @@ class FolderLock:
                 )
             self._clock.sleep_ms(_RETRY_LOCK_MS)
         self._file = file
-        with contextlib.suppress(OSError):  # only for people; a full disk is found later
+        # The PID is informational; a full disk is detected later.
+        with contextlib.suppress(OSError):
             os.ftruncate(file, 0)
             os.pwrite(file, f"{os.getpid()}\n".encode(), 0)
 
@@ -128,7 +126,7 @@ class FolderLock:
 
 @contextlib.contextmanager
 def locked(folder: Path) -> Iterator[None]:
-    """Keep other processes out of a folder. Raises DataFolderInUse and OSError."""
+    """Keep other processes out of a directory. Raises DataFolderInUse and OSError."""
     lock = FolderLock(folder)
     lock.acquire(0.0)
     try:
@@ -148,9 +146,12 @@ def _try_lock(file: int) -> bool:
 
 
 class _Beginning:
-    """The journal of a replica that begins from a backup. The backup is marked as used in the write
-    that makes the group durable, before any answer: a group that loses its journals later must not
-    begin again from the old backup without an error."""
+    """Wraps the journal of a replica that starts from a backup.
+
+    The write that persists the bootstrap entry also marks the backup as used, before any response
+    is sent. Otherwise a group that later lost its journals would silently restart from the old
+    backup.
+    """
 
     def __init__(self, journal: Storage, folder: Path) -> None:
         self._journal = journal
@@ -158,15 +159,15 @@ class _Beginning:
 
     @property
     def table(self) -> RowTable:
-        """As the journal's."""
+        """See `Storage`."""
         return self._journal.table
 
     def open(self) -> Durable:
-        """As the journal's."""
+        """See `Storage`."""
         return self._journal.open()
 
     def write(self, persist: Persist) -> None:
-        """As the journal's. Raises JournalError also when the backup can't be renamed."""
+        """See `Storage`. Also raises JournalError if the backup cannot be renamed."""
         self._journal.write(persist)
         if persist.bootstrap is not None:
             try:
@@ -176,28 +177,28 @@ class _Beginning:
                 raise JournalError(detail) from error
 
     def close(self) -> None:
-        """As the journal's."""
+        """See `Storage`."""
         self._journal.close()
 
 
 def remove_restored_rows(folder: Path) -> None:
-    """With the log that a start leaves beside them when it is killed: SQLite would put it into the
-    next file of that name. Raises OSError."""
+    """Delete the restored rows, and any write-ahead log left by a killed process, which SQLite
+    would apply to the next file of that name. Raises OSError."""
     for end in ("-wal", "-shm", ""):
         (folder / f"{RESTORED_ROWS}{end}").unlink(missing_ok=True)
 
 
 def use_up(folder: Path) -> None:
-    """Rename the backup in `folder`, because the new group is durable. A second call does nothing.
-    Raises OSError."""
-    remove_restored_rows(folder)  # where an old group goes on after all
+    """Mark the backup in `folder` as used, once the group is durable. Idempotent. Raises
+    OSError."""
+    remove_restored_rows(folder)  # they still exist if the old group continued instead
     with contextlib.suppress(FileNotFoundError):
         (folder / RESTORE).replace(folder / RESTORED)
         sync_folder(folder)
 
 
 class DataFolder:
-    """A replica's folder. `open` again after `close` is allowed."""
+    """A replica's data directory. It may be reopened after `close`."""
 
     def __init__(
         self,
@@ -212,12 +213,16 @@ class DataFolder:
         repair: Callable[[Path], None] = lambda _: None,
         keep_untrusted: bool = False,
     ) -> None:
-        """No file is touched before `open`. `journal` makes the storage; tests give one whose disk
-        fails. `copy_rows` copies the rows of another replica into a new file, for a new journal;
-        whether it has. `sole_voter`: the group has no other replica. `role` selects the
-        advice in errors. `open_journal` may migrate the directory, which is locked by then.
-        `repair` may make a poisoned journal usable. With `keep_untrusted`, `open` raises Halt
-        instead of quarantining a journal."""
+        """No file is touched before `open`.
+
+        - `journal` creates the storage; tests pass a journal with a failing disk.
+        - `copy_rows` copies another replica's rows to a new file, and returns whether it did.
+        - `sole_voter` means that the group has no other replica.
+        - `role` selects the advice in error messages.
+        - `open_journal` may migrate the directory, which is locked by then.
+        - `repair` may make a poisoned journal usable.
+        - `keep_untrusted` makes `open` raise Halt instead of quarantining a journal.
+        """
         self._repair, self._keep_untrusted = repair, keep_untrusted
         self._marker_changed = False
         self._open_journal = open_journal
@@ -229,15 +234,16 @@ class DataFolder:
         self._make_journal = journal
         self._copy_rows = copy_rows
         self._journal: Storage | None = None
-        self.began_empty = False  # `open` has made the journal, without rows
+        self.began_empty = False  # `open` created the journal, with no restored or copied rows
         self._forgets = False
 
     def open(self) -> Opened:
-        """Lock the folder, then open the journal that is in it or a new one.
+        """Lock the directory, then open or create its journal.
 
-        Raises DataFolderInUse, DiskFull, JournalError for a newer format or a folder that can't be
-        used, and what `copy_rows` raises. A broken journal is no error: it is set aside, unless
-        it is a sole voter's. After Halt, the folder stays locked.
+        Raises DataFolderInUse, DiskFull, JournalError for a newer format or an unusable directory,
+        and any error of `copy_rows`. An untrusted journal is quarantined, except with `sole_voter`
+        (JournalError) or `keep_untrusted` (Halt). A recorded conflict also raises Halt. After Halt,
+        the directory stays locked.
         """
         try:
             self.folder.mkdir(parents=True, exist_ok=True)
@@ -254,7 +260,7 @@ class DataFolder:
 
     @property
     def had_journal(self) -> bool:
-        """Whether the directory shows an earlier journal, and no backup is placed to succeed it."""
+        """Whether the directory has traces of an earlier journal, and no restore is pending."""
         names = {each.name for each in self.folder.iterdir()}
         return RESTORE not in names and any(
             name in (RESTORED, REJOIN) or name.startswith(_SET_ASIDE) for name in names
@@ -272,7 +278,7 @@ class DataFolder:
             self._marker_changed = True
 
     def sync_marker(self) -> None:
-        """Let the recorded commit survive a power cut, if the disk allows. For any thread."""
+        """Sync the recorded commit to disk, ignoring errors. Any thread may call this."""
         if self._marker_changed:
             self._marker_changed = False
             with contextlib.suppress(OSError):
@@ -315,7 +321,8 @@ class DataFolder:
                 return self._found(INTACT if has_journal else FRESH)
             except Corrupt as error:
                 reason = error.detail
-                # Else a move was cut short, and the journal begins from the rows now.
+                # Without any journal file, the corruption must be in the restored or copied rows.
+                # Otherwise the rows are kept: a quarantine may have been interrupted.
                 if not any(exists(self.folder / name) for name in _TRUSTED_FILES):
                     self._drop_rows(reason)
                     return self._found(FRESH)
@@ -329,8 +336,8 @@ class DataFolder:
         return Opened(opened.journal, opened.durable, AMNESIAC, sentence)
 
     def _drop_rows(self, reason: str) -> None:
-        """The rows from which the journal was to begin are damaged: each start would find them
-        again. Raises JournalError for those of a backup, which only a person can place anew."""
+        """Delete corrupt copied rows, on which every start would otherwise fail. Raises
+        JournalError if they are from a backup, which only an operator can restore again."""
         if exists(self.folder / RESTORE):
             raise JournalError(f"the restored rows are corrupt: {reason}; run the restore again")
         remove_restored_rows(self.folder)
@@ -341,7 +348,7 @@ class DataFolder:
 
     def _found(self, outcome: str) -> Opened:
         for half in self.folder.glob(f"{RESTORED_ROWS}.*"):
-            half.unlink()  # a copy or a restore was killed meanwhile
+            half.unlink()  # left by an interrupted row copy or restore
         copied = self.folder / f"{RESTORED_ROWS}.copied"
         self.began_empty = not any(exists(self.folder / name) for name in _OF_A_JOURNAL)
         if self.began_empty and self._copy_rows(copied):
@@ -351,24 +358,25 @@ class DataFolder:
         durable = self._open_journal(journal)
         self._journal = journal
         if durable.bootstrap is not None:
-            use_up(self.folder)  # killed when the group had just formed
+            use_up(self.folder)  # in case of a crash right after the group formed
             (self.folder / REJOIN).unlink(missing_ok=True)
         elif exists(self.folder / RESTORE):
             journal = _Beginning(journal, self.folder)
         return Opened(journal, durable, outcome, _describe(outcome, durable))
 
     def forget(self) -> None:
-        """Let `close` delete the journal that began empty, as if the disk were lost once more: the
-        next `open` begins with copied rows. Only for a replica that was no voter since."""
+        """Make `close` delete the journal if it was created empty, so that the next `open` can
+        bulk-copy the rows. This is equivalent to another disk loss, and is only allowed if the
+        replica has not been a voter since the journal was created."""
         self._forgets = self.began_empty
 
     def close(self) -> None:
-        """Close the journal and unlock the folder; a second call does nothing."""
+        """Close the journal and unlock the directory; a second call does nothing."""
         if self._journal is not None:
             self._journal.close()
             self._journal = None
             if self._forgets:
-                with contextlib.suppress(OSError):  # half deleted, it is set aside
+                with contextlib.suppress(OSError):  # a partly deleted journal is quarantined
                     for name in _TRUSTED_FILES:
                         (self.folder / name).unlink(missing_ok=True)
                 self._forgets = False
@@ -389,15 +397,14 @@ def _describe(outcome: str, durable: Durable) -> str:
 
 
 def set_aside(folder: Path) -> Path:
-    """Move the journal, its high-water mark and its note into a new folder beside them, and name
-    that.
+    """Quarantine the journal and its related files in a new subdirectory, and return its path.
 
-    Raises OSError. Cut short at any point, the next start still finds an amnesiac.
+    Raises OSError. If this is interrupted at any point, the replica still starts as an amnesiac.
     """
     place = _new_place(folder)
     for name in _TRUSTED_FILES:
         if name == HIGH_WATER_MARK:
-            sync_folder(folder)  # so that a power cut can't bring the journal back without it
+            sync_folder(folder)  # a power cut must not bring the journal back without its marker
         with contextlib.suppress(FileNotFoundError):
             (folder / name).rename(place / name)
     sync_folder(place)
@@ -406,7 +413,8 @@ def set_aside(folder: Path) -> Path:
 
 
 def _new_place(folder: Path) -> Path:
-    """The number is above all others, so that the numbers give the order of the quarantines."""
+    """Choose a quarantine directory. Its number is the highest, so the numbers are
+    chronological."""
     used = (each.name.removeprefix(_SET_ASIDE) for each in folder.glob(f"{_SET_ASIDE}*"))
     numbers = [int(each) for each in used if each.isdecimal() and int(each) < _MOST_SET_ASIDE]
     last = max(numbers, default=0)

@@ -1,8 +1,8 @@
-"""A journal whose disk fails once, on purpose: when it is to write the order of a given number.
+"""Fault injection: a journal whose disk fails once, while it writes a given order number.
 
-The failure comes from SQLite's connection, at the COMMIT, as that of a real disk does; everything
-after it is the journal's own: the note `poisoned`, the exit, and the next start as a learner. A
-file beside the journal keeps the replica from failing again when it catches up.
+SQLite's connection raises the error at COMMIT, as with a real disk. The normal failure handling
+follows: the journal is poisoned, the process exits, and the next start recovers (`data_folder`). A
+file in the data directory keeps the replica from failing again when it catches up.
 """
 
 from __future__ import annotations
@@ -18,18 +18,18 @@ from emporium.storage.journal import Journal, connect
 
 SIMULATED: Final = "simulated by EMPORIUM_FAIL_STORE"
 FAILED_ONCE: Final = "failed-once"
-"""Made in the data folder when the simulated failure happens; delete it to have another."""
+"""Created in the data directory at the simulated failure. Delete it to allow another failure."""
 
 
 class _FailingConnection(sqlite3.Connection):
-    """A connection to the journal whose next COMMIT fails once the order is among its entries."""
+    """A connection whose COMMIT fails once it has inserted order `number` or a later order."""
 
     number = 0
     mark = Path()
     _due = False
 
     def executemany(self, sql: str, parameters: Iterable[Any], /) -> sqlite3.Cursor:
-        """Insert entries; look for the order."""
+        """Insert log entries, and check whether they reach the order number."""
         rows = list(parameters)
         self._due = self._due or any(_order_in(row) >= self.number for row in rows)
         return super().executemany(sql, rows)
@@ -51,7 +51,8 @@ def _order_in(row: tuple[Any, ...]) -> int:
         if isinstance(value, str) and value.startswith(('["RecordRows",', '["RecordSales",')):
             last = json.loads(value)[1][-1]
             number, _, orders, *_ = json.loads(last) if isinstance(last, str) else last[1:]
-            return int(orders if isinstance(orders, int) else number)  # a sale has an item there
+            # A sale has an item in this position instead of an order count.
+            return int(orders if isinstance(orders, int) else number)
     return 0
 
 
@@ -62,5 +63,5 @@ def _connect(path: Path, number: int) -> sqlite3.Connection:
 
 
 def failing_journal(number: int) -> partial[Journal]:
-    """Makes journals, as `DataFolder` wants them, that fail once at order `number` or later."""
+    """A factory for `DataFolder`, whose journals fail once at order `number` or later."""
     return partial(Journal, connect=partial(_connect, number=number))

@@ -1,11 +1,12 @@
-"""The high-water mark: a small file beside the journal that says how far the journal has been
-(PROTOCOL 1.7).
+"""The durability marker: a file that reveals whether a journal lost transactions (PROTOCOL 1.7).
 
-SQLite drops a damaged tail of its write-ahead log without an error, and a replica that lost a vote
-that way could elect a second leader. So after each commit (incarnation, counter, vote) goes into
-one of two slots, in turn, each with a checksum, without an fsync: a torn write leaves the other
-slot, and a write that a power cut loses leaves an older high-water mark, which never rejects a good
-journal.
+The code calls it the high-water mark. It is unrelated to Kafka's high watermark.
+
+SQLite silently drops a corrupt tail of its write-ahead log, and a replica that lost a vote that way
+could elect a second leader. After each transaction, the incarnation, transaction counter and vote
+are therefore written to one of two alternating, checksummed slots, without an fsync. A torn write
+leaves the other slot intact. A write lost in a power cut leaves an older marker, which never
+rejects a good journal.
 
 A third slot has the last entry that the replica knew to be committed (PROTOCOL 1.17). Its chain
 hash shows whether it belongs to the journal, since releases before 0.5.0 leave the slot untouched.
@@ -23,7 +24,7 @@ from pathlib import Path
 from emporium.ops.files import sync_file
 from emporium.storage.journal_rows import JournalState, checksum
 
-SLOT_BYTES = 512  # a sector: the two slots never share one
+SLOT_BYTES = 512  # one disk sector, so that slots never share a sector
 _PREFIX = "emporium-high-water-mark-1"
 _COMMIT_OFFSET = 2 * SLOT_BYTES
 _COMMIT = re.compile(rb"committed ([0-9]+) ([0-9a-f]+)\n")
@@ -62,7 +63,7 @@ def decode(data: bytes) -> Slot | None:
 
 
 def read_slots(path: Path) -> tuple[Slot, ...]:
-    """The readable slots of the high-water mark at `path`; none without a file. Raises OSError."""
+    """The readable slots of the marker at `path`; empty if there is no file. Raises OSError."""
     try:
         data = path.read_bytes()
     except FileNotFoundError:
@@ -81,10 +82,9 @@ def read_commit(path: Path) -> tuple[int, str] | None:
 
 
 def behind(slots: Sequence[Slot], state: JournalState) -> str:
-    """Why a journal in `state` is behind its high-water mark, in one sentence; empty when it is
-    intact.
+    """Explain why a journal in `state` is behind its durability marker; empty if it is not.
 
-    Without a readable slot the journal alone decides.
+    Without a readable slot, the journal is trusted.
     """
     for slot in slots:
         if slot.incarnation != state.incarnation:
@@ -105,16 +105,15 @@ def behind(slots: Sequence[Slot], state: JournalState) -> str:
 
 
 class HighWaterMark:
-    """The open high-water mark file of a journal. All methods raise OSError."""
+    """The durability marker's file, which `start` opens. All methods raise OSError."""
 
     def __init__(self, path: Path) -> None:
-        """The file is opened by `start`."""
         self._path = path
         self._file = -1
 
     def start(self, state: JournalState) -> None:
-        """Open the file, or make it in its full length, and write the first slot, this once with an
-        fsync. Later writes need no new space."""
+        """Open the file, write the current state, and sync it. The file is preallocated, so later
+        writes need no new disk space."""
         self._file = os.open(self._path, os.O_RDWR | os.O_CREAT, 0o600)
         if (size := os.fstat(self._file).st_size) < 3 * SLOT_BYTES:
             _write(self._file, b" " * (3 * SLOT_BYTES - size), size)
@@ -126,7 +125,7 @@ class HighWaterMark:
         _write(self._file, slot_of(state).encode(), state.counter % 2 * SLOT_BYTES)
 
     def write_commit(self, index: int, chain: str) -> None:
-        """Write the third slot."""
+        """Record the last committed entry in the third slot."""
         _write(self._file, f"committed {index} {chain}\n".encode(), _COMMIT_OFFSET)
 
     def close(self) -> None:
@@ -137,8 +136,8 @@ class HighWaterMark:
 
 
 def leave_mark(path: Path, state: JournalState) -> None:
-    """Record how far a lost journal had come, so that the next start accepts neither an older copy
-    nor an empty directory. The mark of another or a newer journal is kept. Raises OSError."""
+    """Record the last state of a lost journal, so that the next start accepts neither an older copy
+    nor an empty directory. The marker of another or a newer journal is kept. Raises OSError."""
     if not behind(read_slots(path), state):
         with closing(HighWaterMark(path)) as mark:
             mark.start(state)

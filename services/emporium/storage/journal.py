@@ -1,16 +1,17 @@
-"""The journal: a replica's stable storage, one SQLite file of its own.
+"""The journal: a replica's stable storage, in one SQLite file.
 
-`write` is one transaction in write-ahead mode with `synchronous=FULL`: when it returns, the disk
-has it; when it raises, this replica exits (PROTOCOL 1.7) and the file holds the transaction as a
-whole or not at all. A counter grows with every transaction and goes into the high-water mark
-afterwards, so that a journal that lost its tail is recognised. Rows that no snapshot counts yet
-change neither, and don't wait for the disk.
+`write` is one transaction in WAL mode with `synchronous=FULL`. When it returns, the transaction is
+durable. When it raises, the replica exits (PROTOCOL 1.7), and the file holds all of the transaction
+or none of it. Each transaction increments a counter, which is then written to the durability marker
+(`high_water_mark`), so that a lost tail is detected. The exception is a write of only rows that no
+snapshot includes yet: it changes neither counter nor marker, and is not synced.
 
-SQLite's own automatic checkpoint is off: it hides errors, and a failed fsync of the database
-followed by one that works would discard the log although the pages never reached the disk. The
-journal makes checkpoints itself, and sees the errors. They are frequent, so that each is short.
+SQLite's automatic checkpoints are disabled because they hide errors. A failed fsync of the database
+followed by a successful fsync would discard the write-ahead log, although the pages never reached
+the disk. The journal runs checkpoints itself to see the errors, and runs them often to keep them
+short.
 
-After opening, one thread alone uses a journal. `memory_journal` is its twin for tests.
+Only one thread at a time may use a journal. `memory_journal` is a fake for tests.
 """
 
 from __future__ import annotations
@@ -61,10 +62,10 @@ from emporium.storage.sqlite_access import (
 
 HIGH_WATER_MARK, TEMPORARY = files.HIGH_WATER_MARK, "journal.new"
 RESTORED_ROWS = f"restored-{rows.FORMAT_VERSION}.sqlite"
-"""The rows of a backup, from which a new group begins (`restore`): a journal without a log, of this
-format."""
-_CHECKPOINT_PAGES = 128  # a step waits for them, and each may be a disk operation of its own
-_PAGES_A_WRITE = 2  # that every append rewrites: the state row and the end of the entries
+"""The file with restored (`restore`) or bulk-copied rows. It has the journal's format but no log,
+and becomes the journal when that is created."""
+_CHECKPOINT_PAGES = 128  # a checkpoint blocks the step, and each page may need its own I/O
+_PAGES_A_WRITE = 2  # every append rewrites the pages of the state row and of the last entries
 _MAX_WAL_PAGES = 1_000  # between two checkpoints, about 4 MB
 _ROWS_AN_APPEND = 2  # one entry and the state
 _SMALL_ENTRY_CHARACTERS, _APPENDS_A_CHECK = 2_000, 16
@@ -78,17 +79,17 @@ _INSERT_SECTION = "INSERT OR REPLACE INTO sections VALUES (?, ?, ?)"
 
 
 class Storage(Protocol):
-    """The methods of a journal; this one and its twin in memory have them."""
+    """The interface of `Journal` and `MemoryJournal`."""
 
     @property
     def table(self) -> RowTable:
-        """The rows of the state, of an open journal; for the thread that writes."""
+        """The ledger rows of an open journal. Only the writing thread may use them."""
 
     def open(self) -> Durable:
-        """Read and verify everything. Raises JournalError (Corrupt: set it aside)."""
+        """Read and verify the journal. Raises JournalError, or Corrupt if it is untrusted."""
 
     def write(self, persist: Persist) -> None:
-        """Bring one transaction to stable storage. Raises JournalError."""
+        """Write one transaction to stable storage. Raises JournalError."""
 
     def close(self) -> None:
         """Close all files; a second call does nothing."""
@@ -97,7 +98,7 @@ class Storage(Protocol):
 def connect(
     path: Path, factory: type[sqlite3.Connection] = sqlite3.Connection
 ) -> sqlite3.Connection:
-    """A connection without Python's own transactions; the thread may change once."""
+    """Connect without Python's implicit transactions and without its same-thread check."""
     return sqlite3.connect(
         f"{path.absolute().as_uri()}?mode=rw",
         uri=True,
@@ -110,7 +111,7 @@ def connect(
 
 
 class Journal:
-    """The journal in a data folder. The caller holds the folder's lock (`data_folder`)."""
+    """The journal in a data directory. The caller holds the directory's lock (`data_folder`)."""
 
     def __init__(
         self,
@@ -119,7 +120,7 @@ class Journal:
         connect: Callable[[Path], sqlite3.Connection] = connect,
         incarnation: Callable[[], str] = lambda: secrets.token_hex(8),
     ) -> None:
-        """No file is touched before `open`. Tests give another `connect` and `incarnation`."""
+        """No file is touched before `open`. Tests replace `connect` and `incarnation`."""
         self.path = folder / JOURNAL
         self._connect = connect
         self._new_incarnation = incarnation
@@ -128,18 +129,20 @@ class Journal:
         self._high_water = HighWaterMark(folder / HIGH_WATER_MARK)
         self._state = rows.JournalState(incarnation="")
         self._wal: WriteAheadLog | None = None
-        self._shared_pages = 0  # in the log since the last checkpoint, which copies each only once
-        self._unused: set[str] = set()  # sections that the snapshot does not name
+        # WAL frames since the last checkpoint that rewrite the same pages, which a checkpoint
+        # copies only once.
+        self._shared_pages = 0
+        self._unused: set[str] = set()  # stored sections that the snapshot no longer uses
         self._attempted = False  # a write has begun and has not committed
 
     @property
     def counter(self) -> int:
-        """The number of transactions, over all starts."""
+        """The number of transactions since the journal was created."""
         return self._state.counter
 
     @property
     def table(self) -> RowTable:
-        """The rows of the state, as the disk has them. What they raise is fatal."""
+        """The ledger rows on disk. Any error from reading them is fatal."""
         if self._connection is None:
             raise JournalError("the journal is not open")
         return row_table.SqliteRows(self._connection, partial(reading_failed, path=self.path))
@@ -147,11 +150,11 @@ class Journal:
     # --- open and close ---
 
     def open(self) -> Durable:
-        """Read and verify the file, or make it, sync it, and start the high-water mark.
+        """Create the journal if needed, sync and verify it, and open its durability marker.
 
-        Raises Corrupt when the journal is broken, behind its high-water mark or lost (its
-        high-water mark is still there), DiskFull, and JournalError for what is wrong around it, a
-        newer format included. Raises Unsupported for intact contents of a newer release.
+        Raises Corrupt if the journal is corrupt, behind its marker, or missing although the marker
+        exists. Raises DiskFull, and JournalError for a problem of the environment or a newer
+        format. Raises Unsupported for intact contents written by a newer release.
         """
         check_version()
         if problem := access_problem(self.path, write=True):
@@ -187,8 +190,8 @@ class Journal:
         return self.path.with_name(HIGH_WATER_MARK)
 
     def _make_missing(self) -> None:
-        """Make the file if there is none, over restored rows where there are some. It gets its name
-        when it is complete, so that an interrupted start leaves no half journal."""
+        """Create the journal if it is missing, from restored rows if there are any. It is renamed
+        into place when complete, so an interrupted start leaves no partial journal."""
         if exists(self.path):
             return
         for name in (HIGH_WATER_MARK, f"{JOURNAL}-wal", f"{JOURNAL}-shm"):
@@ -207,7 +210,7 @@ class Journal:
         sync_folder(self.path.parent)
 
     def _sync(self) -> None:
-        """Sync the pages that a killed process has left in the page cache. The checkpoint below
+        """Sync the pages that a killed process has left in the page cache. The checkpoint in `open`
         syncs them too, but not all of them while another process reads the file."""
         for end in ("", "-wal"):
             path = Path(f"{self.path.resolve()}{end}")
@@ -226,7 +229,7 @@ class Journal:
         connection.execute("PRAGMA cell_size_check = ON")
         connection.execute("PRAGMA trusted_schema = OFF")
         connection.execute("PRAGMA cache_size = -16384")  # KiB; keys of customers are scattered
-        connection.execute("PRAGMA temp_store = MEMORY")  # the folder may be missing
+        connection.execute("PRAGMA temp_store = MEMORY")  # there may be no temporary directory
         contents = rows.read_contents(connection)
         rows.quick_check(connection)
         (mode,) = connection.execute("PRAGMA journal_mode = WAL").fetchone()
@@ -293,11 +296,12 @@ class Journal:
     # --- write ---
 
     def write(self, persist: Persist) -> None:
-        """One transaction, in the order that `Persist` documents; on the disk when it returns.
+        """Write one transaction, in the order that `Persist` documents. It is durable on return,
+        unless `persist.fetched` is true.
 
-        Raises DiskFull (nothing was written and the journal is intact) and JournalError (see
-        `journal_failures` and `check_files`; or `persist` can't follow what the journal holds).
-        After any of them the journal is closed.
+        Raises DiskFull if there is no space; the journal stays intact. Raises JournalError for
+        other failures (see `journal_failures` and `check_files`), and if `persist` is inconsistent
+        with the journal's contents. After any of these errors, the journal is closed.
         """
         connection = self._connection
         if connection is None:
@@ -321,7 +325,7 @@ class Journal:
             raise
 
     def _checkpoint_due(self, persist: Persist, changed_rows: int) -> bool:
-        """Reading the log's length takes two system calls, so most small appends skip it."""
+        """Reading the WAL's length takes two system calls, so most small appends skip it."""
         small = (
             changed_rows == _ROWS_AN_APPEND
             and persist.entries
@@ -347,9 +351,9 @@ class Journal:
         return failure
 
     def _put_fetched(self, connection: sqlite3.Connection, persist: Persist) -> None:
-        """Write rows that no state counts yet, without waiting for the disk: after a power cut the
-        last ones are fetched or applied again. The next transaction that waits syncs them too."""
-        connection.rollback()  # a read or a failed attempt
+        """Write rows that no snapshot includes yet, without a sync. Rows lost in a power cut are
+        fetched or applied again. The next synced transaction makes them durable too."""
+        connection.rollback()  # end the open transaction of a read or a failed attempt
         connection.execute("PRAGMA synchronous = NORMAL")
         connection.execute("BEGIN IMMEDIATE")
         row_table.put_rows(connection, persist.keys, persist.rows, persist.secondary_counts)
@@ -357,8 +361,8 @@ class Journal:
         connection.execute("PRAGMA synchronous = FULL")
 
     def _transact(self, connection: sqlite3.Connection, persist: Persist) -> rows.JournalState:
-        """Continue the transaction that a read of the rows has begun. SQLite does not wait for the
-        write lock inside it, so a retry begins a new transaction."""
+        """Write and commit `persist`, continuing any transaction that a row read has begun. SQLite
+        does not wait for the write lock inside that transaction, so a retry begins a new one."""
         if self._attempted:
             connection.rollback()
         self._attempted = True
@@ -396,7 +400,8 @@ class Journal:
         return state
 
     def _checkpoint(self, how: str) -> None:
-        """Copy the log's pages into the database and sync both. A reader makes it partial."""
+        """Copy the WAL's pages into the database and sync both files. A concurrent reader can make
+        the checkpoint partial."""
         if (connection := self._connection) is not None:
             pragma = f"PRAGMA wal_checkpoint({how})"
             ((_, frames, _),) = retry_busy(lambda: connection.execute(pragma).fetchall())
@@ -405,16 +410,16 @@ class Journal:
                 self._wal.checkpointed(frames)
             if self._files is not None:
                 with contextlib.suppress(OSError, JournalLost):  # the next check reports these
-                    self._files.modified()  # by this checkpoint
+                    self._files.modified()  # record the modification time of this checkpoint
 
 
 def create_tables(connection: sqlite3.Connection, state: rows.JournalState) -> None:
-    """Make an empty journal in `state`, in one transaction, and the write-ahead mode. The rows that
-    are there stay."""
+    """Enable WAL mode, and create an empty journal with `state` in one transaction. Existing ledger
+    rows are kept."""
     connection.execute("PRAGMA journal_mode = WAL").fetchone()
     connection.execute("PRAGMA synchronous = FULL")
     connection.execute("BEGIN IMMEDIATE")
-    for table in rows.BOUNDED:  # of a start that was interrupted
+    for table in rows.BOUNDED:  # an interrupted start may have left them
         connection.execute(f"DROP TABLE IF EXISTS {table}")
     for table in (rows.TABLES + row_table.TABLE).strip().split(";"):
         connection.execute(table)
@@ -493,7 +498,7 @@ def _compact(connection: sqlite3.Connection, state: rows.JournalState, index: in
 
 
 def _append(connection: sqlite3.Connection, state: rows.JournalState, entries: list[Entry]) -> None:
-    # A snapshot in the same transaction that is ahead of the log covers those up to its index.
+    # A snapshot installed in the same transaction may already cover some of these entries.
     entries = [entry for entry in entries if entry.index > state.base_index]
     index, chain = rows.check_follows(entries, state.last_index, state.last_chain)
     connection.executemany(_INSERT_ENTRY, map(rows.entry_row, entries))
@@ -501,7 +506,7 @@ def _append(connection: sqlite3.Connection, state: rows.JournalState, entries: l
 
 
 def _chain_at(connection: sqlite3.Connection, state: rows.JournalState, index: int) -> str:
-    """The chain hash at `index`, which is the base's or a kept entry's."""
+    """The chain hash at `index`, which must be the base index or a retained entry."""
     if index == state.base_index:
         return state.base_chain
     query = 'SELECT chain FROM entries WHERE "index" = ?'

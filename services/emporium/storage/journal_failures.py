@@ -8,7 +8,7 @@
 | anything else: locks, permissions, memory, a failed read       | kept        |
 
 A failed write or fsync is corruption that no check can see: the page cache still shows pages that
-never reached the disk. A note beside a poisoned journal keeps the next start from using its files
+never reached the disk. The file `poisoned` keeps the next start from using the journal as it is
 (`_poisoned`). After the other failures SQLite has the transaction entirely or not at all.
 """
 
@@ -70,8 +70,8 @@ def is_corruption(error: BaseException) -> bool:
 def is_full(error: BaseException, path: Path) -> bool:
     """Whether a failed write of the journal at `path` means that there is no space.
 
-    SQLite tells a full disk apart, but neither a quota nor a file-size limit, which it reports as
-    a failed write: those are asked for. A failed fsync never counts as a full disk.
+    SQLite has a code for a full disk, but reports a quota or a file-size limit as a failed write,
+    so this function probes for both. A failed fsync never counts as a full disk.
     """
     if isinstance(error, OSError):
         return error.errno in _FULL_ERRNO
@@ -82,7 +82,7 @@ def is_full(error: BaseException, path: Path) -> bool:
 
 
 def _at_size_limit(path: Path) -> bool:
-    """Whether the process may not make one of the journal's files a page longer."""
+    """Whether a file of the journal is within `_PROBE_BYTES` of the process's file-size limit."""
     limit, _ = resource.getrlimit(resource.RLIMIT_FSIZE)
     if limit == resource.RLIM_INFINITY:
         return False
@@ -98,7 +98,7 @@ def _size(path: Path) -> int:
 
 
 def _no_space(folder: Path) -> bool:
-    """Whether the file system refuses 64 KiB more, tried in a file that is removed at once."""
+    """Whether writing a temporary file of 64 KiB fails for lack of space."""
     probe = folder / "probe"
     try:
         file = os.open(probe, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
@@ -115,7 +115,7 @@ def _no_space(folder: Path) -> bool:
 
 
 def poison(path: Path, reason: str) -> None:
-    """Write the note that the journal at `path` can't be trusted, if the disk allows."""
+    """Mark the journal at `path` as untrusted with the file `poisoned`, if the disk allows."""
     note = path.with_name(POISONED)
     with contextlib.suppress(OSError):
         note.write_text(f"{reason}\n", encoding="utf-8")
@@ -124,8 +124,8 @@ def poison(path: Path, reason: str) -> None:
 
 
 def poisoned(action: str, error: Exception, path: Path) -> JournalError:
-    """Poison the journal, and return the fatal error. After a device error, the note repeats the
-    durability marker, whose own file may never reach the disk."""
+    """Poison the journal, and return the fatal error. After a device error, the file `poisoned`
+    gets a copy of the durability marker, whose own file may never reach the disk."""
     reason = f"{action} the journal failed: {error} ({_name(error)})"
     lines = [reason]
     if not is_corruption(error):
@@ -143,7 +143,7 @@ def unavailable(action: str, error: Exception, path: Path) -> JournalError:
 
 
 def writing_failed(error: Exception, path: Path) -> JournalError:
-    """The fatal error of a failed write. An OSError comes from the high-water mark."""
+    """The fatal error of a failed write. An OSError comes from the durability marker."""
     if is_full(error, path):
         return DiskFull(f"no space left for the journal in {path.parent}: {error}")
     device_failed = error_code(error) in (*_LOST_WRITE, sqlite3.SQLITE_IOERR_READ)

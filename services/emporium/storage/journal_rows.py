@@ -1,15 +1,17 @@
-"""The tables of a journal, their checksums, and how a whole journal is read and verified.
+"""Defines a journal's SQLite tables and checksums, and reads and verifies its contents.
 
-`format` is the table that every version can read: the version and its checksum. `state` is one row
-that every transaction rewrites: the counter, the vote and the last position of the log. `entries`
-and `documents` (bootstrap entry and snapshot) hold the log. `sections` has what follows the
-snapshot's head, in texts that change seldom. `rows` has the rows of the state (`row_table`): all
-that was ever sold, so that a start reads only the last one that counts.
+    format      the format version and its checksum; every release can read this table
+    state       one row, rewritten by every transaction: counter, vote and log bounds
+    entries     the log entries
+    documents   the bootstrap entry and the snapshot
+    sections    parts of the snapshot that rarely change
+    rows        the ledger (`row_table`); it grows with every sale, so startup checks only the
+                last row that the snapshot includes
 
-A journal is intact when every row has its checksum, the entries follow one another from the base to
-the last index that the state names, without a gap, with the chain hash that the core computed, and
-bootstrap entry and snapshot exist exactly when the state says so. So a row that is torn, changed,
-lost or old is found at the start, before the replica votes.
+A journal is intact if all checksums match, the entries run without a gap from the base index to the
+last index with the chain hashes that the core computed, and the bootstrap entry and snapshot exist
+exactly when the state row says so. A torn, altered, lost or stale record of the log is therefore
+detected at startup, before the replica votes.
 """
 
 from __future__ import annotations
@@ -54,7 +56,7 @@ CREATE TABLE sections (name TEXT PRIMARY KEY, text TEXT NOT NULL, checksum TEXT 
 """
 
 BOUNDED = ("format", "state", "entries", "documents", "sections")
-"""The tables whose size doesn't grow with what was sold: SQLite checks them at each start."""
+"""The tables that do not grow with sales. SQLite checks their structure at each start."""
 
 READ_ENTRIES = 'SELECT "index", epoch, kind, command, chain, checksum FROM entries ORDER BY "index"'
 
@@ -82,7 +84,7 @@ class UnsupportedFormat(JournalError):
 
 @dataclass(slots=True, unsafe_hash=True)
 class JournalState:
-    """The state row. The log goes from after `base_index` to `last_index`."""
+    """The state row. The log holds the entries from `base_index + 1` to `last_index`."""
 
     incarnation: str
     counter: int = 0  # transactions so far; never goes back
@@ -128,7 +130,7 @@ class Contents:
     state: JournalState
     bootstrap: Entry | None
     snapshot: Snapshot | None
-    entries: tuple[Entry, ...]  # all that are kept, also those that the snapshot covers
+    entries: tuple[Entry, ...]  # all retained entries, including those that the snapshot covers
     version: int = FORMAT_VERSION
 
     def durable(self) -> Durable:
@@ -150,8 +152,8 @@ def checksum(*values: object) -> str:
 
 
 def entry_checksum(index: int, epoch: int, kind: str, command: str, chain: str) -> int:
-    """The checksum of one row of entries. It is a fast one, because every commit computes it, and
-    the chain hash covers the same fields and the entries before them."""
+    """The checksum of a stored entry. It is a fast CRC, because every commit computes it, and the
+    chain hash already covers the same fields and all earlier entries."""
     return crc32(f"{index}|{epoch}|{kind}|{chain}|{command}".encode())
 
 
@@ -168,7 +170,7 @@ def document_row(name: str, record: Entry | Snapshot) -> tuple[str, str, str]:
 
 
 def with_sections(snapshot: Snapshot, texts: Mapping[str, str]) -> Snapshot:
-    """The snapshot with its whole head. Raises Corrupt when one of its sections is missing."""
+    """The snapshot with its sections joined into `head`. Raises Corrupt if one is missing."""
     try:
         head = joined([snapshot.head, *[texts[name] for name in snapshot.sections]])
     except KeyError as missing:
@@ -177,9 +179,9 @@ def with_sections(snapshot: Snapshot, texts: Mapping[str, str]) -> Snapshot:
 
 
 def check_follows(entries: Iterable[Entry], index: int, chain: str) -> tuple[int, str]:
-    """Check that `entries` go on after (index, chain); give the (index, chain) of the last.
+    """Check that `entries` continue the log at (index, chain), and return the new end.
 
-    Raises JournalError: the caller asks for something that could never be read back.
+    Raises JournalError otherwise, because such a log could never be read back.
     """
     for entry in entries:
         expected = chain_hash(chain, entry.epoch, entry.index, entry.kind, entry.command)
@@ -192,8 +194,8 @@ def check_follows(entries: Iterable[Entry], index: int, chain: str) -> tuple[int
 
 
 def read_contents(connection: sqlite3.Connection) -> Contents:
-    """Read and verify everything, as of one moment. Raises Corrupt, JournalError for a newer
-    format, Unsupported, and sqlite3.Error for what SQLite itself finds broken."""
+    """Read and verify the journal in one read transaction. Raises Corrupt, JournalError for a newer
+    format, Unsupported, and sqlite3.Error for problems that SQLite detects."""
     connection.execute("BEGIN")
     try:
         version = read_version(connection)
@@ -223,7 +225,7 @@ def quick_check(connection: sqlite3.Connection, tables: Iterable[str] = BOUNDED)
 
 
 def read_version(connection: sqlite3.Connection) -> int:
-    """The format version. Raises JournalError for another one, Corrupt for an unreadable one."""
+    """The format version. Raises UnsupportedFormat, or Corrupt if it is unreadable."""
     rows = connection.execute("SELECT version, checksum FROM format").fetchall()
     if len(rows) != 1 or rows[0][1] != checksum("format", rows[0][0]):
         raise Corrupt("cannot read the journal's format version")
@@ -305,7 +307,7 @@ def _check_documents(
     snapshot: Snapshot | None,
     entries: tuple[Entry, ...],
 ) -> None:
-    """Check that bootstrap entry and snapshot are those that the state names, and fit the log."""
+    """Check that the bootstrap entry and the snapshot match the state row and the log."""
     if (bootstrap.chain if bootstrap else "") != state.bootstrap:
         raise Corrupt("the bootstrap entry does not match the journal's state row")
     if (snapshot.index if snapshot else 0) != state.snapshot_index:

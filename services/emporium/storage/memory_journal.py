@@ -1,14 +1,14 @@
-"""The journal's twin in memory: the same rules without a disk, and disks that misbehave.
+"""An in-memory journal for tests, with the rules of the real journal and simulated disk faults.
 
-The simulation and the tests keep a `MemoryJournal` per replica, as they would keep its data
-folder, and open it again after a crash. What can go wrong with it:
+A test keeps one `MemoryJournal` per replica in place of a data directory, and reopens it after a
+crash. The faults are:
 
-    crash()            what isn't synced is lost; with `skip_sync` on nothing is synced but by hand
-    set_back(n)        the newest n transactions vanish, not the high-water mark: found at the next
-                       open
-    erase()            the whole folder is gone, the high-water mark too: a new disk
-    break_entry(i)     entry i is changed: found at the next open
-    fail(error)        the next write raises; after anything but DiskFull the journal is poisoned
+    crash()          loses unsynced transactions, which exist only with `skip_sync`
+    set_back(n)      loses the newest n transactions but keeps the durability marker, so the next
+                     `open` detects the loss
+    erase()          loses everything, including the marker, like a new disk
+    break_entry(i)   corrupts entry i, which the next `open` detects
+    fail(error)      makes the next write raise; any error but DiskFull poisons the journal
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from emporium.storage.data_folder import AMNESIAC, FRESH, INTACT, Opened
 from emporium.storage.journal_rows import check_follows, with_sections
 
 _NONE = VotedFor()
-_HISTORY = 64  # transactions that can be taken back
+_HISTORY = 64  # the number of recent transactions that `set_back` can undo
 
 
 @dataclass(slots=True)
@@ -47,7 +47,7 @@ class _Contents:
     base_chain: str = ""
     entries: list[Entry] = field(default_factory=list)
     rows: dict[int, Row] = field(default_factory=dict)
-    keys: dict[int, frozenset[int]] = field(default_factory=dict)  # numbers by their key's hash
+    keys: dict[int, frozenset[int]] = field(default_factory=dict)  # row numbers by key hash
 
     def copy(self) -> _Contents:
         """An independent copy."""
@@ -67,8 +67,8 @@ class _Contents:
         return self.entries[index - self.base_index - 1].chain
 
     def apply(self, persist: Persist) -> None:
-        """Apply one transaction in the documented order. Raises JournalError for one that can't
-        follow."""
+        """Apply one transaction in the order that `Persist` documents. Raises JournalError if it is
+        inconsistent with the contents."""
         if persist.voted_for is not None:
             self._vote(persist.voted_for)
         if persist.bootstrap is not None:
@@ -111,7 +111,7 @@ class _Contents:
             raise JournalError(f"the snapshot at {index} is older than what the journal has")
         counted = self.snapshot.rows if self.snapshot else 0
         for number in range(counted + 1, snapshot.rows + 1):
-            if number not in self.rows:  # on a disk nobody would notice
+            if number not in self.rows:  # the real journal does not check this
                 raise JournalError(f"the snapshot at {index} counts row {number}, which is missing")
         if index > self.last_index or self.chain_at(index) != snapshot.chain:
             self.base_index, self.base_chain = index, snapshot.chain
@@ -146,14 +146,14 @@ class _Contents:
 
 
 class _Rows:
-    """`replication.rows.RowTable` over what the process sees."""
+    """A `replication.rows.RowTable` over the process's view, including unsynced writes."""
 
     def __init__(self, contents: _Contents) -> None:
         self._rows, self._keys = contents.rows, contents.keys
 
     @property
     def last(self) -> int:
-        """The greatest number; 0 without a row."""
+        """The highest row number; 0 if the table is empty."""
         return max(self._rows, default=0)
 
     def text(self, number: int) -> str | None:
@@ -162,12 +162,12 @@ class _Rows:
         return None if row is None else row.text
 
     def find(self, key: str) -> Sequence[tuple[int, str]]:
-        """(number, text) of the rows for which the index has the hash of this key."""
+        """The (number, text) of each row that is indexed under this key's hash."""
         numbers = sorted(self._keys.get(key_hash(key), ()))
         return [(number, self._rows[number].text) for number in numbers if number in self._rows]
 
     def matching(self, key: str, after: int, last: int, *, newest_first: bool) -> Sequence[int]:
-        """The numbers above `after` and up to `last` that the index lists for a secondary key."""
+        """The row numbers in (`after`, `last`] that the index lists for a secondary key."""
         numbers = self._keys.get(secondary_hash(key), ())
         return sorted((each for each in numbers if after < each <= last), reverse=newest_first)
 
@@ -182,13 +182,13 @@ class _Rows:
 
 
 class MemoryJournal:
-    """The journal of one replica over all its restarts. It is both the storage and the disk."""
+    """A replica's `Storage` together with its simulated disk, which survives restarts."""
 
     def __init__(self, incarnation: Callable[[], str]) -> None:
-        """`incarnation` gives a new, different one whenever a journal is made."""
+        """`incarnation` returns a new, unique id for each journal that is created."""
         self._new_incarnation = incarnation
-        self.skip_sync = False  # a planted bug: writes return before they are on the disk
-        self.set_aside = 0  # journals that were not trusted
+        self.skip_sync = False  # an injected bug: writes return before they are durable
+        self.set_aside = 0  # the number of quarantined journals
         self.incarnation = ""
         self._erase()
 
@@ -200,10 +200,10 @@ class MemoryJournal:
         self._failure: JournalError | None = None
         self._oldest = _Contents()  # before the transactions in _recent
         self._recent: deque[Persist] = deque()
-        self._unsynced = 0  # how many of _recent, at its end, aren't on the disk
+        self._unsynced = 0  # how many of the newest transactions in `_recent` are not durable
         self._now: _Contents | None = None  # what the process sees; None while it is closed
 
-    # --- as the driver uses it ---
+    # --- methods for the driver ---
 
     def open(self) -> Durable:
         """The verified contents of the disk. Raises Corrupt, as the journal on disk does."""
@@ -229,7 +229,7 @@ class MemoryJournal:
 
     @property
     def table(self) -> _Rows:
-        """The rows of the state, as the process sees them."""
+        """The ledger rows, including unsynced writes."""
         if self._now is None:
             raise JournalError("the journal isn't open")
         return _Rows(self._now)
@@ -270,7 +270,7 @@ class MemoryJournal:
         self.sync()
         self._now = None
 
-    # --- as the simulation uses it ---
+    # --- methods for tests ---
 
     def durable(self) -> Durable:
         """A copy of the contents of the disk."""
@@ -287,18 +287,18 @@ class MemoryJournal:
 
     @property
     def counter(self) -> int:
-        """Transactions on the disk."""
+        """The number of durable transactions."""
         return self._oldest.counter + len(self._recent) - self._unsynced
 
     def sync(self) -> None:
-        """Bring everything to the disk."""
+        """Make all transactions durable."""
         self._unsynced = 0
         while len(self._recent) > _HISTORY:
             self._oldest.apply(self._recent.popleft())
 
     def crash(self) -> int:
-        """The process and its machine crash: unsynced transactions are lost. Return their number.
-        The high-water mark isn't synced either, so that it loses them too."""
+        """Simulate a machine crash, and return the number of unsynced transactions lost. The
+        durability marker is not synced either, so it is rolled back with them."""
         lost = self._unsynced
         self._forget(lost)
         if lost and self._marked is not None:
@@ -309,8 +309,8 @@ class MemoryJournal:
         return lost
 
     def set_back(self, transactions: int) -> int:
-        """Lose the newest transactions from the disk, but not the high-water mark. Return their
-        number."""
+        """Drop the newest transactions but keep the durability marker. Return the number
+        dropped."""
         lost = min(transactions, len(self._recent))
         self._forget(lost)
         self._unsynced = 0
@@ -326,12 +326,12 @@ class MemoryJournal:
         self._erase()
 
     def put_aside(self) -> None:
-        """Set an untrusted journal aside and begin an empty one, as a start does."""
+        """Quarantine an untrusted journal and continue with an empty disk, as startup does."""
         self.set_aside += 1
         self._erase()
 
     def break_entry(self, index: int) -> bool:
-        """Change the command of a kept entry on the disk. Return whether there was one."""
+        """Corrupt the command of a stored entry. Return whether the entry exists."""
         contents = self._contents()
         place = index - contents.base_index - 1
         if not 0 <= place < len(contents.entries):
@@ -350,7 +350,7 @@ class MemoryJournal:
             self._poisoned = error.detail
 
     def repair(self) -> None:
-        """As a start does (`_poisoned`): `open` accepts a poisoned journal that lacks nothing."""
+        """Simulate `_poisoned.repair`: `open` then accepts the journal if it has lost nothing."""
         self._poisoned = ""
 
     def _contents(self) -> _Contents:
@@ -364,7 +364,7 @@ class MemoryJournal:
 
 
 def open_memory(journal: MemoryJournal) -> Opened:
-    """Open as `DataFolder.open` does: intact, fresh, or set aside and begun anew."""
+    """Open like `DataFolder.open`: the journal is intact, fresh, or quarantined and replaced."""
     fresh = not journal.made
     try:
         durable = journal.open()

@@ -1,18 +1,18 @@
-"""How a backup begins a new group.
+"""Prepares data directories so that their replicas form a new group from a backup.
 
-While none of its replicas runs, each gets in its data folder (`place_restore`):
+While all replicas are stopped, `place_restore` writes two files to each data directory:
 
-    restored-7.sqlite the rows of the state, in a table that is ready for use
-    restore           the first line of the backup
+    restored-7.sqlite   the ledger rows, in a table that is ready for use
+    restore             the backup's header
 
-and its old journal is set aside. So a volume needs room for the state once more, and no more than
-that: the table is made in the first folder, and copied to the others. A folder that has the
-backup already, because the command was interrupted, stays as it is.
+The old journal is quarantined. A volume needs space for only one more copy of the state: the table
+is built in the first directory and copied to the others. A directory that already has this backup
+from an interrupted restore is left unchanged.
 
-At the next start the table becomes the new journal (`journal.Journal`), and the group begins with
-the head that the backup has (`restore_bootstrap`). The first entry has the digest of that, which
-stands for the rows as well: the head has their hash. So a start takes no longer after a restore
-than at any other time.
+At the next start, the table becomes the new journal (`journal.Journal`), and the group starts from
+the backup's snapshot (`restore_bootstrap`). The bootstrap entry holds the snapshot's digest, which
+also covers the rows, because the snapshot contains their hash. Startup after a restore therefore
+takes no longer than usual.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ from emporium.storage.journal import HIGH_WATER_MARK, RESTORED_ROWS, connect
 from emporium.storage.journal_failures import POISONED
 from emporium.storage.row_table import Progress
 
-PAGE_ROWS = 4_096  # are checked at once
+PAGE_ROWS = 4_096  # rows are verified in batches of at most this size
 _OLD = (JOURNAL, HIGH_WATER_MARK, POISONED, FORMAT_1_MARKER)
 
 
@@ -55,12 +55,12 @@ def place_restore(
     keys_of: KeysOf,
     progress: Progress = lambda _: None,
 ) -> list[str]:
-    """Make the replicas of these folders, which are all of a group, begin a new one from the backup
-    in `lines` at their next start; give one sentence for each that says what was done. `keys_of` is
-    that of the group's state.
+    """Prepare all data directories of a group to form a new group from the backup in `lines` at the
+    next start. Returns a status message for each directory. `keys_of` comes from the group's state
+    machine.
 
-    Raises DataFolderInUse when one of them runs, Corrupt and JournalError for lines that are no
-    backup, and OSError.
+    Raises DataFolderInUse if a replica is running, Corrupt or JournalError if `lines` is not a
+    valid backup, and OSError.
     """
     with staged_restore(folders, lines, keys_of, progress) as commit:
         return commit()
@@ -88,14 +88,14 @@ def staged_rows(
     progress: Progress,
     staged: dict[tuple[int, str], Path],
 ) -> Iterator[Callable[[], list[str]]]:
-    """`staged_restore` for a backup that is already decoded. `staged` has the tables so far, by
-    their ledger's length and hash: both groups mostly have the same rows."""
+    """`staged_restore` for a backup that is already decoded. `staged` maps a ledger's length and
+    hash to a table built earlier, which is reused: both groups usually have the same rows."""
     with contextlib.ExitStack() as stack:
         stack.callback(progress, "")
         for folder in folders:
             folder.mkdir(parents=True, exist_ok=True)
             stack.enter_context(locked(folder))
-            for partial in folder.glob(f"{RESTORED_ROWS}.*"):  # of an attempt that was killed
+            for partial in folder.glob(f"{RESTORED_ROWS}.*"):  # left by an interrupted attempt
                 partial.unlink()
         left = [folder for folder in folders if not _is_placed(folder, backup)]
         done = [
@@ -116,7 +116,7 @@ def staged_rows(
 
 
 def _exactly(expected: int, texts: Iterable[str]) -> Iterator[str]:
-    """The same texts. Raises Corrupt at the end if their number is another."""
+    """Yield `texts`. Raises Corrupt at the end unless there were exactly `expected` rows."""
     count = 0
     for text in texts:
         count += 1
@@ -126,9 +126,9 @@ def _exactly(expected: int, texts: Iterable[str]) -> Iterator[str]:
 
 
 def retire(folders: Iterable[Path]) -> list[str]:
-    """Set aside the journals of replicas that a new group doesn't have, and remove an older backup
-    there: with these they would start as soon as the group grows. Returns a sentence for each
-    journal. Raises DataFolderInUse and OSError."""
+    """Quarantine the journals of replicas outside the new group, and delete their pending restores.
+    Otherwise they would start from that old data when the group grows. Returns a status message for
+    each journal. Raises DataFolderInUse and OSError."""
     done = []
     for folder in folders:
         with locked(folder):
@@ -154,8 +154,8 @@ def _is_placed(folder: Path, backup: Backup) -> bool:
 
 
 def write_rows(path: Path, texts: Iterator[str], keys_of: KeysOf) -> None:
-    """Write a table with these rows. Raises Corrupt for rows that don't follow one another, and
-    JournalError, as for a full disk."""
+    """Write these rows to a new file. Raises Corrupt if they do not form a valid sequence, and
+    JournalError if writing fails, for example on a full disk."""
     path.unlink(missing_ok=True)
     path.touch(mode=0o600)
     try:
@@ -199,19 +199,21 @@ def _write(incoming: IncomingRows, connection: sqlite3.Connection) -> None:
 
 
 def place(folder: Path, backup: Backup, rows: Path) -> str:
-    """Place the head of a backup and its rows in a folder that no process uses: a copy of the table
-    `rows`, or that itself if it is in the folder. Returns a sentence. Raises OSError."""
+    """Install a backup's header and the table file `rows` in a directory that no process uses. The
+    file is renamed if it is already in that directory, and copied otherwise. Returns a status
+    message. Raises OSError."""
     own = rows
     if rows.parent != folder:
         own = folder / f"{RESTORED_ROWS}.copy"
         shutil.copy(rows, own)
     sync_file(own)
-    # Never the rows of one backup with the head of another: without rows no start succeeds.
+    # Delete the old rows first, so that a crash cannot pair them with the new header. A header
+    # without rows is safe, because startup then fails.
     remove_restored_rows(folder)
     replace_file(folder / RESTORE, encode_backup(backup))
     own.replace(folder / RESTORED_ROWS)
     sync_folder(folder)
-    # The old journal goes last: cut short, it still counts.
+    # The old journal is moved last, so it stays in effect if the restore is interrupted.
     done = f"{folder.name}: ready to form a new group from entry {backup.index}"
     if has_old(folder):
         done += f"; old journal quarantined in {set_aside(folder).name}"
@@ -219,7 +221,7 @@ def place(folder: Path, backup: Backup, rows: Path) -> str:
 
 
 def placed_backup(folder: Path, role: str) -> Backup | None:
-    """The backup that is placed in `folder`; None when none is.
+    """The header of the pending restore in `folder`, or None.
 
     Raises Corrupt, JournalError for a newer version or another role's backup, and OSError.
     """
@@ -233,8 +235,8 @@ def placed_backup(folder: Path, role: str) -> Backup | None:
 
 
 def placed_lines(folder: Path, role: str) -> Iterator[str]:
-    """The whole backup that is placed in `folder`, which `place_restore` takes again elsewhere.
-    Raises as `placed_backup`, and LookupError without one."""
+    """The pending restore in `folder` as backup lines, which `place_restore` accepts elsewhere.
+    Raises the errors of `placed_backup`, and LookupError if no restore is pending."""
     backup = placed_backup(folder, role)
     if backup is None:
         raise LookupError(f"no restored backup found in {folder}")

@@ -1,14 +1,15 @@
-"""Copies of the rows of a journal, which SQLite makes part by part.
+"""Bulk-copies the ledger rows of one journal into another, in parts.
 
-A replica that has lost its disk needs all that was ever sold. To check, index and write each row
-for itself takes several times as long as to copy the table (docs/internals/architecture.md). So a
-replica without a journal first copies the table of another one: all rows, then the index in its
-own order.
-A part is an SQLite database of a few megabytes: one statement fills it, and another one takes it
-over. The rows that are made meanwhile come as they do always (`replication/state_transfer.py`).
+A replica that has lost its disk needs the entire ledger. Verifying, indexing and writing each row
+separately takes several times as long as copying the table (docs/internals/architecture.md). A
+replica without a journal therefore first copies a peer's table: all rows, then the index in index
+order.
 
-The receiver checks that each part goes on where the one before it has ended, that its first row
-follows the row before, and the checksum of every row.
+A part is an SQLite database of a few megabytes. One statement fills it, and another imports it.
+Rows added during the copy arrive by normal state transfer (`replication/state_transfer.py`).
+
+The receiver checks that each part starts where the previous part ended, that its first row follows
+the preceding row, and that every row matches its checksum.
 """
 
 from __future__ import annotations
@@ -29,8 +30,8 @@ from emporium.storage import row_table
 PART_ROWS: Final = 16_384
 PART_KEYS: Final = 4 * PART_ROWS
 IN_FLIGHT: Final = 2
-"""So many parts are asked for at a time."""
-PART_BYTES: Final = 4 * 1024 * 1024  # at most: a message has a third more, and may have 8 MiB
+"""The number of parts that are requested concurrently."""
+PART_BYTES: Final = 4 * 1024 * 1024  # encoding adds a third, and a message is limited to 8 MiB
 _ROWS = (
     "INSERT INTO rows SELECT number, text, checksum FROM journal.rows"
     " WHERE number > ? AND number <= ? ORDER BY number LIMIT ?"
@@ -40,12 +41,12 @@ _KEYS = (
     " WHERE (hash, number) > (?, ?) AND number <= ? ORDER BY hash, number LIMIT ?"
 )
 
-_WRONG = (  # as `row_table.row_checksum`
+_WRONG = (  # finds a row that does not match `row_table.row_checksum`
     "SELECT number FROM rows"
     " WHERE checksum & 0xFFFFFFFF <> crc32(CAST(text AS BLOB), number + (checksum >> 32)) LIMIT 1"
 )
 _EXPECTED_KEYS = "SELECT coalesce(sum(1 + (checksum >> 32)), 0) FROM part.rows"
-_COUNT = "SELECT count(*) FROM part.rows"  # with anything else it would read all rows
+_COUNT = "SELECT count(*) FROM part.rows"  # with a second aggregate, SQLite would read all rows
 _FIRST = "SELECT min(number) FROM part.rows"
 _TEXT = "SELECT text FROM part.rows WHERE number = ?"
 _WRITTEN_TEXT = "SELECT text FROM main.rows WHERE number = ?"
@@ -54,7 +55,7 @@ _LAST_KEY = "SELECT hash, number FROM part.row_keys ORDER BY hash DESC, number D
 
 @dataclass(frozen=True, slots=True)
 class _CopiedUpTo:
-    """How far a copy is: its last row, then the last (hash, number) of its index."""
+    """The progress of a copy: the last row copied, then the last (hash, number) of the index."""
 
     row: int
     key: tuple[int, int] | None
@@ -74,7 +75,7 @@ def _check(part: bytes) -> None:
 def _fill(part: sqlite3.Connection, after: int, last: int) -> None:
     """Copy rows after row `after`, halving their number until they fit. SQLite abandons an attempt
     at `PART_BYTES`, so large rows need no more memory than small ones. Raises sqlite3.Error."""
-    part.execute(_ROWS, (after, last, 1))  # whatever its size
+    part.execute(_ROWS, (after, last, 1))  # the first row is included whatever its size
     (page_bytes,) = part.execute("PRAGMA page_size").fetchone()
     part.execute(f"PRAGMA main.max_page_count = {PART_BYTES // page_bytes}").fetchall()
     count = PART_ROWS - 1
@@ -90,22 +91,22 @@ def _fill(part: sqlite3.Connection, after: int, last: int) -> None:
 
 
 class RowSource:
-    """The journal of a replica that has the rows. Each part is read by itself, for rows never
-    change; two at a time, because most of them have to come from the disk."""
+    """Serves parts from a replica's journal. Rows never change, so each part is read in its own
+    transaction. Two parts are read concurrently, because most must come from disk."""
 
     def __init__(self, path: Path, group: Callable[[], str], length: Callable[[], int]) -> None:
-        """`length` is the number of rows that belong to the state and are on the disk."""
+        """`length` returns the number of the state machine's rows that are on disk."""
         self._location = f"{path.absolute().as_uri()}?mode=ro"
         self._group, self._length = group, length
         self._readers = ThreadPoolExecutor(IN_FLIGHT, "rows")
 
     def answer(self, ask: CopyRows, send: Callable[[CopiedRows], object]) -> None:
-        """Read the next part, and send it, in a thread of its own."""
+        """Read and send the requested part in a worker thread."""
         self._readers.submit(lambda: send(self.part(ask)))
 
     def part(self, ask: CopyRows) -> CopiedRows:
-        """The next part. An empty one when the journal can't be read, or has a key without its
-        checksum, which the table doesn't take: its replica finds that out by itself."""
+        """Read the requested part. It is empty if the journal cannot be read, or an index entry
+        fails the table's checksum constraint. The source replica detects such faults by itself."""
         length = self._length()
         last = min(ask.last, length)
         try:
@@ -126,11 +127,10 @@ class RowSource:
 
 
 class RowCopy:
-    """The copy, in a file of its own."""
+    """The receiving side of a copy, which writes the parts to a new file."""
 
     def __init__(self, path: Path, keys_of: KeysOf, group: str, last: int) -> None:
-        """Begin a new file for that group's rows up to row `last`. Raises OSError,
-        sqlite3.Error."""
+        """Create the file for rows 1 to `last` of `group`. Raises OSError and sqlite3.Error."""
         path.touch(mode=0o600)
         self.last = last
         self._group = group
@@ -138,9 +138,10 @@ class RowCopy:
         self._taken = self._written = _CopiedUpTo(0, None)
         self._part, self._part_rows = b"", PART_ROWS
         self._expected_keys = 0
-        self._checksums = ThreadPoolExecutor(1, "checksums")  # they take as long as the rest
+        # Checksums take as long as all other work, so they run in parallel.
+        self._checksums = ThreadPoolExecutor(1, "checksums")
         self._connection = sqlite3.connect(path, isolation_level=None)
-        # The file counts only when it is whole: nothing has to survive a crash before.
+        # The file is only used once it is complete, so it need not survive a crash until then.
         for setting in ("journal_mode = OFF", "synchronous = OFF", "trusted_schema = OFF"):
             self._connection.execute(f"PRAGMA {setting}")
         row_table.make_tables(self._connection)
@@ -152,8 +153,8 @@ class RowCopy:
         return self._written.row
 
     def ask(self, ahead: int = 0) -> CopyRows | None:
-        """What is to be asked for after the part that was taken and `ahead` others; None when there
-        is no more, or when that isn't known before those have come."""
+        """The request for the next part, skipping `ahead` parts that are in flight. None if nothing
+        remains, or if the request depends on the contents of those parts."""
         place = self._taken
         row = place.row + ahead * self._part_rows
         if place.end or (ahead and (place.key is not None or row >= self.last)):
@@ -161,8 +162,7 @@ class RowCopy:
         return CopyRows(self.last, row, place.key)
 
     def take(self, copied: object) -> None:
-        """Take the next part, which `write` writes. Raises ValueError for one that can't be
-        read."""
+        """Load a received part for the next `write`. Raises ValueError if it is unusable."""
         if not isinstance(copied, CopiedRows) or copied.group != self._group:
             raise ValueError("the response does not contain rows of this group")
         if not copied.part or copied.last < self.last:
@@ -176,7 +176,7 @@ class RowCopy:
             raise ValueError(f"cannot read a batch of rows: {error}") from error
 
     def _after_part(self, place: _CopiedUpTo) -> _CopiedUpTo:
-        """Where the copy is when the part is written."""
+        """The progress that the copy will have reached after writing the loaded part."""
         if place.key is None:
             (row,) = self._read("SELECT coalesce(max(number), 0) FROM part.rows")
             return _CopiedUpTo(row, (0, 0) if row == self.last else None)
@@ -184,8 +184,8 @@ class RowCopy:
         return replace(place, key=found) if found else replace(place, end=True)
 
     def write(self) -> None:
-        """Write what was taken. Raises ValueError for a part that doesn't go on after the last one,
-        or isn't whole; Unsupported; sqlite3.Error."""
+        """Write the loaded part. Raises ValueError if it is corrupt or does not continue the
+        previous part. Also raises Unsupported and sqlite3.Error."""
         if self._written.key is None:
             checked = self._checksums.submit(_check, self._part)
             (count,) = self._read(_COUNT)
@@ -205,7 +205,7 @@ class RowCopy:
         self._written = self._taken
 
     def go_back(self) -> None:
-        """What was taken can't be used: ask for it again. Raises sqlite3.Error."""
+        """Discard the loaded part, so that it is requested again. Raises sqlite3.Error."""
         self._taken = self._written
         self._connection.execute("DELETE FROM main.rows WHERE number > ?", (self.rows,))
 

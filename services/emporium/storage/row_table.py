@@ -1,20 +1,20 @@
-"""The table of a journal that has the rows of the state: all sales, or all orders.
+"""Stores the ledger rows in a journal, with an index by key.
 
-A row is found by its number or by its key. The index has 63 bits that stand for the key
-(`key_hash`): it is a quarter as large, and most lookups are for keys that aren't there. Two keys
-may have the same bits, so that the reader compares. It is a table of its own, because the keys of
-many rows are written in another order than the rows (`replication/incoming_rows.py`). So it may
-have numbers of rows that aren't there, or that have another key.
+A row is looked up by number or by key. The index stores a 63-bit hash of each key (`key_hash`),
+which makes it a quarter of the size, and most lookups are for absent keys. Hashes can collide, so
+the caller compares the actual key. The index is a separate table, because bulk writes insert keys
+in a different order than rows (`replication/incoming_rows.py`). An index entry may therefore point
+to a row that is absent or has another key.
 
-Nothing here reads the whole table: a start looks at the last row that the head counts. So what the
-disk has changed is found when it is read. A key that is missing must not be one that has changed:
-its request would be done twice. A search ends beside the place of the key, also if what is there
-has changed, for all other keys are in order:
+Startup checks only the last row that the snapshot includes, so other corruption is detected when
+the data is read. A corrupt key must not be mistaken for an absent key, or its request would be
+executed twice. Because all other keys are still in order, a search ends next to the key's position
+even if the entry there is corrupt:
 
-    10  20  30 → 95  40      30 is searched: more than 20, less than 95
+    10  20  95  40      30 was corrupted to 95; a search for 30 ends between 20 and 95
 
-So both neighbours of a key are read with it, and each key has a checksum. How many keys a page has,
-and which page a search goes on with, isn't covered: only `check_rows` finds that.
+Each index entry therefore has a checksum, and a lookup also verifies both neighbours. This does not
+cover a B-tree page's key count or child pointers. Only `check_rows` detects corruption there.
 
 The upper 32 bits of a row's checksum hold the number of its secondary keys, so the size of a
 complete index is known without decoding any row.
@@ -52,7 +52,7 @@ Progress = Callable[[str], None]
 
 _PRIME: Final = 8_388_593  # below 2^23: a checksum takes three bytes
 _KEY_CHECKSUM = f"(hash % {_PRIME} + number) % {_PRIME}"
-"""No change of one byte leaves this as it was. SQLite computes it sooner than a better one."""
+"""Detects any single-byte change, and is faster in SQLite than a stronger checksum."""
 TABLE = f"""
 CREATE TABLE IF NOT EXISTS rows (
     number INTEGER PRIMARY KEY, text TEXT NOT NULL, checksum INTEGER NOT NULL
@@ -63,9 +63,10 @@ CREATE TABLE IF NOT EXISTS row_keys (
 ) WITHOUT ROWID;
 """
 _A_STATEMENT = 64
-"""So many rows are put by one statement: a statement for each costs two to three times as much."""
-_KEYS_A_PAGE, _CHARACTERS_A_PAGE = 4, 4_000  # that are written; a new key mostly has its own
-SHOWN_ROWS: Final = 400 * PAGE_ROWS  # between two lines of progress
+"""Rows per INSERT statement. One statement per row costs two to three times as much."""
+# These estimate the pages that a bulk write changes. A single new key usually changes its own page.
+_KEYS_A_PAGE, _CHARACTERS_A_PAGE = 4, 4_000
+SHOWN_ROWS: Final = 400 * PAGE_ROWS  # rows between two progress reports
 _KEY = f"SELECT number, hash = :hash, checksum = {_KEY_CHECKSUM} FROM row_keys WHERE hash"  # noqa: S608
 _FIND = f"""
 SELECT * FROM ({_KEY} < :hash ORDER BY hash DESC LIMIT 1) UNION ALL {_KEY} = :hash
@@ -89,7 +90,7 @@ WITH wanted(value) AS (VALUES {{}}) SELECT value FROM wanted WHERE (
     ORDER BY hash LIMIT 1
 )
 """  # noqa: S608
-"""Those of several hashes that are in the index, or whose neighbour is corrupt."""
+"""Selects the given hashes that are in the index or have a corrupt neighbour."""
 _NEWEST = f"""
 WITH wanted(value) AS (VALUES {{}}) SELECT value, iif((
     SELECT checksum IS NOT {_KEY_CHECKSUM} FROM row_keys WHERE (hash, number) > (value, ?1)
@@ -99,21 +100,21 @@ WITH wanted(value) AS (VALUES {{}}) SELECT value, iif((
     WHERE (hash, number) <= (value, ?1) ORDER BY hash DESC, number DESC LIMIT 1
 ), 0)) FROM wanted
 """  # noqa: S608
-"""For each hash, its greatest row number up to a limit; 0 for none, and -1 beside corruption."""
+"""Selects each hash's highest row number up to a limit: 0 if there is none, and -1 if an adjacent
+index entry is corrupt."""
 _COUNT_KEYS = f"SELECT total(number <= ?), total(checksum IS NOT {_KEY_CHECKSUM}) FROM row_keys"  # noqa: S608
-_A_LOOKUP: Final = 32  # hashes; each count is a statement in the connection's cache
+_A_LOOKUP: Final = 32  # hashes per query; each batch size needs its own cached statement
 _FIRST_MATCHES: Final = 3
 _AFTER = "SELECT number, text, checksum FROM rows WHERE number > ? ORDER BY number LIMIT ?"
 
 
 def row_checksum(number: int, text: str, secondary_keys: int = 0) -> int:
-    """The checksum of one row. On a damaged disk the text may be of another type."""
+    """The checksum of one row. In a corrupt database, `text` may not be a string."""
     return secondary_keys << 32 | crc32(str(text).encode(), number + secondary_keys)
 
 
 def make_tables(connection: sqlite3.Connection) -> None:
-    """Make the tables where they are missing. Each is a transaction of its own, or a part of the
-    open one."""
+    """Create any missing tables, in the open transaction or else in one transaction each."""
     for table in TABLE.strip().split(";"):
         connection.execute(table)
 
@@ -124,9 +125,9 @@ def put_rows(
     rows: Sequence[Row],
     indexed_counts: Mapping[int, int] | None = None,
 ) -> int:
-    """Write keys into the index, and rows with the keys that it lacks, within the transaction that
-    is open. `indexed_counts` is `Persist.secondary_counts`. Returns about how many pages have
-    changed."""
+    """In the open transaction, insert `keys` into the index, and `rows` with any of their keys that
+    are not indexed yet. `indexed_counts` is `Persist.secondary_counts`. Returns an estimate of the
+    number of changed pages."""
     new = index_entries(map(itemgetter(0, 1), filter(itemgetter(1), rows)))
     _put(connection, "row_keys", [(h, n, (h + n) % _PRIME) for h, n in chain(keys, new)])
     counts = {**(indexed_counts or {}), **secondary_counts(new)}
@@ -148,11 +149,12 @@ def _insert_statement(table: str, count: int) -> str:
 
 
 def _checked(found: Sequence[tuple[int, str, int]], after: int) -> list[str]:
-    """The texts of the rows that were found after row `after`. Raises Corrupt."""
+    """Verify that `found` are intact, consecutive rows after row `after`, and return their texts.
+    Raises Corrupt."""
     for expected, (number, text, checksum) in enumerate(found, after + 1):
         if number != expected:
             raise Corrupt(f"row {expected} is missing")
-        if (  # `row_checksum`, whose call would cost as much as the check
+        if (  # `row_checksum` is inlined, because the call would cost as much as the check
             type(checksum) is not int
             or type(text) is not str
             or checksum & 0xFFFF_FFFF != crc32(text.encode(), number + (checksum >> 32))
@@ -162,7 +164,7 @@ def _checked(found: Sequence[tuple[int, str, int]], after: int) -> list[str]:
 
 
 def _fetch(cursor: sqlite3.Cursor, max_characters: int | None) -> list[Any]:
-    """All results, or those of `_AFTER` up to the first that exceeds `max_characters`."""
+    """Fetch all results. With `max_characters`, stop after the row of `_AFTER` that exceeds it."""
     if max_characters is None:
         return cursor.fetchall()
     found = []
@@ -186,17 +188,17 @@ def _newest_query(count: int) -> str:
 
 
 class SqliteRows(BulkLookups):
-    """`replication.rows.RowTable` over one connection, for the thread that owns that."""
+    """A `replication.rows.RowTable` on one connection, for the thread that owns the connection."""
 
     def __init__(
         self, connection: sqlite3.Connection, failed: Callable[[Exception], JournalError]
     ) -> None:
-        """`failed` makes the error of a failed read, and notes what has to be noted."""
+        """`failed` converts a read error to a JournalError, and may poison the journal."""
         self._connection, self._failed = connection, failed
 
     @property
     def last(self) -> int:
-        """The greatest number; 0 without a row."""
+        """The highest row number; 0 if the table is empty."""
         ((number,),) = self._read("SELECT coalesce(max(number), 0) FROM rows", ())
         return int(number)
 
@@ -206,7 +208,7 @@ class SqliteRows(BulkLookups):
         return found[0] if found else None
 
     def find(self, key: str) -> Sequence[tuple[int, str]]:
-        """(number, text) of the rows whose keys have the hash of this one."""
+        """The (number, text) of each row that is indexed under this key's hash."""
         found = []
         for number, wanted, whole in self._read(_FIND, {"hash": key_hash(key)}):
             if not whole:
@@ -216,7 +218,7 @@ class SqliteRows(BulkLookups):
         return found
 
     def absent(self, keys: Sequence[str]) -> list[str]:
-        """Those of the keys for which `find` would return nothing and raise nothing."""
+        """The keys for which `find` would return nothing and raise nothing."""
         hashes = tuple(map(key_hash, keys))
         doubtful: set[int] = set()
         for first in range(0, len(hashes), _A_LOOKUP):
@@ -225,7 +227,7 @@ class SqliteRows(BulkLookups):
         return [key for key, hashed in zip(keys, hashes, strict=True) if hashed not in doubtful]
 
     def newest(self, keys: Sequence[str], last: int) -> list[int]:
-        """`_NEWEST` of secondary keys, up to row `last`."""
+        """The highest row number up to `last` for each secondary key; see `_NEWEST`."""
         hashes = tuple(map(secondary_hash, keys))
         found: dict[int, int] = {}
         for first in range(0, len(hashes), _A_LOOKUP):
@@ -234,8 +236,8 @@ class SqliteRows(BulkLookups):
         return [found[hashed] for hashed in hashes]
 
     def matching(self, key: str, after: int, last: int, *, newest_first: bool) -> Iterator[int]:
-        """The numbers above `after` and up to `last` that the index lists for a secondary key. They
-        are read in growing pages, and no statement stays open between two pages."""
+        """The row numbers in (`after`, `last`] that the index lists for a secondary key. They are
+        read in growing pages, and no statement stays open between two pages."""
         hashed, count = secondary_hash(key), _FIRST_MATCHES
         while after < last:
             start, below, above = (last, count, 1) if newest_first else (after, 1, count)
@@ -265,8 +267,8 @@ class SqliteRows(BulkLookups):
         values: tuple[int, ...] | dict[str, int],
         max_characters: int | None = None,
     ) -> list[Any]:
-        """The first read begins a transaction, which the next write ends: the locks for each read
-        would take three times as long as the read."""
+        """Run a query. Reads share one transaction until the next write ends it, because locking
+        for each read would take three times as long as the read itself."""
         try:
             if not self._connection.in_transaction:
                 self._connection.execute("BEGIN")
@@ -278,15 +280,15 @@ class SqliteRows(BulkLookups):
 
 
 class RowsOfFile:
-    """`replication.rows.RowTable` of a journal that another process may use: each read is by
-    itself, for rows never change. Raises JournalError."""
+    """A `replication.rows.RowTable` on a journal that another process may be using. Rows never
+    change, so each read has its own transaction. Raises JournalError."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
 
     @property
     def last(self) -> int:
-        """The greatest number; 0 without a row."""
+        """The highest row number; 0 if the table is empty."""
         with self._reader() as rows:
             return rows.last
 
@@ -296,12 +298,12 @@ class RowsOfFile:
             return rows.text(number)
 
     def find(self, key: str) -> Sequence[tuple[int, str]]:
-        """(number, text) of the rows whose keys have the hash of this one."""
+        """The (number, text) of each row that is indexed under this key's hash."""
         with self._reader() as rows:
             return rows.find(key)
 
     def matching(self, key: str, after: int, last: int, *, newest_first: bool) -> Iterator[int]:
-        """The numbers above `after` and up to `last` that the index lists for a secondary key."""
+        """The row numbers in (`after`, `last`] that the index lists for a secondary key."""
         with self._reader() as rows:
             yield from rows.matching(key, after, last, newest_first=newest_first)
 
@@ -313,8 +315,8 @@ class RowsOfFile:
 
     @cached_property
     def _connection(self) -> sqlite3.Connection:
-        """It stays open, for each open reads the whole write-ahead log of a journal that no process
-        uses."""
+        """The connection stays open, because opening a journal that no process uses reads its
+        entire write-ahead log."""
         try:
             connection = connect_read_only(self._path)
         except (sqlite3.Error, OSError) as error:
@@ -339,8 +341,8 @@ class RowsOfFile:
 def check_rows(
     connection: sqlite3.Connection, number: int, progress: Progress, keys_of: KeysOf
 ) -> None:
-    """Check that every row up to row `number` is there, is whole and follows the one before, and
-    the index. Raises Corrupt."""
+    """Verify the index, and that each row up to row `number` exists, is intact and follows its
+    predecessor. Raises Corrupt."""
     for table in ("rows", "row_keys"):
         (found,) = connection.execute(f"PRAGMA integrity_check({table})").fetchone()
         if found != "ok":
@@ -350,7 +352,7 @@ def check_rows(
         if after >= shown + SHOWN_ROWS:
             shown = after
             progress(f"{after:,} of {number:,} rows")
-        count = min(PAGE_ROWS, number - after)  # rows above may be of another state
+        count = min(PAGE_ROWS, number - after)  # later rows may belong to a different state
         page = _fetch(connection.execute(_AFTER, (after, count)), PAGE_CHARACTERS)
         rows = _checked(page, after)
         expected_keys += sum(checksum >> 32 for _, _, checksum in page)
@@ -369,6 +371,6 @@ def check_rows(
 
 
 def check_last_row(connection: sqlite3.Connection, number: int) -> None:
-    """Check that the table reaches row `number`, and that this one is whole. Raises Corrupt."""
+    """Check that row `number` exists and is intact. Raises Corrupt."""
     if number and not _checked(connection.execute(_AFTER, (number - 1, 1)).fetchall(), number - 1):
         raise Corrupt(f"row {number} is missing")

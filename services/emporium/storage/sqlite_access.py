@@ -1,4 +1,4 @@
-"""What SQLite needs from its environment: a version, file permissions, and its locks."""
+"""Helpers for opening SQLite databases: version and permission checks, and lock retries."""
 
 from __future__ import annotations
 
