@@ -1,1 +1,1 @@
-"""A replica: its core and service, the driver that steps them, the handle for request threads."""
+"""Runs a replica: steps its consensus core and service, performs their I/O, and admits requests."""

@@ -15,7 +15,7 @@ from emporium.replication._proofs import RowProof
 
 
 def blueprint(own: ReplicaDependencies) -> Blueprint:
-    """Its parameters are the fields of `ReadRows`."""
+    """Build the route, whose query parameters are the fields of `ReadRows`."""
     routes = Blueprint("archive", __name__)
 
     @routes.get(ROWS_PATH)

@@ -1,4 +1,4 @@
-"""Tells a bug in the code from a fault of the data or the machine."""
+"""Distinguishes a bug in the code from a fault of the data or the machine."""
 
 from __future__ import annotations
 
@@ -19,7 +19,8 @@ def is_bug(error: Exception) -> bool:
 
 
 def prefetch_safely(prefetch: Callable[[list[Any]], None], requests: list[Any]) -> None:
-    """After a bug in a shared lookup, each request does its own lookup and fails alone."""
+    """Run a batched lookup, ignoring bugs. Each request then does its own lookup, so a bug fails
+    only the affected request."""
     try:
         prefetch(requests)
     except Exception as error:

@@ -1,4 +1,4 @@
-"""Carries the entry that has stopped a replica to the frontends, which outlive the replica."""
+"""Tells the frontends which log entry crashed a replica, because they outlive the replica."""
 
 from __future__ import annotations
 

@@ -52,7 +52,7 @@ def disk_space(directory: str) -> dict[str, int]:
 
 
 def keeps_up(replica: ReplicaState) -> bool:
-    """Whether a follower has applied all that its live leader has announced. For any thread."""
+    """Whether a follower has applied up to its live leader's commit index. Thread-safe."""
     leader = replica.peers.get(replica.known_leader)
     heartbeat = leader.heartbeat if leader else None
     verified = replica.serving and replica.verified_epoch == replica.leader_epoch
@@ -85,7 +85,7 @@ class Reporter:
 
 
 def report(status: Mapping[str, Any], streams: Sequence[Stream]) -> None:
-    """Send the gauges of `status` in one frame to each frontend that knows them."""
+    """Send the gauges of `status` in one frame to each frontend that supports them."""
     with all_gathered():
         for stream in streams:
             if stream.peer.role == "frontend" and stream.version >= GAUGES_VERSION:

@@ -1,4 +1,4 @@
-"""A replica that may not use its journal, and may not give it up yet (PROTOCOL 1.6, 1.17).
+"""A halted replica, which may neither use nor yet discard its journal (PROTOCOL 1.6, 1.17).
 
 It has no core, so it neither votes nor sends heartbeats. Its process stays alive to report the
 reason, which a crash loop would hide, and to listen for a leader. After a conflict, it tells the

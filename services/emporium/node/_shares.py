@@ -1,10 +1,11 @@
-"""Gives each kind of work other than small orders a bounded share of a replica.
+"""Limits the share of a replica's time that reads and large writes can take from small orders.
 
-Reads are timed, by the class of their request. A kind that has used up its credit waits for later
-steps, so no request needs an estimate of its cost. A large write costs most when every replica
-applies it, so those are admitted by their size instead, and hold their turn until they commit.
+Reads are timed, and each request class (a "kind") has a time credit. A kind that has used up its
+credit waits for later steps, so no request needs a cost estimate. A large write costs most when
+every replica applies it. Large writes are therefore admitted by size instead, and hold their slot
+(a "turn") until they commit.
 
-While no orders arrive, the other kinds may use all of the replica's time.
+While no small orders arrive, this work may use all of the replica's time.
 """
 
 from __future__ import annotations
@@ -28,21 +29,22 @@ from emporium.node.pending_requests import (
 STEP_MS: Final = 10.0
 """The credit of one kind in one step. Its last request may overdraw it."""
 SHARE: Final = 0.25
-"""Of the time, for all kinds together while orders arrive."""
+"""The fraction of time that all kinds together may use while orders are arriving."""
 SELLING_MS: Final = 1_000.0
 MAX_DEBT_MS: Final = 250.0
-"""A pause of the process must not count as work."""
+"""Limits the overdraft, because a pause of the process must not count as work."""
 MAX_WAIT_MS: Final = 2_000.0
 MAX_WAITING: Final = 1_024
 SMALL_LINES: Final = 16
 LARGE_LINES: Final = 256
-"""Of the large writes in progress together, unless there is only one."""
+"""The maximum total lines of concurrent large writes. A single write may exceed it."""
 
 
 @dataclass(slots=True)
 class _Kind:
     credit_ms: float = STEP_MS
-    waiting: deque[tuple[float, Callable[[], object]]] = field(default_factory=deque)  # since when
+    # The queued work, each with its arrival time.
+    waiting: deque[tuple[float, Callable[[], object]]] = field(default_factory=deque)
 
 
 @dataclass(slots=True)
@@ -53,10 +55,10 @@ class _Turn:
 
 
 class Shares:
-    """The shares of one service. At most `max_lines` of large writes wait for their turn."""
+    """Schedules one service's reads and large writes. Queued writes may total `max_lines` lines."""
 
     def __init__(self, max_lines: int) -> None:
-        self._kinds: dict[type, _Kind] = {}  # those that have less than their full credit
+        self._kinds: dict[type, _Kind] = {}  # only kinds with less than their full credit
         self._ticked = self._selling_until = self._rest_until = -math.inf
         self._turns: deque[_Turn] = deque()
         self._max_lines, self._waiting_lines, self._running_lines = max_lines, 0, 0
@@ -66,7 +68,7 @@ class Shares:
         self._selling_until = context.now + SELLING_MS
 
     def tick(self, context: Context, pending: PendingRequests) -> None:
-        """Renew the credits, and go on with the work that has waited."""
+        """Replenish the credits, and resume queued work."""
         if self._kinds:
             gained_ms = (context.now - self._ticked) * self._rate(context.now)
             for name, kind in tuple(self._kinds.items()):
@@ -87,7 +89,7 @@ class Shares:
                 pending.resume(context, waiter, granted)
 
     def wake_at(self) -> float:
-        """When waiting work can go on."""
+        """The time at which queued work can resume."""
         due = math.inf
         for kind in self._kinds.values():
             if kind.waiting:
@@ -128,7 +130,8 @@ class Shares:
 
     def in_turn(self, context: Context, lines: int, steps: Callable[[], Steps]) -> Steps:
         """Run a write of more than `SMALL_LINES` lines or items, or reject it before it begins.
-        While small orders arrive, a rest as long as the write follows it."""
+        While small orders arrive, later large writes then wait for a pause that is proportional to
+        this write's duration and size."""
         if self._turns or context.now < self._turn_at(lines):
             if self._waiting_lines + lines > self._max_lines:
                 return HeldReply(Overloaded())

@@ -1,4 +1,4 @@
-"""Finds the conditions of a replica that are normal for a moment, and faults when they last."""
+"""Detects replica conditions that are normal briefly, but are faults if they persist."""
 
 from __future__ import annotations
 

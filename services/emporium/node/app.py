@@ -1,4 +1,4 @@
-"""The HTTP adapter of a replica: the routes that both groups have, and those of the edition."""
+"""Builds a replica's HTTP app from the routes common to both groups and the edition's routes."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from emporium.ops.config.settings import ReplicaSettings
 
 @dataclass(frozen=True, slots=True)
 class ReplicaDependencies:
-    """What the routes at a replica are made of. `timeout_ms` is the time of one request."""
+    """The dependencies of a replica's routes. `timeout_ms` is the request timeout."""
 
     role: str
     replica: Replica
@@ -27,7 +27,7 @@ class ReplicaDependencies:
 
 
 def dependencies_of(settings: ReplicaSettings, replica: ReplicaHandle) -> ReplicaDependencies:
-    """Those of a running replica."""
+    """Build the route dependencies of a running replica, and start its audit log."""
     limits = web.limits_of(settings)
     audit.start(limits, settings)
     timeout_ms = float(settings.request_timeout_ms + settings.store_delay_ms)
@@ -35,7 +35,7 @@ def dependencies_of(settings: ReplicaSettings, replica: ReplicaHandle) -> Replic
 
 
 def create_app(dependencies: ReplicaDependencies, edition: Edition, ask_digest: object) -> Flask:
-    """The app over built dependencies. `ask_digest` is the role's request for its digest."""
+    """Create the Flask app. `ask_digest` is the request that returns the role's state digest."""
     own = dependencies
     app = make_app(__name__, own.limits, own.metrics)
     app.register_blueprint(

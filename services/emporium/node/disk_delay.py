@@ -15,7 +15,6 @@ class DelayedJournal:
     """Adds the fault table's current disk delay to the writes of `journal`."""
 
     def __init__(self, journal: Writable, faults: FaultTable, clock: Clock) -> None:
-        """Without a disk delay, writes pass straight through."""
         self._journal, self._faults, self._clock = journal, faults, clock
 
     def write(self, persist: Persist) -> None:

@@ -1,22 +1,22 @@
-"""The driver of a replica's node: it drains the queue, steps, and applies the effects.
+"""The driver of a replica: drains the event queue, steps the node, and performs its effects.
 
-Every event of a replica goes through one bounded queue. A step takes all waiting events, so that
-events that arrive while the disk syncs share the next sync (group commit); a lone event is stepped
-at once. The effects are applied in the order of their fields, and nothing but the journal is waited
-for. The driver decides nothing. Large requests are spread over several steps (`large_events`).
+Every event goes through a bounded queue. A step processes all waiting events, so events that arrive
+during an fsync share the next fsync (group commit), while a lone event is processed at once.
+Effects are performed in the order of their fields, and only disk writes block. The driver makes no
+protocol decisions. Large requests are spread over several steps (`large_events`).
 
-One thread steps at a time: the one that holds `_stepping`. The thread that reads a stream steps the
-node itself when it has handed on what it received, for a hand-over to another thread costs more
-than most steps. If another thread steps already, that one takes the events along. After a few steps
-the driver's own thread continues, because the reader has its stream to read. That thread also steps
-when time has passed, and for events of all other threads.
+Only the thread that holds `_stepping` steps the node. A stream's reader thread does so itself after
+queueing the records it has received, because a thread hand-off costs more than most steps. If
+another thread is already stepping, that thread processes the events. After a few steps the driver's
+own thread takes over, so that the reader can return to its stream. The driver's thread also handles
+timers, and events from all other threads.
 
-A disk that stands still for a second would silence the replica for longer than the failure
-timeout, and a healthy leader would lose its leadership. So one more thread repeats a leader's last
-heartbeat while a step lasts. That may be out of date, as one may that the network delivers late.
+A one-second disk stall would silence a healthy leader for longer than the failure timeout, and cost
+it its leadership. A further thread therefore repeats the leader's last heartbeat during a long
+step. That heartbeat may be stale, just like a heartbeat that the network has delayed.
 
-Any error here ends the process (PROTOCOL 5.3): a core that has raised is in an impossible state,
-and a journal that has raised can't be trusted until the next start.
+Any error except `Halt` ends the process (PROTOCOL 5.3): a core that has raised is in an impossible
+state, and a journal that has raised cannot be trusted until the next start.
 """
 
 from __future__ import annotations
@@ -63,40 +63,41 @@ from emporium.replication.messages import Heartbeat
 from emporium.replication.wire import Unsupported
 
 QUEUE_REQUESTS = 2_048
-"""Above this number of waiting events, requests are refused (overloaded)."""
+"""Above this number of waiting events, requests are rejected as overloaded."""
 QUEUE_MESSAGES = 8_192
-"""Above this number, messages of the group are dropped too: the core repeats them."""
+"""Above this number, consensus messages are dropped too. The sender's core retransmits them."""
 REPEATING_TIMEOUTS = REPLACED_TIMEOUTS - 1
-"""A step that lasts for more failure timeouts silences a leader, and after one more another one
-leads."""
+"""Heartbeats are repeated until a step has lasted this many failure timeouts. One timeout later,
+another replica can take over."""
 READER_STEPS = 4
-"""So many steps in a row a thread makes that has a stream to read."""
+"""The maximum number of consecutive steps that a stream's reader thread runs."""
 CHECK_STORAGE_MS = 1_000.0
 LONGEST_WAIT_MS = 250.0
 LONGEST_CALL_MS = 60_000.0
 STATUS_WAIT_S = 2.0
 LOGGED_A_WINDOW = 10
 LOG_WINDOW_MS = 1_000.0
-"""At most this many lines of one event's name within this time: a faulty peer must not fill the
-log."""
+"""Each event name is logged at most `LOGGED_A_WINDOW` times per window, so that a faulty peer
+cannot flood the log."""
 
 _log = logs.logger("driver")
 
 
 class DrivenNode(Protocol):
-    """The stepped node: `node.node.Node`, or a fake one in tests."""
+    """The node that the driver steps: `node.node.Node`, or a fake in tests."""
 
     def step(self, events: list[Any], now_ms: float, clock_ms: int) -> Effects:
-        """Take the events; return the effects."""
+        """Process the events, and return the effects."""
 
     def waits_for_disk(self) -> bool:
-        """Whether `Persisted` has to be stepped at once, not with the next event."""
+        """Whether `Persisted` needs an immediate step, instead of waiting for the next event."""
 
     def awaits(self, event: Any) -> bool:
-        """Whether somebody waits for a step with this event. Any thread asks."""
+        """Whether this event needs an immediate step. Otherwise it can wait for the next step. Any
+        thread may call this."""
 
     def wake_at(self) -> float:
-        """The time of the next step at the latest."""
+        """The latest time at which the next step must run."""
 
     def status(self) -> dict[str, Any]:
         """The node's status."""
@@ -110,7 +111,7 @@ class Writable(Protocol):
 
 
 class Meter(Protocol):
-    """The part of `ops.metrics.Metrics` that the driver uses."""
+    """The part of `ops.telemetry.metrics.ReplicaMetrics` that the driver uses."""
 
     def report(self, event: str, count: int = 1) -> None:
         """Count an event."""
@@ -135,7 +136,7 @@ DEFAULTS = DriverSettings()
 
 
 class _CallEnded:
-    """The end of call `number`, on its way to the thread."""
+    """The result of call `number`, queued for the stepping thread."""
 
     __slots__ = ("number", "payload")
 
@@ -145,7 +146,7 @@ class _CallEnded:
 
 
 class Driver:
-    """One node, one journal, one step at a time."""
+    """Runs the steps of one node serially, and performs their disk and network effects."""
 
     def __init__(
         self,
@@ -176,7 +177,7 @@ class Driver:
         self._on_fatal = on_fatal
         self._settings = settings
         self._queue: deque[Any] = deque()
-        self._unhurried: deque[Any] = deque()  # events that the next step takes along
+        self._unhurried: deque[Any] = deque()  # events that can wait for the next step
         self._large = LargeEvents()
         self._looks: deque[queue.SimpleQueue[dict[str, Any]]] = deque()  # status requests
         self._stepping = threading.Lock()
@@ -186,15 +187,15 @@ class Driver:
         self._sync_ms: float | None = None  # the duration of the last write, if it synced
         self._waits = False  # something waits for `Persisted`
         self._due = -math.inf  # when to step without an event
-        self._sleeps_until = -math.inf  # the driver's thread, unless it is woken
+        self._sleeps_until = -math.inf  # when the driver's thread wakes; -inf while it is awake
         self._alarm: queue.SimpleQueue[None] = queue.SimpleQueue()
         self._numbers = itertools.count()
         self._calls: dict[int, object] = {}  # correlation ids of calls in flight
         self._call_deadlines: list[tuple[float, int]] = []
         self._reported: dict[str, tuple[float, int]] = {}
         self._stopping = threading.Event()
-        self._step_began = math.inf  # the present one
-        self._heartbeat: Heartbeat | None = None  # the last one
+        self._step_began = math.inf  # infinite between steps
+        self._heartbeat: Heartbeat | None = None  # the last heartbeat sent
         self._leading = threading.Event()  # only a leader repeats heartbeats
         self._broadcasting = threading.Lock()
         self._stepped_at = clock.now_ms()
@@ -202,7 +203,7 @@ class Driver:
         self._threads: list[threading.Thread] = []
 
     def start(self, transport: Transport) -> None:
-        """Begin to step."""
+        """Start the stepping and heartbeat threads."""
         self._transport = transport
         self._publisher = transport if isinstance(transport, VitalsPublisher) else None
         self._threads = [
@@ -213,8 +214,8 @@ class Driver:
             thread.start()
 
     def stop(self) -> dict[str, Any]:
-        """End after the present step. Nothing is sent or written afterwards. Returns the node's
-        last status; an empty one to the driver's own thread."""
+        """Stop after the current step. Nothing is sent or written afterwards. Returns the node's
+        final status, or an empty dict if called from one of the driver's threads."""
         self._stopping.set()
         self._leading.set()
         self._alarm.put(None)
@@ -222,7 +223,7 @@ class Driver:
             return {}
         for thread in self._threads:
             thread.join()
-        with self._stepping:  # the step of a reader's thread
+        with self._stepping:  # wait for any step in a reader thread
             return self._node.status()
 
     @property
@@ -264,7 +265,7 @@ class Driver:
         return True
 
     def _put(self, event: object) -> None:
-        """Queue an event, and see that a thread takes it."""
+        """Queue an event, and make sure that a thread will process it."""
         self._queue.append(event)
         self._step_soon()
 
@@ -295,10 +296,11 @@ class Driver:
         except queue.Empty:
             return {}
 
-    # --- who steps ---
+    # --- choosing the stepping thread ---
 
     def _pending(self) -> bool:
-        """Whether a step is needed at once, perhaps for an event that could wait when it came."""
+        """Whether a step is needed now. A deferred event may have become urgent since it
+        arrived."""
         if self._queue or self._large.queue or self._waits:
             return True
         return bool(self._unhurried) and any(map(self._node.awaits, self._unhurried.copy()))
@@ -369,7 +371,7 @@ class Driver:
             self._end(f"{type(error).__name__}: {error}", FatalError.exit_code)
 
     def _answer_looks(self) -> None:
-        for _ in range(len(self._looks)):  # later ones must not hold up the next step
+        for _ in range(len(self._looks)):  # requests that arrive later must not delay the step
             self._looks.popleft().put(self._node.status())
 
     def _end(self, sentence: str, exit_code: int) -> None:
@@ -379,9 +381,10 @@ class Driver:
     # --- a step ---
 
     def _run_once(self, transport: Transport) -> None:
-        """Drain the queue, step, apply the effects: once."""
-        # `Persisted` is stepped alone where something waits for it, so that its answers don't wait
-        # for the next sync. When that step persists again, the next one takes the queue too.
+        """Run one step: drain the queue, step the node, and perform the effects."""
+        # If something waits for `Persisted`, it gets a step of its own, so that the replies do not
+        # wait for the next sync. If that step writes again, the following step also drains the
+        # queue.
         events: list[Any] = [Persisted(self._sync_ms)] if self._persisted else []
         if self._persisted != 1 or not self._waits:
             self._drain(events)
@@ -390,7 +393,8 @@ class Driver:
         if self._stepped_at - self._storage_checked_at >= CHECK_STORAGE_MS:
             self._storage_checked_at = self._stepped_at
             self._check_storage()
-        # After the queue was drained: a read must not meet a lease that was over when it arrived.
+        # Read the clock after draining the queue. Otherwise a read could be served under a lease
+        # that had expired before the read arrived.
         self._step_began = now = self._clock.now_ms()
         processor = self._clock.processor_ms()
         if self._call_deadlines:
@@ -408,7 +412,7 @@ class Driver:
         self._waits = self._persisted > 0 and self._node.waits_for_disk()
 
     def _drain(self, events: list[Any]) -> None:
-        """Take all waiting events, up to a bound."""
+        """Move the waiting events to `events`, up to the limits of one step."""
         while self._unhurried:
             events.append(self._unhurried.popleft())
         waiting = self._queue
@@ -435,7 +439,7 @@ class Driver:
             events.append(item)
 
     def _expire_calls(self, now: float, events: list[Any]) -> None:
-        """End the calls that are overdue. Answered ones are dropped, so they cause no step."""
+        """Fail overdue calls. Deadlines of completed calls are dropped, so they cause no step."""
         deadlines = self._call_deadlines
         while deadlines and (deadlines[0][0] <= now or deadlines[0][1] not in self._calls):
             _, number = heapq.heappop(deadlines)
@@ -452,7 +456,7 @@ class Driver:
         for holder, message in effects.to_holders:
             transport.notify(holder, message)
         if effects.heartbeat is not None and not effects.heartbeat.leading:
-            self._heartbeat = None  # the last one may have said "leading"
+            self._heartbeat = None  # stop repeating a heartbeat that claims leadership
         if effects.vitals is not None and self._publisher is not None:
             self._publisher.publish(effects.vitals)
         if effects.persist is not None:
@@ -494,11 +498,11 @@ class Driver:
             self._meter.sync(took_ms / 1000)
 
     def _repeat_heartbeats(self, transport: Transport) -> None:
-        """The thread that does that while a step lasts."""
+        """The thread that repeats a leader's last heartbeat during a long step."""
         interval_ms = self._settings.heartbeat_interval_ms
         longest_ms = REPEATING_TIMEOUTS * self._settings.failure_timeout_ms
         while self._leading.wait() and not self._stopping.wait(interval_ms / 1000):
-            with self._broadcasting:  # so that none overtakes a newer one
+            with self._broadcasting:  # a repeated heartbeat must not follow a newer heartbeat
                 lasts_ms, last = self._clock.now_ms() - self._step_began, self._heartbeat
                 if interval_ms < lasts_ms < longest_ms and last is not None and last.leading:
                     transport.broadcast(structs.replace(last, clock=self._clock.stamp_ms()))
@@ -522,7 +526,7 @@ class Driver:
         return done
 
     def _report(self, report: Event) -> None:
-        """Count every event, and log it unless there are too many of its name."""
+        """Count an event, and log it unless its name has reached the rate limit."""
         self._meter.report(report.name)
         now = self._clock.now_ms()
         began, count = self._reported.get(report.name, (now, 0))

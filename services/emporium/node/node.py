@@ -1,8 +1,8 @@
-"""A replica as one pure thing: the core of its group and the service of its role.
+"""Combines the consensus core with a role's service into one replica that performs no I/O.
 
-The service is the role's rule. It takes requests, asks the core for commits and reads, calls other
-replicas, and replies. All of that goes through the `Context`, so that a replica is
-`step(events, now, clock) -> Effects`, in the simulation as in production.
+The service is the role's application logic. It handles requests, asks the core for commits and
+reads, calls other replicas, and replies. It does all of this through the `Context`, so a replica is
+just `step(events, now, clock) -> Effects`, both in the simulation and in production.
 """
 
 from __future__ import annotations
@@ -24,19 +24,19 @@ from emporium.replication.messages import ChangeVoters, ChooseLeader
 
 
 class Context(Protocol):
-    """What a service sees and what it can ask for."""
+    """The interface through which a service observes its replica and requests actions."""
 
     @property
     def now(self) -> float:
-        """Time of this step, ms, monotonic."""
+        """The monotonic time of this step, in ms."""
 
     @property
     def clock(self) -> int:
-        """The group's time, ms since 1970, with which a leader stamps (`stamps.StampedTime`)."""
+        """Cluster time in ms since 1970, for a leader's timestamps (`stamps.StampedTime`)."""
 
     @property
     def replica(self) -> int:
-        """Own id."""
+        """This replica's id."""
 
     @property
     def group(self) -> str:
@@ -48,7 +48,7 @@ class Context(Protocol):
 
     @property
     def leading(self) -> bool:
-        """Whether this replica leads, its no-op is committed, and it takes new commands."""
+        """Whether this replica leads, its no-op is committed, and it accepts new commands."""
 
     @property
     def leader(self) -> int:
@@ -60,13 +60,14 @@ class Context(Protocol):
 
     @property
     def visible_index(self) -> int:
-        """Index up to which the state may be shown (PROTOCOL 4.3)."""
+        """The highest log index whose effects clients may see (PROTOCOL 4.3)."""
 
     def propose(self, correlation_id: object, command: str, keys: tuple[str, ...] = ()) -> None:
         """Append a command. `Service.answered` gets the `Answer`. `keys`: see `effects.Propose`."""
 
     def read(self, correlation_id: object, level: str) -> None:
-        """Ask when the state may be read. `Service.answered` gets the `Answer`."""
+        """Request a read at a consistency `level`. `Service.answered` gets the `Answer` when the
+        state may be read."""
 
     def call(
         self, role: str, replica: int, correlation_id: object, payload: object, deadline: float
@@ -84,7 +85,7 @@ class Context(Protocol):
 
     def push(self, role: str, replica: int, message: object, index: int = 0) -> None:
         """Send a message to a replica of another group as soon as `index` is visible. It has no
-        answer and may be lost. `Service.pushed` gets it there."""
+        response and may be lost. `Service.pushed` gets it there."""
 
     def log_activity(self, fact: object) -> None:
         """Log a fact of `contracts.activity`."""
@@ -94,31 +95,31 @@ class Context(Protocol):
 
 
 class Service(Protocol):
-    """The rule of a role over its replicated log (`pending_requests` runs its handlers)."""
+    """A role's application logic on top of its log. `pending_requests` runs its handlers."""
 
     def request(self, context: Context, request: fx.Request) -> None:
-        """Take a request."""
+        """Handle a request."""
 
     def answered(self, context: Context, answer: fx.Answer) -> None:
-        """Take the core's answer to a command or a read."""
+        """Handle the core's result of a proposal or a read."""
 
     def called(self, context: Context, reply: fx.CallReply) -> None:
-        """Take the reply to a call."""
+        """Handle the reply to a call."""
 
     def pushed(self, context: Context, pushed: fx.Pushed) -> None:
-        """Take messages of a replica of another group."""
+        """Handle messages from a replica of another group."""
 
     def seen(self, context: Context, seen: fx.Seen) -> None:
-        """Take a heartbeat of a replica of another group."""
+        """Handle a heartbeat from a replica of another group."""
 
     def tick(self, context: Context) -> None:
-        """Look at the time, the leader and the visible index; once in every step."""
+        """React to changes of the time, the leader and the visible index. Called once per step."""
 
     def reported(self, context: Context, report: fx.Event) -> None:
-        """Take an event that the core has reported in this step."""
+        """Handle an event that the core has reported in this step."""
 
     def status(self) -> dict[str, object]:
-        """Return what the role adds to the replica's status."""
+        """Return the role's fields of the replica's status."""
 
     def wake_at(self) -> float:
         """Return when the next `tick` is due at the latest, in ms of `now`; infinity for never."""
@@ -137,7 +138,7 @@ class GroupMember(ABC):
 
     @abstractmethod
     def step_down(self, why: str) -> None:
-        """The next election raises the epoch."""
+        """Give up the leadership. The next election raises the epoch."""
 
     @abstractmethod
     def wall_clocks(self, *, unanimous: bool = False) -> tuple[int, dict[int, int]]:
@@ -159,8 +160,8 @@ class HeldMessage:
 
 
 class Node(Timed, GroupMember, HasProofs):
-    """Core and service together, which a driver or a simulation steps. It is the `Context` of the
-    service. A new one is made at every start of the process."""
+    """A core and a service, stepped by a driver or a simulation. It is also the service's
+    `Context`. Every start of a replica creates a new node."""
 
     now: float  # see `Context`
 
@@ -172,7 +173,7 @@ class Node(Timed, GroupMember, HasProofs):
         self.now, self.proofs = core.replica.now, core.proofs
         self._prefetching = service if isinstance(service, Prefetching) else None
         # Heap of (index, order, reply or message). Each entry belongs to a request whose client
-        # waits, and the services refuse more requests than they can hold: that bounds it.
+        # waits, and the services limit their pending requests, so the heap is bounded.
         self._held: list[tuple[int, int, fx.Reply | HeldMessage]] = []
         self._order = 0
         self._stalls = Stalls()
@@ -185,13 +186,13 @@ class Node(Timed, GroupMember, HasProofs):
         }
 
     def step(self, events: Sequence[object], now: float, clock: int) -> fx.Effects:
-        """Take a batch of events at `now` (ms, monotonic) and `clock` (ms since 1970).
+        """Process a batch of events at `now` (ms, monotonic) and `clock` (ms since 1970).
 
         1. Each event goes to the core or to the service.
-        2. The core replicates, commits and applies what it can; its answers go to the service.
-        3. The service looks at the time and at what has changed. What it asks of the core then is
-           part of this step too.
-        4. The service gets the core's events, and the replies leave whose index is visible."""
+        2. The core replicates, commits and applies entries. Its results go to the service.
+        3. The service's `tick` runs. The core handles any new proposals and reads in this step.
+        4. The service gets the core's events, and replies whose index is visible are released.
+        """
         core = self.core
         core.begin(now, clock)
         self.now = core.replica.now
@@ -215,7 +216,8 @@ class Node(Timed, GroupMember, HasProofs):
         return effects
 
     def _request(self, context: Context, request: fx.Request) -> None:
-        """A request is for the service, unless it is about the group itself."""
+        """Route membership and leadership requests to the core, and all others to the service,
+        provided that the feature level allows them."""
         if type(request.payload) in (ChangeVoters, ChooseLeader):
             self.core.handle(request)
         elif (required := levels.required_by(request.payload)) > self.core.replica.level:
@@ -228,13 +230,13 @@ class Node(Timed, GroupMember, HasProofs):
         self.service.seen(context, seen)
 
     def _go_on(self) -> None:
-        """Advance the core once more if it and the service have something for each other."""
+        """Advance the core again if proposals, reads or results are waiting to be exchanged."""
         if self._to_core or self.core.outbox.answering:
             self._exchange()
             self.core.advance()
 
     def _exchange(self) -> None:
-        """Exchange commands, reads and answers between service and core until neither has any."""
+        """Pass proposals and reads to the core, and results to the service, until none remain."""
         core = self.core
         while self._to_core or core.outbox.answering:
             events, self._to_core = self._to_core, []
@@ -248,7 +250,7 @@ class Node(Timed, GroupMember, HasProofs):
         heapq.heappush(self._held, (index, self._order, held))
 
     def _release(self) -> None:
-        """Let the replies and messages leave whose index is visible."""
+        """Release the held replies and messages whose index has become visible."""
         effects = self.core.outbox.effects
         while self._held and self._may_leave(self._held[0][0]):
             held = heapq.heappop(self._held)[2]
@@ -258,17 +260,16 @@ class Node(Timed, GroupMember, HasProofs):
                 self.push(*held.target, held.message)
 
     def _may_leave(self, index: int) -> bool:
-        """Whether no lease holder has a copy that contradicts the state at `index` (PROTOCOL
-        4.3)."""
+        """Whether no cache can still serve data older than the state at `index` (PROTOCOL 4.3)."""
         return index <= self.core.replica.visible_index
 
     def waits_for_disk(self) -> bool:
-        """Whether `Persisted` has to be stepped at once, not with the next event."""
+        """Whether `Persisted` needs an immediate step, instead of waiting for the next event."""
         return self.core.waits_for_disk()
 
     def awaits(self, event: object) -> bool:
-        """Whether somebody waits for a step with this event; else the next step takes it along. Any
-        thread may ask."""
+        """Whether this event needs an immediate step. Otherwise it can wait for the next step. Any
+        thread may call this."""
         return self.core.awaits(event)
 
     def wake_at(self) -> float:

@@ -1,20 +1,20 @@
-"""The requests that a service works on while they wait for the log, for the state, for another
-replica or for each other.
+"""Runs a service's request handlers, and suspends them while they wait.
 
-The handler of a request is a generator. It yields what it needs, gets the answer as the value of
-that `yield`, and returns the reply; so the way of a request stands in one function, from top to
-bottom:
+A handler is a generator. It yields what it waits for: a commit, a read, another replica or another
+request. It receives the result as the value of that `yield`, and returns the reply. The whole path
+of a request can therefore be read from top to bottom in one function:
 
     def _change(self, context, request):
         answer = yield CommitCommand(command_of(request))
         return HeldReply(answer.fact, answer.index)
 
-All that a handler yields has the deadline of its request. When the deadline comes first, the
-handler gets the answer that says so (an `Answer` UNKNOWN or UNAVAILABLE, else None), and the late
-answer is dropped. So no table of a service grows without end.
+Every wait except `WaitForStep` has the deadline of its request. If the deadline passes first, the
+handler receives a timeout result (an `Answer` with UNKNOWN or UNAVAILABLE, or None), and the late
+result is dropped. This keeps the service's tables bounded.
 
 A bug in a handler fails only its request, unless the handler has proposed a command, run another
-handler or set `changed`. It sets that before it changes anything that an error would leave behind.
+handler or set `changed`. In those cases the replica stops. A handler must set `changed` before it
+makes any change that an error would leave behind.
 """
 
 from __future__ import annotations
@@ -38,9 +38,8 @@ _HEAP_SLACK = 64  # deadlines of requests already answered that may stay in the 
 
 
 class CorrelationId:
-    """Names one thing that a handler waits for. Equal to nothing else, so that an answer to an
-    earlier service of the same process (a replica that was shut down and recovered) is never taken
-    for one of this service."""
+    """Identifies one wait of a handler. It compares by identity, so a response meant for an earlier
+    service in the same process (before a shutdown and recovery) never matches a current wait."""
 
     __slots__ = ("number",)
 
@@ -57,25 +56,24 @@ class CorrelationId:
 
 @dataclass(slots=True, unsafe_hash=True)
 class CommitCommand:
-    """Append `command` to the log. Answer: an `Answer`, when it is applied or has failed. `keys`:
-    see `effects.Propose`."""
+    """Append `command` to the log. The handler receives an `Answer` once it is applied or has
+    failed. For `keys`, see `effects.Propose`."""
 
     command: str
     keys: tuple[str, ...] = ()
-    exempt: bool = False  # from `PendingRequests.rejection`
+    exempt: bool = False  # proposed even while `PendingRequests.rejection` is set
 
 
 @dataclass(frozen=True, slots=True)
 class ReadState:
-    """Wait until the state may be read at `level`. Answer: an `Answer`."""
+    """Wait until the state may be read at `level`. The handler receives an `Answer`."""
 
     level: str
 
 
 @dataclass(frozen=True, slots=True)
 class CallReplica:
-    """Send `payload` to a replica of this or another role. Answer: its reply; None: there is
-    none."""
+    """Call a replica of any role. The handler receives the response, or None if none arrives."""
 
     role: str
     replica: int
@@ -84,22 +82,23 @@ class CallReplica:
 
 @dataclass(frozen=True, slots=True)
 class WaitForStep:
-    """Wait for the next step of the replica, at `until` (ms of now) at the latest. Answer: None."""
+    """Wait for the next step, at most until the monotonic time `until` (ms). The handler receives
+    None."""
 
     until: float
 
 
 @dataclass(slots=True, unsafe_hash=True)
 class JoinWaiters:
-    """Wait among `waiters` until the service resumes them. Answer: what it resumes them with; None
-    at the deadline, when the request is no longer among them."""
+    """Join `waiters` until the service resumes them with a value, which the handler receives. At
+    the deadline, it is removed from the list and receives None."""
 
     waiters: list[CorrelationId]
 
 
 @dataclass(slots=True, unsafe_hash=True)
 class HeldReply:
-    """What a handler returns: the reply, which leaves when `index` is visible. `timings`: see
+    """A handler's reply, which is held until `index` is visible. For `timings`, see
     `effects.Reply`."""
 
     payload: object
@@ -110,7 +109,7 @@ class HeldReply:
 Need: TypeAlias = CommitCommand | ReadState | CallReplica | WaitForStep | JoinWaiters
 Steps: TypeAlias = Generator[Need, Any, HeldReply]
 Background: TypeAlias = Generator[Need, Any, None]
-"""As `Steps`, for what no client waits for."""
+"""Like `Steps`, for background work that no client waits for."""
 Handler: TypeAlias = Callable[[Context, Request], HeldReply | Steps]
 
 
@@ -129,13 +128,13 @@ class _Work(Struct):
     steps: Steps | Background
     deadline: float
     request: Request | None
-    kind: type | None = None  # whose share it uses
+    kind: type | None = None  # the request class that is charged for its time (`_shares`)
     changed: bool = False
 
 
 class PendingRequests:
-    """The handlers of one service that wait. `limit` bounds how many requests may wait for the log,
-    the state or another replica."""
+    """The suspended handlers of one service. At most `limit` requests may wait for a commit, a read
+    or another replica."""
 
     def __init__(
         self, limit: int, shares: _Shares | None = None, unshared: tuple[type, ...] = ()
@@ -143,20 +142,21 @@ class PendingRequests:
         """With `shares`, requests other than the `unshared` kinds get a bounded part of a step."""
         self._limit, self._shares, self._unshared = limit, shares, unshared
         self._waiting: dict[object, tuple[_Work, Need]] = {}
-        self._joined = 0  # how many of them wait for each other: the service bounds those
+        self._joined = 0  # handlers in `JoinWaiters`, whose number the service bounds
         self._for_step: list[tuple[_Work, float]] = []
         self._deadlines: list[tuple[float, int, CorrelationId]] = []
         self._number = 0
         self.rejection: object = None  # while set, commands get UNAVAILABLE with this fact
-        self.changed = True  # by the running handler; always true between handlers
+        self.changed = True  # whether the running handler has changed state; true between handlers
 
     @property
     def full(self) -> bool:
-        """Whether as many requests wait as may."""
+        """Whether the limit of waiting requests is reached."""
         return len(self._waiting) - self._joined >= self._limit
 
     def serve(self, context: Context, request: Request, handler: Handler | None) -> None:
-        """Begin to work on a request and send its reply in the end; None: no such request."""
+        """Start a request's handler, and send its reply when it finishes. `handler` is None for an
+        unknown request type."""
         if handler is None:
             name = type(request.payload).__name__
             reply = HeldReply(Malformed("payload", f"{name} is unknown here"))
@@ -175,7 +175,7 @@ class PendingRequests:
         _send(context, request, reply)
 
     def failed(self, context: Context, error: Exception) -> HeldReply:
-        """The reply of the running handler after an error. Raises it if the replica must stop."""
+        """The reply for a handler that raised `error`. Re-raises it if the replica must stop."""
         if self.changed or not is_bug(error):
             raise error
         context.report("request_failed", describe(error, frames=8))
@@ -186,7 +186,7 @@ class PendingRequests:
         self._go_on(context, _Work(steps, deadline, None), None)
 
     def resume(self, context: Context, correlation_id: object, answer: object) -> None:
-        """Give an answer to the handler that waits for it; a late one is dropped."""
+        """Resume the handler that waits for this result. A late result is dropped."""
         found = self._waiting.pop(correlation_id, None)
         if found is not None:
             work, need = found
@@ -211,7 +211,7 @@ class PendingRequests:
             self._shares.tick(context, self)
 
     def wake_at(self) -> float:
-        """The earliest deadline (ms of now), perhaps of a request already answered."""
+        """The next monotonic wake-up time in ms, which may be a completed request's deadline."""
         step = min([until for _, until in self._for_step]) if self._for_step else math.inf
         if self._shares is not None:
             step = min(step, self._shares.wake_at())
@@ -224,7 +224,7 @@ class PendingRequests:
             self._shares.run(context, work.kind, partial(self._advance, context, work, answer))
 
     def _advance(self, context: Context, work: _Work, answer: object) -> None:
-        """Let a handler run up to its next need, or to its end."""
+        """Run a handler until it yields or returns."""
         self.changed = work.changed
         try:
             need = work.steps.send(answer)
@@ -270,12 +270,12 @@ class PendingRequests:
 
 
 def not_leader(context: Context) -> HeldReply:
-    """This replica doesn't lead; the reply names the one that does."""
+    """The reply of a replica that is not the leader. It names the leader, if known."""
     return HeldReply(NotLeader(context.leader, context.epoch))
 
 
 def unread(context: Context, answer: Answer) -> HeldReply:
-    """The state can't be read here now: the answer to `ReadState` isn't READY."""
+    """The error reply for a `ReadState` whose result is not READY."""
     if answer.status == NOT_LEADER:
         return not_leader(context)
     return HeldReply(
@@ -293,7 +293,7 @@ def _send(context: Context, request: Request, reply: HeldReply) -> None:
 
 
 def _too_late(correlation_id: CorrelationId, need: Need) -> Answer | None:
-    """What a handler gets in place of the answer at its deadline."""
+    """The result that a handler receives when its deadline passes."""
     match need:
         case CommitCommand():
             return Answer(correlation_id, UNKNOWN)

@@ -1,9 +1,10 @@
-"""The handle of a replica: built from settings, used by request threads, stopped and restarted by
-the fault hooks, and shut down at SIGTERM.
+"""Builds a replica from its settings, and manages its requests, restarts and shutdown.
 
-`build_replica` assembles it: data folder and journal, core and node, streams, metrics and the
-health port. Between `shutdown` and `recover` only the handle, its metrics and its activity log
-live; core, state, journal, internal port and streams are made anew from the disk, as after a kill.
+`build_replica` assembles the data directory, journal, core, node, streams, metrics and health port.
+Request threads, fault hooks and the SIGTERM handler all use the resulting `ReplicaHandle`.
+
+Only the handle, its metrics and its activity log survive the fault hook `shutdown`. `recover`
+rebuilds the core, state, journal, internal port and streams from disk, as after a crash.
 """
 
 from __future__ import annotations
@@ -84,8 +85,8 @@ LOOK_AGAIN_MS = 10.0
 LOOK_FOR_ROWS_MS = 250.0
 _SYNC_MARKER_MS = 1_000.0
 ANSWER_GRACE_MS = 100.0
-"""The service answers at the deadline by itself; the waiting thread gives that answer this time to
-arrive."""
+"""The service itself responds at the deadline. The request thread waits this much longer for that
+response."""
 
 _log = logs.logger("driver")
 Machine = TypeVar("Machine", bound=StateMachine)
@@ -93,7 +94,7 @@ Machine = TypeVar("Machine", bound=StateMachine)
 
 @dataclass(frozen=True, slots=True)
 class Running:
-    """The parts that `shutdown` drops and `recover` makes anew."""
+    """The parts that `shutdown` drops and `recover` rebuilds."""
 
     folder: DataFolder
     driver: Driver
@@ -107,7 +108,7 @@ Assemble = Callable[[], Running | HaltedReplica]
 
 
 class ReplicaHandle:
-    """The way from HTTP to a replica. Safe for all request threads."""
+    """The interface between the HTTP routes and a replica. Thread-safe."""
 
     def __init__(
         self,
@@ -119,7 +120,7 @@ class ReplicaHandle:
         clock: Clock = SYSTEM,
         lifecycle: Lifecycle = PROCESS,
     ) -> None:
-        """The replica runs from `start` on."""
+        """The replica does not run until `start` is called."""
         self.settings = settings
         self.faults = faults
         self.metrics = metrics
@@ -129,7 +130,7 @@ class ReplicaHandle:
         self._lifecycle = lifecycle
         self._running: Running | None = None
         self._halted: HaltedReplica | None = None
-        self.starting = ""  # what is done before it runs
+        self.starting = ""  # describes the current startup phase, if any
         self._changing = threading.Lock()
         self._waiters: set[Waiter] = set()
         self._disk_space: dict[str, int] = {}
@@ -141,16 +142,18 @@ class ReplicaHandle:
             settings.waiters, settings.patience_ms, settings.waiting_requests, clock
         ).line()
 
-    # --- asking ---
+    # --- requests ---
 
     def ask(
         self, payload: object, timeout_ms: float, request_id: str = ""
     ) -> tuple[object, dict[str, float]]:
-        """The service's answer, and the timings in ms by tier.
+        """Submit a request, and return the service's response and the timings in ms by tier.
 
-        Raises the error of an answer of `contracts.failures`; Overloaded when too many threads wait
-        or the queue is full; NotServing when the replica is shut down; after the deadline
-        OutcomeUnknown when there is a request id, else TimedOut."""
+        A failure response is raised as its error (`errors.of_failure`). Raises Overloaded if too
+        many threads wait or the queue is full, and NotServing if the replica is shut down. Without
+        a response, raises OutcomeUnknown if there is an idempotency key (`request_id`), and
+        otherwise TimedOut, or Abandoned after a shutdown.
+        """
         running = self._running
         if running is None:
             raise errors.NotServing("This replica is shut down.")
@@ -166,7 +169,7 @@ class ReplicaHandle:
         try:
             if not running.driver.submit(Request(waiter, payload, started + timeout_ms)):
                 raise errors.Overloaded(detail="The replica's request queue is full.")
-            if self._running is not running:  # shut down meanwhile: perhaps no thread answers it
+            if self._running is not running:  # after a concurrent shutdown, no response may come
                 waiter.answer(None, ())
             answered = waiter.wait(timeout_ms + ANSWER_GRACE_MS)
         finally:
@@ -191,10 +194,11 @@ class ReplicaHandle:
     def change_voters(
         self, replica: int, timeout_ms: float, *, voter: bool
     ) -> tuple[list[int], bool]:
-        """Add a voter to the group, or remove one: the ids of the new set, and whether the change
-        has begun just now; False: the set is so already, and committed.
+        """Add or remove a voter. Returns the ids of the new voters, and whether this call started
+        the change. False means that this membership is already committed.
 
-        Raises Misdirected, VotersBusy and NoMajority, and as `ask` does."""
+        Raises Misdirected, VotersBusy, NoMajority and the errors of `ask`.
+        """
         answer, _ = self.ask(ChangeVoters(replica, voter), timeout_ms)
         if isinstance(answer, VotersChanging):
             return list(answer.voters), bool(answer.index)
@@ -214,7 +218,7 @@ class ReplicaHandle:
     # --- status ---
 
     def status(self, *, may_block: bool = False) -> dict[str, Any]:
-        """The node's status and that of its process. Small when the replica is shut down."""
+        """The status of the node and its process. A stopped replica reports fewer fields."""
         own = self.settings
         found: dict[str, Any] = {"role": own.role, "replica": own.replica, "up": False}
         running = self._running
@@ -261,7 +265,7 @@ class ReplicaHandle:
 
     @property
     def up(self) -> bool:
-        """Whether the replica runs: no fault hook has shut it down."""
+        """Whether the replica is running, as opposed to starting, halted or shut down."""
         return self._running is not None
 
     def unready(self) -> str:
@@ -297,7 +301,7 @@ class ReplicaHandle:
     # --- start, fault hooks, shutdown ---
 
     def start(self) -> None:
-        """Open the journal and take part. Raises FatalError."""
+        """Open the journal and join the group. Raises FatalError."""
         with self._changing:
             self._start()
 
@@ -313,8 +317,8 @@ class ReplicaHandle:
                 self.starting = ""
 
     def copy_what_it_lacks(self) -> None:
-        """Until the replica serves, look whether it lacks many rows; then begin anew with a copy of
-        them (`row_copying`), once. Raises FatalError."""
+        """Watch a replica that started empty until it serves. If it turns out to lack many rows,
+        restart it once with a bulk copy (`row_copying`). Raises FatalError."""
         running = self._running
         while running is not None and running is self._running and running.folder.began_empty:
             status = running.driver.status()
@@ -322,7 +326,7 @@ class ReplicaHandle:
                 return
             if lacks_many(status):
                 with self._changing:
-                    if running is self._running:  # no fault hook was quicker
+                    if running is self._running:  # no fault hook has stopped it meanwhile
                         self.starting = "looking for a replica to copy rows from"
                         self._restart(anew=True)
                 return
@@ -341,13 +345,13 @@ class ReplicaHandle:
     def _restart(self, *, anew: bool = False) -> None:
         self._shutdown(anew=anew)
         self._start()
-        gc.unfreeze()  # the old state goes, and the new one stays (`http.serve`)
+        gc.unfreeze()  # collect the old state, then freeze the new state as `http.serve` does
         gc.collect()
         gc.freeze()
 
     def shutdown(self) -> None:
         """Fault hook: drop the core, all state in memory and the internal port, as a crash does.
-        Waiting requests are answered that their outcome isn't known."""
+        Waiting requests fail with an unknown outcome."""
         with self._changing:
             self._shutdown()
 
@@ -358,10 +362,11 @@ class ReplicaHandle:
         running, self._running = self._running, None
         if running is None:
             return
-        running.transport.server.close()  # first: a fresh connect proves the death at once
+        # Close the port first, so that peers' probes are refused and detect the stop at once.
+        running.transport.server.close()
         last = running.driver.stop()
         running.transport.close()
-        if anew and lacks_many(last):  # it didn't become a voter meanwhile, and never will
+        if anew and lacks_many(last):  # it is still a learner, and its driver has stopped
             running.folder.forget()
         running.folder.close()
         for waiter in tuple(self._waiters):
@@ -378,14 +383,14 @@ class ReplicaHandle:
             raise errors.NotServing(f"The replica did not recover within {waited:.0f} ms.")
 
     def require_started(self) -> None:
-        """Raises NotServing while rows are copied: a fault hook would wait for minutes, and then
-        stop the replica that has just begun."""
+        """Raise NotServing during startup. While rows are being copied, a fault hook would block
+        for minutes, and then stop the replica just after it has started."""
         if self.starting:
             raise errors.NotServing(f"This replica is {self.starting}.")
 
     def leave(self, timeout_ms: float = LEAVE_MS) -> None:
-        """SIGTERM: transfer the leadership; return when another replica has it, when there is no
-        other voter, or when the time is over."""
+        """Transfer the leadership at SIGTERM. Returns once this replica no longer leads, at once if
+        it is the only voter, or after the timeout."""
         running = self._running
         if running is None:
             return
@@ -396,7 +401,7 @@ class ReplicaHandle:
             _log.warning("leadership transfer timed out")
 
     def wait_until(self, condition: Callable[[dict[str, Any]], bool], timeout_ms: float) -> bool:
-        """Wait for a condition of the status; False when the time is over."""
+        """Poll until the status satisfies `condition`. Returns False on timeout."""
         give_up = self._clock.now_ms() + timeout_ms
         while not condition(self.status()):
             if self._clock.now_ms() >= give_up:
@@ -405,7 +410,7 @@ class ReplicaHandle:
         return True
 
     def close(self) -> None:
-        """End the replica with its process."""
+        """Stop the replica and its background threads when the process exits."""
         self.gauge_ticker.stop()
         self.marker_ticker.stop()
         self.shutdown()
@@ -420,11 +425,14 @@ def build_replica(
     data: str | Callable[[], str] = "",
     lifecycle: Lifecycle = PROCESS,
 ) -> ReplicaHandle:
-    """A replica of the role, running: `machine` makes its state machine over the rows on the disk,
-    and `service` the rule over that, once at each start; `data` is the data set of a group that
-    forms here (JSON text), or a function that is called for it only if a group can form.
+    """Build and start a replica.
 
-    Serves the health port and shuts down gracefully at SIGTERM by itself. Raises FatalError."""
+    At each start, `machine` creates the state machine from the stored rows, and `service` creates
+    the role's service from the state machine. `data` is the initial data of a new group as JSON, or
+    a function that returns it and is called only if a group can form.
+
+    The replica serves its health port, and shuts down gracefully at SIGTERM. Raises FatalError.
+    """
     faults = FaultTable(settings.name)
     mode = settings.modes[settings.role]
     metrics = ReplicaMetrics(
@@ -465,7 +473,7 @@ def build_replica(
     )
     health.start()
     lifecycle.on_stop(health.stop)
-    handle.gauge_ticker.start()  # first: copying rows may fill the disk
+    handle.gauge_ticker.start()  # before the replica, because copying rows may fill the disk
     handle.start()
     handle.marker_ticker.start()
     _in_background(handle.copy_what_it_lacks)
@@ -480,8 +488,8 @@ def _in_background(restart: Callable[[], None]) -> None:
 
 
 def _or_exit(restart: Callable[[], None]) -> None:
-    """An error ends the process, as one at its start does: without a replica it would stay alive
-    for nothing."""
+    """Run `restart`, and exit on any error, as at startup. A process without a replica is
+    useless."""
     try:
         restart()
     except Unsupported as error:
@@ -594,7 +602,8 @@ def _core_settings(
     if opened.durable.bootstrap is not None:
         return own
     if backup := placed_backup(folder.folder, settings.role):
-        # The first entry names the digest alone: a replica that joins later lacks the rows.
+        # The bootstrap entry holds only the snapshot's digest, because a replica that joins later
+        # lacks the snapshot's rows.
         return replace(own, data=restore_bootstrap(backup, opened.journal.table), bootstrap_bytes=0)
     if settings.role == "catalog" and folder.had_journal:  # orders are rebuilt from the ledger
         _log.warning(
@@ -606,7 +615,7 @@ def _core_settings(
 
 
 def _warn_of_lease(core: Core) -> None:
-    """Log that the group's bootstrap entry fixes the lease, when the settings ask for another."""
+    """Warn if the configured lease duration differs from the duration in the bootstrap entry."""
     replica, asked = core.replica, core.replica.settings.lease_ms
     if replica.bootstrap is not None and replica.lease_ms != asked:
         _log.warning(

@@ -1,14 +1,17 @@
-"""A replica without a journal copies the rows of another one before it starts (`row_copy`).
+"""Bulk-copies a peer's ledger rows before a replica without a journal starts (`storage.row_copy`).
 
-It goes on with another one when no part comes. A replica that can't copy starts without rows, and
-fetches them as one that was away does (`replication/state_transfer.py`).
+If the source stops responding, the copy continues from another peer. A replica that cannot copy
+starts without rows, and fetches them like any lagging follower (`replication/state_transfer.py`).
 
-When the whole group starts, nobody answers yet, and a new group has no rows. So the replica starts,
-too. When it turns out to lack many rows, it begins anew, with a copy (`lacks_many`). Example: 0 and
-1 have 5,000,000 sales, 2 has lost its disk. 2 is first, finds no source, and makes a journal. 0 and
-1 start, and 0 leads. 2 asks it for its state, and is told how many rows come. It has promised
-nothing that counts, because it isn't a voter before it has them. So it deletes its journal, which
-is as if it lost its disk once more, and copies the rows.
+When the whole group starts at once, no peer responds yet, and a new group has no rows anyway. The
+replica therefore starts without a copy. If it then turns out to lack many rows (`lacks_many`), it
+restarts and copies them.
+
+Example: replicas 0 and 1 have 5,000,000 sales, and replica 2 has lost its disk. Replica 2 starts
+first, finds no source, and creates a journal. Replicas 0 and 1 start, and 0 becomes the leader.
+Replica 2 requests its state, and learns the number of rows. It is not a voter until it has those
+rows, so no majority depends on its journal. It deletes the journal, which is equivalent to another
+disk loss, and copies the rows.
 """
 
 from __future__ import annotations
@@ -42,10 +45,10 @@ from emporium.replication.rows import KeysOf
 from emporium.storage.row_copy import IN_FLIGHT, PART_ROWS, RowCopy
 
 FEWEST: Final = 2 * PART_ROWS
-"""Fewer rows come as quickly without a copy."""
+"""The minimum number of rows for a bulk copy. Below it, normal state transfer is as fast."""
 PART_MS: Final = 5_000.0
 PATIENCE_MS: Final = 60_000.0
-"""How long no part may come that can be used. Afterwards all rows come without a copy, slowly."""
+"""After this long without a usable part, the copy is abandoned for the slower state transfer."""
 REST_MS: Final = 10.0
 _log = logs.logger("rows")
 
@@ -53,8 +56,7 @@ Progress = Callable[[str], None]
 
 
 def lacks_many(status: Mapping[str, Any]) -> bool:
-    """Whether a replica with this status fetches so many rows that a copy brings them sooner, and
-    isn't a voter."""
+    """Whether the replica is a learner that lacks enough rows for a bulk copy to be faster."""
     return status.get("voter") is False and int(status.get("missing_rows", 0)) >= FEWEST
 
 
@@ -70,22 +72,22 @@ class _Source:
 def copy_rows(
     path: Path, settings: ReplicaSettings, faults: FaultTable, keys_of: KeysOf, progress: Progress
 ) -> bool:
-    """Copy the rows of another replica into a new file at `path`; whether there is one now. Raises
-    FatalError when the process is to stop: the next start copies them."""
+    """Copy a peer's rows into a new file at `path`, and return whether that succeeded. Raises
+    FatalError if the process is shutting down; the next start then repeats the copy."""
     own, timeout_ms = Peer(settings.role, settings.replica), float(settings.heartbeat_interval_ms)
     others = {
         replica: (address.host, address.port)
         for replica, address in enumerate(settings.internal(own.role))
         if replica != own.replica and not probe((address.host, address.port), timeout_ms / 1000)
     }
-    if not others:  # the whole group starts
+    if not others:  # no peer is listening, as when the whole group is starting
         return False
-    # The replica that leads by preference comes last: it has enough to do.
+    # The preferred leader comes last, because it is the busiest replica.
     leads_last = sorted(others, reverse=settings.modes[own.role] != "leader")
     try:
         credentials = credentials_from(settings)
         connections = ConnectionManager(own, {own.role: others}, credentials, faults, timeout_ms)
-    except OSError:  # the start itself says what is wrong with the files
+    except OSError:  # normal startup will report the problem with the TLS files
         return False
     connections.start()
     try:
@@ -101,8 +103,8 @@ def copy_rows(
 
 
 def _find_sources(connections: ConnectionManager, replicas: list[int]) -> deque[_Source]:
-    """Those that have many rows of the group that most are in, and don't lag. Of an older group
-    there may be replicas that were removed, and came back."""
+    """The peers that have many rows, do not lag, and have the most common group id. A replica that
+    was removed and has returned may still belong to an older group."""
     role, found = connections.own.role, list[_Source]()
     patience_ms = HANDSHAKE_TIMES * connections.connect_timeout_ms
     late = SYSTEM.now_ms() + patience_ms
@@ -125,7 +127,7 @@ def _find_sources(connections: ConnectionManager, replicas: list[int]) -> deque[
 
 
 class _Parts:
-    """The parts of a copy that are asked for, from one replica at a time."""
+    """The part requests in flight, which go to one source at a time."""
 
     def __init__(
         self, copy: RowCopy, connections: ConnectionManager, sources: deque[_Source]
@@ -135,12 +137,12 @@ class _Parts:
 
     @property
     def source(self) -> str:
-        """The name of the replica that is asked."""
+        """The name of the current source replica."""
         return f"{self._connections.own.role}-{self._sources[0].replica}"
 
     def ask(self) -> None:
-        """Ask for as many as may be in flight. One after a part that had other rows than expected
-        is given up."""
+        """Keep up to `IN_FLIGHT` requests in flight. If a part had an unexpected number of rows,
+        the following request has the wrong offset and is abandoned."""
         role, source = self._connections.own.role, self._sources[0].replica
         while self._calls and self._calls[0][0] != self._copy.ask():
             self._calls.popleft()[1].abandon()
@@ -148,12 +150,12 @@ class _Parts:
             self._calls.append((ask, self._connections.call(role, source, ask, PART_MS)))
 
     def next(self) -> object:
-        """The next one. Raises CallError, Overloaded."""
+        """Wait for the next part. Raises CallError and Overloaded."""
         self.ask()
         return self._calls.popleft()[1].wait(PART_MS)[0]
 
     def change_source(self) -> None:
-        """Go on with another replica, where there is one."""
+        """Switch to another source, if there is one."""
         self._sources.rotate()
         self._calls.clear()
 
@@ -177,9 +179,9 @@ def _copy(
                 return False
             try:
                 copy.take(parts.next())
-                parts.ask()  # the source reads them while this one is written
+                parts.ask()  # the source reads the next parts while this part is written
                 copy.write()
-                # Replicas that share the disk would wait for all of it at the end.
+                # Sync each part. One large sync at the end would stall replicas on the same disk.
                 sync_file(path)
             except (CallError, Overloaded, ValueError) as error:
                 _log.info("no rows", extra=logs.fields(of=parts.source, error=error))

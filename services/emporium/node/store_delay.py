@@ -1,8 +1,8 @@
-"""A simulated slow store: the client's requests to a replica begin later.
+"""Simulates slow storage by delaying client requests to a replica.
 
-The service of a replica with `EMPORIUM_STORE_DELAY_MS` stands behind this one. No thread sleeps: a
-request waits among others for its time, and the driver goes on with everything else. What the
-replicas say to each other isn't delayed, nor is a copy of an item, which needs no replica.
+With `EMPORIUM_STORE_DELAY_MS`, `DelayedService` wraps the replica's service. No thread sleeps:
+requests wait in a queue while the driver continues with other work. Messages between replicas are
+not delayed, and neither are cache hits, which need no replica.
 """
 
 from __future__ import annotations
@@ -24,20 +24,20 @@ DELAYED: Final = (
     *(shop.SearchItems, shop.CreateItems, shop.EditItems),
     *(shop.PlaceOrder, shop.SettleOrder, shop.ListOrders, ReadOffers),
 )
-"""The requests that clients cause, each with one access to one of the two stores."""
+"""The client requests, each of which counts as one access to the catalog or order storage."""
 WAITING_LIMIT: Final = 4_096
 
 
 class DelayedService:
-    """The service `inner`, which gets the clients' requests `delay_ms` after they have arrived."""
+    """Passes client requests to the service `inner`, `delay_ms` after they arrive."""
 
     def __init__(self, inner: Service, delay_ms: float) -> None:
         self._inner = inner
         self._delay_ms = delay_ms
-        self._waiting: deque[tuple[float, Request]] = deque()  # with the time of each
+        self._waiting: deque[tuple[float, Request]] = deque()  # (due time, request)
 
     def request(self, context: Context, request: Request) -> None:
-        """Let a client's request wait; a purchase that a backup forwards has waited there."""
+        """Queue a client request. A forwarded purchase has already been delayed at the follower."""
         payload = request.payload
         if not isinstance(payload, DELAYED) or getattr(payload, "forwarded", False):
             self._inner.request(context, request)
@@ -47,13 +47,13 @@ class DelayedService:
             self._waiting.append((context.now + self._delay_ms, request))
 
     def tick(self, context: Context) -> None:
-        """Hand on the requests whose time has come."""
+        """Pass the due requests to the inner service."""
         while self._waiting and self._waiting[0][0] <= context.now:
             self._inner.request(context, self._waiting.popleft()[1])
         self._inner.tick(context)
 
     def wake_at(self) -> float:
-        """The time of the next request, or the service's own."""
+        """The time at which the next request or the inner service is due."""
         due = self._waiting[0][0] if self._waiting else math.inf
         return min(due, self._inner.wake_at())
 

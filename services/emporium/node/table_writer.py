@@ -1,9 +1,9 @@
-"""Writes the items or the orders of a replica into a CSV file that a person can compare.
+"""Exports a replica's items or orders to a CSV file, so that users can compare replicas.
 
-A thread asks the replica for its applied state at most once a second, so that no purchase waits for
-the file, and it takes at most 2 % of a processor. The file appears whole, by a rename, and is never
-read back. New orders are appended to a hidden file, from which the confirmed orders are copied to
-the visible file. Only the newest orders are kept, so that a large store doesn't write all the time.
+A background thread queries the applied state at most once a second, so no purchase waits for the
+file. It uses at most 2 % of a CPU. The file is replaced atomically, and is never read back. New
+orders are appended to a hidden file, from which the confirmed orders are copied to the visible
+file. Only the newest orders are kept, so that a large store is not constantly writing.
 """
 
 from __future__ import annotations
@@ -35,35 +35,35 @@ from emporium.ops.ticker import Ticker
 
 INTERVAL_MS = 1_000.0
 SHARE = 50
-"""The thread waits so many times as long as its last work took, in processor time: so the files of
-all replicas become equal as soon on a busy machine as on an idle one."""
+"""The thread sleeps for this multiple of its last update's CPU time. Using CPU time lets the
+replicas' files converge as quickly on a busy machine as on an idle machine."""
 ITEMS_SHARE = 250
 """Replaces SHARE for the item file, which any sale rewrites completely."""
-PAGES = 64  # of orders in one go: 16,384 orders
+PAGES = 64  # the maximum pages per update, which hold 16,384 orders
 NEWEST_ORDERS = 10_000
-"""So many are in the file, and up to twice as many. It begins after a multiple of this number, so
-that the files of all replicas are equal."""
+"""The file covers this many of the newest orders, and up to twice as many. It starts after a
+multiple of this number, so that all replicas write identical files."""
 COPY_BYTES = 1024 * 1024
 ASK_MS = 1_000.0
 STOP_S = 2.0
 
 _log = logs.logger("tables")
 Ask = Callable[[object], Any]
-"""Asks the replica and returns its answer. Raises EmporiumError."""
+"""Queries the replica and returns its response. Raises EmporiumError."""
 
 
 class Askable(Protocol):
-    """What a `ReplicaHandle` is here."""
+    """The part of `ReplicaHandle` that this module uses."""
 
     def ask(self, payload: object, timeout_ms: float) -> tuple[object, dict[str, float]]:
-        """The answer of the replica."""
+        """Return the replica's response and its timings."""
 
 
 class TableFile(Protocol):
-    """One file."""
+    """A CSV file that mirrors a replica's state."""
 
     def update(self, ask: Ask) -> None:
-        """Bring it up to date. Raises EmporiumError and OSError."""
+        """Bring the file up to date. Raises EmporiumError and OSError."""
 
 
 class ItemsFile:
@@ -92,11 +92,11 @@ class OrdersFile:
 
     def _start(self, first: int) -> None:
         self._first, self._row, self._changed = first, 0, True
-        self._offsets = [0]  # of each order in the hidden file, and of its end
-        self._unsold: set[int] = set()  # positions in `_offsets`
+        self._offsets = [0]  # where each order starts in the hidden file, and where the file ends
+        self._unsold: set[int] = set()  # the positions in `_offsets` of unconfirmed orders
 
     def update(self, ask: Ask) -> None:
-        """Apply the new changes, and show the result once there are no more."""
+        """Apply new order changes, and rewrite the visible file once it has caught up."""
         for _ in range(PAGES):
             page: OrderChanges = ask(ExportOrders(max(self._first, 0), self._row))
             first = max(page.watermark // NEWEST_ORDERS - 1, 0) * NEWEST_ORDERS
@@ -161,8 +161,9 @@ class OrdersFile:
 
 
 class TableWriter:
-    """The thread of one replica. `folder` is that of the activity logs, or with `direct` the
-    directory of the file itself. `version` returns a value that changes with the applied state."""
+    """The thread that updates a replica's CSV file. `folder` is the directory of the activity logs,
+    or with `direct` the directory of the file itself. `version` returns a value that changes with
+    the applied state."""
 
     def __init__(
         self,
@@ -178,7 +179,7 @@ class TableWriter:
     ) -> None:
         self._table = edition.items_table if role == "catalog" else edition.orders_table
         self._replica, self._version = replica, version
-        self._asked: object = None  # the last request, with the version before it
+        self._asked: object = None  # the last request, and the state version when it was sent
         self._response: object = None
         directory = folder if direct else output_directory(folder, f"{role}-{number}")
         self._path = directory / self._table.file
@@ -191,17 +192,17 @@ class TableWriter:
         self._ticker = Ticker("tables", self.tick)
 
     def start(self) -> None:
-        """Begin. The first file of a new store has a header alone."""
+        """Start the thread. A new store's first file has only a header row."""
         self._ticker.start()
 
     def stop(self) -> None:
-        """Write once more, and end."""
+        """Stop the thread, and update the file one last time."""
         self._ticker.stop()
         if self._ticker.join(STOP_S):
             self.tick()
 
     def tick(self) -> float:
-        """Update the file. Returns the ms until the next time."""
+        """Update the file. Returns the delay until the next update, in ms."""
         started = SYSTEM.processor_ms()
         try:
             if not self._path.exists():
@@ -209,9 +210,9 @@ class TableWriter:
                 _write(self._path, [self._table.header])
             self._file.update(self._ask)
             self._troubled = False
-        except EmporiumError:  # it doesn't serve yet, or has too much to do
+        except EmporiumError:  # the replica is not serving yet, or is overloaded
             pass
-        except OSError as error:  # a part of the text may be there: it begins anew
+        except OSError as error:  # the file may be partly written, so start over
             self._file = self._kind(self._path, self._table)
             if not self._troubled:
                 _log.warning("cannot write the CSV file", extra=logs.fields(detail=str(error)))
@@ -219,7 +220,8 @@ class TableWriter:
         return max(INTERVAL_MS, self._share * (SYSTEM.processor_ms() - started))
 
     def _ask(self, payload: object) -> object:
-        """An unchanged replica is not woken to repeat its last response."""
+        """Query the replica, or reuse the last response if the query and the state are
+        unchanged."""
         if (asked := (payload, self._version())) != self._asked:
             self._response, self._asked = self._replica.ask(payload, ASK_MS)[0], asked
         return self._response
@@ -232,7 +234,7 @@ def start_tables(
     lifecycle: Lifecycle,
     version: Callable[[], object] = object,
 ) -> None:
-    """Keep the replica's CSV file up to date until the process stops, if it has a place for one."""
+    """Keep the replica's CSV file up to date until the process stops, if it has a CSV directory."""
     direct = not settings.output_dir
     folder = csv_directory(Path(settings.data_dir)) if direct else Path(settings.output_dir)
     if direct and not folder.is_dir():
@@ -252,7 +254,7 @@ def _hidden(path: Path) -> Path:
 
 
 def _write(path: Path, texts: Iterable[str]) -> None:
-    """Write a file that appears whole."""
+    """Replace a file atomically."""
     temporary = _hidden(path)
     with temporary.open("w", encoding="utf-8") as file:
         file.writelines(texts)

@@ -1,15 +1,16 @@
-"""The node of a replica while traces are on: spans come from the events and effects of its steps.
+"""Wraps a node while tracing is enabled, and derives spans from its events and effects.
 
-For a traced purchase there are, at the leader of each group:
+For a traced purchase, the leader of each group records:
 
 - a span for the request (`order/Purchase`, `catalog/RequestTake`), from its step to its reply;
-- a span for its entry of the log (`append`), until a majority has it on disk; its events say when
-  each replica had it;
-- in the catalog a span for each lease holder (`invalidate`), until that one has dropped its copy,
-  or its lease has run out.
+- a span for its log entry (`append`), until a majority has it on disk, with an event for each
+  replica that has persisted it;
+- in the catalog, a span for each lease holder (`invalidate`), until the holder has dropped its
+  cache entry or its lease has expired.
 
-A purchase is known by its request id, which its messages and entries have anyway. So neither the
-core nor a rule of a role knows of traces. All other requests of a trace have the first span alone.
+A purchase is identified by its idempotency key (`request_id`), which its messages and entries
+already carry. Neither the core nor the services therefore know about tracing. Other traced requests
+get only the first span.
 """
 
 from __future__ import annotations
@@ -56,7 +57,7 @@ if TYPE_CHECKING:
     from opentelemetry.trace import Span
 
 MOST: Final = 4_096
-"""Spans under way, and purchases whose context is kept. The oldest ones make room."""
+"""The maximum size of each table of open spans or trace contexts. The oldest entry is evicted."""
 
 
 @dataclass(slots=True)
@@ -75,21 +76,21 @@ class _Append:
 
 
 class TracedNode:
-    """Steps a node, and makes spans of what happens."""
+    """Steps a node, and records spans for its traced requests."""
 
     def __init__(self, node: Node, role: str, tracer: Tracer) -> None:
-        """`role` is that of the replica."""
         self._node, self._role, self._tracer = node, role, tracer
         self.waits_for_disk, self.wake_at = node.waits_for_disk, node.wake_at
         self.status, self.awaits = node.status, node.awaits
-        self._contexts: dict[str, str] = {}  # by the request id of a traced purchase
-        self._requests: dict[object, Span] = {}  # by correlation id; takes: by request id
+        self._contexts: dict[str, str] = {}  # trace contexts by idempotency key
+        # By correlation id, or by idempotency key if pushed.
+        self._requests: dict[object, Span] = {}
         self._appends: list[_Append] = []
         self._invalidations: dict[tuple[str, int], Span] = {}  # by holder and index
         self._committing: dict[int, str] = {}  # contexts by index, until the entry is visible
 
     def context_for(self, payload: object) -> str:
-        """The trace of a request that this replica sends on."""
+        """The trace context for a request that this replica forwards."""
         return self._contexts.get(getattr(payload, "request_id", ""), "") or logs.trace_id()
 
     def step(self, events: Sequence[Any], now_ms: float, clock_ms: int) -> Effects:
@@ -103,7 +104,7 @@ class TracedNode:
             self._messages(effects)
         return effects
 
-    # --- what goes into a step ---
+    # --- the events of a step ---
 
     @best_effort
     def _received(self, event: object) -> None:
@@ -129,11 +130,11 @@ class TracedNode:
         asked = request.take if isinstance(request, RequestTake) else request.request
         request_id = asked.request_id
         if request_id in self._contexts:
-            _end(self._requests, request_id)  # it comes again: the first span has no other end
+            _end(self._requests, request_id)  # a retry; nothing else would end the first span
             self._begin(request_id, request, self._contexts[request_id], request_id)
 
     def _begin(self, key: object, payload: object, context: str, request_id: str = "") -> None:
-        """Begin the span of a request; what follows from a purchase will belong to it."""
+        """Begin a request's span, which becomes the parent of the purchase's later spans."""
         request_id = request_id or getattr(payload, "request_id", "")
         name = f"{self._role}/{type(payload).__name__}"
         epoch, digest = self._node.epoch, key_digest(request_id)
@@ -142,12 +143,11 @@ class TracedNode:
         if request_id:
             _keep(self._contexts, request_id, context_of(span))
 
-    # --- what comes out of it ---
+    # --- the effects of a step ---
 
     @best_effort
     def _log(self, effects: Effects) -> None:
-        """Begin the spans of new entries at the leader; end those of entries that are committed, or
-        whose leadership is over."""
+        """Begin spans for a leader's new entries. End them at commit, or when it stops leading."""
         replica = self._node.core.replica
         entries = effects.persist.entries if effects.persist and replica.leading else ()
         for entry in entries:
@@ -169,11 +169,11 @@ class TracedNode:
 
     @best_effort
     def _caches(self, effects: Effects) -> None:
-        """Begin the spans of invalidations; end those that nothing waits for any more."""
+        """Begin spans for invalidations, and end those whose index has become visible."""
         for holder, message in effects.to_holders:
             if isinstance(message, Invalidate) and message.index in self._committing:
                 context, key = self._committing[message.index], (holder, message.index)
-                if key not in self._invalidations:  # else it is sent again
+                if key not in self._invalidations:  # otherwise this is a retransmission
                     name = f"{self._role}/invalidate"
                     span = self._tracer.begin(
                         name, "client", context, holder=holder, index=message.index
@@ -187,7 +187,8 @@ class TracedNode:
 
     @best_effort
     def _messages(self, effects: Effects) -> None:
-        """Send contexts along with takes; end the spans of requests that are answered."""
+        """Attach trace contexts to orders pushed to the catalog, and end the spans of completed
+        requests."""
         for messages in effects.pushes.values():
             for message in tuple(messages):
                 match message:
@@ -211,7 +212,7 @@ class TracedNode:
         error, reason = errors.of_failure(answer), getattr(answer, "reason", "")
         if isinstance(error, errors.ServiceError):
             self._tracer.fail(span, type(error).__name__, error.detail)
-            reason = ""  # the error has it
+            reason = ""  # the error already contains it
         _end(self._requests, key, answer=type(answer).__name__, reason=reason)
 
 
@@ -231,7 +232,7 @@ def _end(table: dict[Any, Span], key: object, **attributes: str | int) -> None:
 
 
 def _request_ids(entry: Entry) -> Iterable[str]:
-    """The purchases that an entry is about."""
+    """The idempotency keys of the requests in an entry."""
     try:
         command = wire.decode(entry.command) if entry.kind == COMMAND else None
         return _request_ids_of(command)

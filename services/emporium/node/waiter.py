@@ -13,8 +13,7 @@ class Waiter:
     __slots__ = ("_open", "_ready", "payload", "timings", "trace_id")
 
     def __init__(self) -> None:
-        """No answer has come."""
-        self._open = threading.Lock()  # taken by the first answer, and never released
+        self._open = threading.Lock()  # acquired by the first response, and never released
         self._ready = threading.Lock()
         self._ready.acquire()
         self.payload: object = None
@@ -22,12 +21,13 @@ class Waiter:
         self.trace_id = logs.trace_id()
 
     def answer(self, payload: object, timings: tuple[tuple[str, float], ...]) -> None:
-        """Set the answer; the first one counts. The driver's thread calls it, and after the fault
-        hook `shutdown` also the request's thread and that of the hook."""
+        """Set the response; only the first call has an effect. The stepping thread calls this.
+        After the fault hook `shutdown`, the request's thread and the hook's thread may call it
+        too."""
         if self._open.acquire(blocking=False):
             self.payload, self.timings = payload, timings
             self._ready.release()
 
     def wait(self, timeout_ms: float) -> bool:
-        """Whether the answer came in time."""
+        """Wait for the response. Returns False on timeout."""
         return self._ready.acquire(timeout=max(timeout_ms, 0.0) / 1000)
