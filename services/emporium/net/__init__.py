@@ -1,1 +1,1 @@
-"""The internal port: authenticated connections, frames, calls."""
+"""Networking between the store's processes: authenticated connections, framing and calls."""

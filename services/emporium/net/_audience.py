@@ -1,4 +1,4 @@
-"""Which processes outside a replica's group get its heartbeats."""
+"""Decides which processes outside a replica's group get its heartbeats."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Keeps processes apart that disagree on the decimal places of prices.
+"""Prevents connections between processes that disagree on the decimal places of prices.
 
 Like the shop edition, the value is part of the secret that a handshake proves. Older message
 versions lack it, so that a store of 0.3.0 can be upgraded and rolled back one process at a time.
@@ -35,7 +35,8 @@ def secrets_for(own: Credentials, version: int, decimals: int | None = None) -> 
 def proven_secret(
     own: Credentials, challenge: frames.Challenge, peer: frames.Introduction
 ) -> bytes:
-    """`frames.choose_secret`, whose FrameError tells other decimal places from a wrong secret."""
+    """Like `frames.choose_secret`, but its FrameError distinguishes a mismatch of decimal places
+    from a wrong secret."""
     try:
         return frames.choose_secret(secrets_for(own, peer.version), challenge, peer)
     except frames.FrameError:

@@ -1,8 +1,8 @@
-"""TLS of the internal port: the certificates of this process, and whose certificate a peer shows.
+"""TLS for the internal port: loads this process's certificates, and checks each peer's role.
 
-The secret proves that a peer belongs to the store, for all processes share it. The certificate
-proves its role: it has a URI `emporium:catalog` (any replica of the role) or `emporium:catalog-0`
-among the subject's alternative names. So what a frontend has makes nobody a voter.
+The shared secret proves that a peer belongs to the store. The certificate proves its role, with a
+subject alternative name of `emporium:catalog` (any replica of the role) or `emporium:catalog-0`, as
+a URI. A frontend's credentials therefore cannot be used to impersonate a voter.
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ from functools import partial
 from emporium.net.frames import FrameError, Peer
 from emporium.ops._certificate_files import CertificateFiles, load_pair
 
-SHOWN = 200  # characters of a stranger's names
+SHOWN = 200  # the maximum characters of a rejected certificate's names in an error message
 
 
 class Certificates:
-    """Certificate, key and authority as PEM files. They may be replaced while the process runs:
-    each handshake uses them as they are then. Streams that are up stay."""
+    """The certificate, key and CA, as PEM files. They may be replaced at run time: each handshake
+    uses the current files, and established streams are unaffected."""
 
     def __init__(
         self,

@@ -1,14 +1,14 @@
-"""The outgoing side of a process: one stream to every replica that it talks to.
+"""Manages a process's outgoing connections: one stream to each peer that it talks to.
 
-Frontends and caches connect to every replica of the catalog and of order (and frontends to the
-cache, in `server` mode, and to each other), order replicas to every catalog replica, and every
-replica to its own group. `send` is for messages without an answer; `call` is for requests.
-Heartbeats and other messages come back over the same streams. Callbacks run in the readers'
-threads: they must not wait.
+Frontends and caches connect to every catalog and order replica. Frontends also connect to each
+other, and to the cache in `server` mode. Order replicas connect to every catalog replica, and every
+replica connects to its own group. `send` is for one-way messages, and `call` is for requests.
+Heartbeats and other messages come back over the same streams. Callbacks run in reader threads, and
+must not block.
 
-A call ends in exactly one of these ways: answered, `Unreachable` (there is no stream, or it was
-lost: `definite` when not one byte can have left), `Abandoned` (given up by the caller, for a newer
-leader), `Overloaded` (too many calls in flight) or `TimedOut`. A late answer is ignored.
+A call ends in exactly one of these ways: a response, `Unreachable` (no stream, or the stream was
+lost; `definite` if nothing can have been sent), `Abandoned` (the caller gave up, for example for a
+newer leader), `Overloaded` (too many calls in flight) or `TimedOut`. A late response is ignored.
 """
 
 from __future__ import annotations
@@ -36,14 +36,14 @@ from emporium.replication.wire import Record
 
 CALLS_IN_FLIGHT = 4_096
 FRONTEND_DELAY_MS = 2_000.0
-"""The longest delay between two tries to reach a frontend. Frontends connect to each other: one
-that starts is connected to at once, and one that no autoscaler has started costs next to nothing.
-Other processes are tried once in each heartbeat interval."""
+"""The maximum delay between attempts to connect to a frontend. It can be long, because a starting
+frontend connects to its peers, which connect back at once. A frontend that the autoscaler has not
+started then costs almost nothing. For other processes, the maximum is one heartbeat interval."""
 
 Addresses = Mapping[str, Mapping[int, tuple[str, int]]]
 """(host, internal port) by role and id."""
 Done = Callable[[object, dict[str, float]], None]
-"""Called with the answer, or with None when there is none, and the timings in ms by tier."""
+"""Called with the response, or None if there is none, and the timings in ms by tier."""
 
 
 class CallInFlight:
@@ -54,7 +54,7 @@ class CallInFlight:
     def __init__(
         self, table: dict[int, CallInFlight], number: int, stream: Stream | None, done: Done | None
     ) -> None:
-        """Enters itself into `table`, which holds all calls in flight by number."""
+        """Registers the call in `table`, which holds all calls in flight by number."""
         self.id = number
         self.stream = stream
         self._table = table
@@ -62,13 +62,13 @@ class CallInFlight:
         self._payload: object = None
         self._timings: dict[str, float] = {}
         self._error: CallError | Overloaded | None = None
-        # A lock that is held until the end: the cheapest thing that waits with a deadline.
+        # Held until the call ends. A lock is the cheapest primitive that can wait with a timeout.
         self._ready = threading.Lock()
         self._ready.acquire()
         table[number] = self
 
     def wait(self, timeout_ms: float) -> tuple[object, dict[str, float]]:
-        """The answer and its timings in ms by tier. Raises CallError, Overloaded."""
+        """Wait for the response and its timings in ms by tier. Raises CallError and Overloaded."""
         if not self._ready.acquire(timeout=max(timeout_ms, 0) / 1000):
             self.end(TimedOut(f"No response within {timeout_ms:.0f} ms."))
             self._ready.acquire()  # the thread that ended the call releases the lock at once
@@ -83,7 +83,7 @@ class CallInFlight:
         return not self._ready.locked()
 
     def abandon(self) -> None:
-        """Give the call up: `wait` raises Abandoned. The request may be done all the same."""
+        """Give up, so that `wait` raises Abandoned. The request may still be executed."""
         self.end(Abandoned())
 
     def end(
@@ -92,7 +92,7 @@ class CallInFlight:
         payload: object = None,
         timings: dict[str, float] | None = None,
     ) -> None:
-        """End the call with an error or an answer, unless it has ended."""
+        """Complete the call with an error or a response, unless it is already complete."""
         if self._table.pop(self.id, None) is None:
             return  # another thread has taken it off the table, and ends it
         self._payload, self._timings, self._error = payload, timings or {}, error
@@ -102,7 +102,7 @@ class CallInFlight:
 
 
 class ConnectionManager:
-    """Keeps the streams, sends and calls over them, and hands on what comes in."""
+    """Maintains the outgoing streams, and passes incoming messages to callbacks."""
 
     def __init__(
         self,
@@ -143,7 +143,7 @@ class ConnectionManager:
         }
 
     def start(self) -> None:
-        """Begin to connect. Callbacks have to be registered before."""
+        """Start connecting. Register all callbacks first."""
         for connector in self._connectors.values():
             connector.start()
 
@@ -154,10 +154,10 @@ class ConnectionManager:
         for connector in self._connectors.values():
             connector.join()
 
-    # --- out ---
+    # --- sending ---
 
     def send(self, role: str, replica: int, message: object) -> bool:
-        """Send a message that has no answer. False when it is surely not sent."""
+        """Send a one-way message. Returns False if it was definitely not sent."""
         stream = self._stream(role, replica)
         if stream is None or (isinstance(message, Vitals) and stream.version < VITALS_VERSION):
             return False
@@ -166,8 +166,7 @@ class ConnectionManager:
     def call(
         self, role: str, replica: int, payload: object, timeout_ms: float, done: Done | None = None
     ) -> CallInFlight:
-        """Send a request. Its answer, or why there is none, is waited for on the `CallInFlight`, or
-        goes to `done`."""
+        """Send a request. Wait for the result on the returned call, or pass the callback `done`."""
         stream = self._stream(role, replica)
         full = len(self._calls) >= CALLS_IN_FLIGHT
         call = CallInFlight(self._calls, next(self._numbers), stream, done)
@@ -200,22 +199,22 @@ class ConnectionManager:
         return tuple(filter(None, [connector.stream for connector in self._connectors.values()]))
 
     def dropped(self) -> int:
-        """How many frames the full queues of the present streams have dropped."""
+        """The number of frames that the current streams have dropped because of a full queue."""
         return sum(stream.dropped for stream in self.streams())
 
     @property
     def in_flight(self) -> int:
-        """How many calls wait for their answers."""
+        """The number of calls that await a response."""
         return len(self._calls)
 
-    # --- in ---
+    # --- receiving ---
 
     def on_heartbeat(self, callback: Callable[[Heartbeat], None]) -> None:
         """Call `callback` with every heartbeat."""
         self._on_heartbeat.append(callback)
 
     def on_message(self, callback: Callable[[str, int, object], None]) -> None:
-        """Call `callback(role, replica, message)` with what is neither answer nor heartbeat."""
+        """Call `callback(role, replica, message)` for all but responses and heartbeats."""
         self._on_message.append(callback)
 
     def on_connect(self, callback: Callable[[str, int], None]) -> None:
@@ -249,7 +248,7 @@ class ConnectionManager:
                 on_message(peer.role, peer.replica, record)
 
     def _lost(self, stream: Stream) -> None:
-        """A stream has ended, and its calls end with it."""
+        """Fail the calls of a stream that has ended, and run the disconnect callbacks."""
         for call in list(self._calls.values()):
             if call.stream is stream:
                 call.end(Unreachable(f"The connection to {stream.peer} was lost.", sent=True))
@@ -258,7 +257,8 @@ class ConnectionManager:
 
 
 def supported_levels(streams: Iterable[Stream]) -> dict[str, int]:
-    """The newest feature level of each peer, by name. A peer's oldest message version counts."""
+    """The highest feature level that each peer supports, by name. If a peer has several streams,
+    the lowest message version counts."""
     by_version = sorted(streams, key=lambda stream: -stream.version)
     return {str(stream.peer): levels.supported_by(stream.version) for stream in by_version}
 
@@ -291,8 +291,8 @@ def build_connections(
     faults: FaultTable | None = None,
     fence: Callable[[], int] = lambda: levels.BASE,
 ) -> ConnectionManager:
-    """The connection manager of this role, to every replica that it talks to but itself. The caller
-    registers its callbacks and starts it. Peers below the feature level `fence()` are rejected."""
+    """Build the connection manager for all peers that this role talks to. The caller registers its
+    callbacks and starts it. Peers below the feature level `fence()` are rejected."""
     own = Peer(settings.role, settings.replica)
     addresses = {
         role: {

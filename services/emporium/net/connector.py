@@ -1,9 +1,8 @@
-"""Connectors: each keeps one stream to one address.
+"""Maintains one outgoing stream to one address, and reconnects with exponential backoff.
 
-A `Connector` resolves the name at each connect, waits for a connect no longer than a heartbeat
-interval (a deleted pod's address may swallow packets), for a whole handshake four times as long
-(after a restart of all processes, each of them is busy), reports each loss, and tries again with a
-growing delay.
+A `Connector` resolves the host name at each attempt, and reports each lost stream. The connect
+timeout is one heartbeat interval, because a deleted pod's address may silently drop packets. The
+handshake timeout is four times as long, because all processes are busy after a full restart.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ from emporium.ops.clock import SYSTEM
 from emporium.ops.telemetry import logs
 
 FIRST_DELAY_S = 0.01
-HANDSHAKE_TIMES = 4  # as long as a connect may take
+HANDSHAKE_TIMES = 4  # the handshake timeout, as a multiple of the connect timeout
 _PLAIN_RESPONSE = ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE")  # by OpenSSL version
 
 _log = logs.logger("streams")
@@ -43,8 +42,8 @@ class Connector:
         on_record: Callable[[Stream, object], None],
         on_lost: Callable[[Stream], None],
     ) -> None:
-        """`longest_delay_ms` is the one between two tries. `on_lost` is called when a stream that
-        was up has ended."""
+        """`longest_delay_ms` caps the backoff. `on_lost` is called when an established stream
+        ends."""
         self.peer = peer
         self.stream: Stream | None = None
         self._own = own
@@ -67,11 +66,11 @@ class Connector:
         self._thread.start()
 
     def reconnect_now(self) -> None:
-        """Try now rather than after the delay."""
+        """Retry now, skipping the backoff."""
         self._wake.set()
 
     def stop(self) -> None:
-        """End the stream and connect no more; `join` waits for the thread."""
+        """Close the stream and stop reconnecting. `join` waits for the thread."""
         self._closing = True
         self._wake.set()
         stream = self.stream
@@ -79,7 +78,7 @@ class Connector:
             stream.close("closed locally")
 
     def join(self) -> None:
-        """Wait until the thread has ended, no longer than a handshake may take."""
+        """Wait for the thread to end, for at most the handshake timeout plus one second."""
         if threading.current_thread() is not self._thread and self._thread.ident:
             self._thread.join(timeout=1 + HANDSHAKE_TIMES * self._timeout_s)
 
@@ -94,7 +93,8 @@ class Connector:
             woken = False
             if not self._closing:
                 woken = self._wake.wait(delay_s)
-            # A name server may say for some seconds more that a new peer's name doesn't exist.
+            # A wake-up resets the backoff, because DNS may deny a new peer's name for a few more
+            # seconds.
             delay_s = FIRST_DELAY_S if woken else min(delay_s * 2, self._longest_delay_s)
 
     def _try(self) -> bool:
@@ -106,7 +106,7 @@ class Connector:
             return False
 
     def _connect_and_read(self) -> bool:
-        """One connection from its beginning to its end; False when it never came up."""
+        """Connect, and read until the stream ends. Returns False if it was never established."""
         try:
             stream = self._connect()
         except (OSError, ValueError) as error:
@@ -127,8 +127,9 @@ class Connector:
         return True
 
     def _connect(self) -> Stream:
-        """During a move to TLS, a peer two steps away needs the other kind of connection, which
-        the next attempt uses. A certificate problem never leads to a plain connection."""
+        """Connect and authenticate. During a rolling change to TLS, a peer whose `TLS_MODE` is two
+        steps away needs the other kind of connection (plain or TLS), which the next attempt uses. A
+        certificate problem never leads to a plain connection."""
         fallback, self._fallback = self._fallback, False
         connection: socket.socket = socket.create_connection(self._address, self._timeout_s)
         until = SYSTEM.now_ms() + HANDSHAKE_TIMES * self._timeout_s * 1000
@@ -161,7 +162,7 @@ class Connector:
         return stream
 
     def _report(self, error: Exception) -> None:
-        """Log a refused handshake once; a failed connect is only worth a debug line."""
+        """Warn once about a rejected handshake. Log other failures at debug level."""
         alert = isinstance(error, ssl.SSLError) and "_ALERT_" in str(error)  # the peer's rejection
         rejected = alert or isinstance(error, FrameError | ssl.SSLCertVerificationError)
         if rejected and str(error) != self._logged:
@@ -172,7 +173,8 @@ class Connector:
 
 
 def probe(address: tuple[str, int], timeout_s: float) -> bool:
-    """A fresh connect: True when it is refused, which proves death (PROTOCOL 2.3)."""
+    """Try a new connection, and return whether it was refused, which shows that the process is down
+    (PROTOCOL 2.3)."""
     try:
         socket.create_connection(address, timeout_s).close()
     except ConnectionRefusedError:

@@ -1,7 +1,7 @@
-"""An operator's faults, which a frontend passes on to the affected replica.
+"""Applies the injected faults that a frontend forwards from an operator to a replica.
 
-These records travel past all faults: else a replica that is cut off from the frontends could never
-be healed by one.
+These control messages bypass all injected faults. Otherwise a frontend could never heal a replica
+that is partitioned from the frontends.
 """
 
 from __future__ import annotations
@@ -27,7 +27,6 @@ class FaultControl:
     """Changes the fault table of one replica, and reports it to the frontends."""
 
     def __init__(self, own: Peer, table: FaultTable) -> None:
-        """Nothing is reported while there is no fault."""
         self._own = own
         self._table = table
         self._reported = False
@@ -53,7 +52,7 @@ class FaultControl:
         return None
 
     def report(self, streams: tuple[Stream, ...]) -> None:
-        """Send the rules to the frontends, and once more when the last one has gone."""
+        """Report to the frontends while faults are active, and once more after the last ends."""
         active = self._table.active or self._table.disk_delay_ms > 0
         if active or self._reported:
             self._reported = active

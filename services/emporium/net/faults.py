@@ -1,10 +1,9 @@
-"""Fault injection between processes: loss, delay, duplication and one-way cuts, at the sending
-side.
+"""Injects network faults at the sender: loss, delay, duplication and one-way partitions.
 
-A rule belongs to a pair (from, to) of names such as catalog-0; `*` stands for every name. Every
-stream looks into its table before it sends. An empty table costs one attribute look-up: `active` is
-False. Only an operator, or the tests, change it at run time. A cut drops the frames and leaves the
-connection open, as a network does.
+A rule applies to a (from, to) pair of process names such as catalog-0, where `*` matches any name.
+Every stream consults the table before it sends. An empty table costs only a check of `active`. Only
+operators and tests change it at run time. A partition (`cut`) drops frames but leaves the
+connection open, as a real network does.
 
 The table also holds the process's disk delay, which `node/disk_delay.py` applies, so that faults
 are listed and cleared in one place.
@@ -32,7 +31,7 @@ _AT_ONCE = (0.0,)
 
 @dataclass(frozen=True, slots=True)
 class FaultRule:
-    """The faults of one direction. Shares are between 0 and 1."""
+    """The faults of one direction of a link. `loss` and `duplicate` are probabilities."""
 
     loss: float = 0.0
     delay_ms: float = 0.0
@@ -54,10 +53,10 @@ class FaultRule:
 
 
 class FaultTable:
-    """The rules of one process, which is called `own`."""
+    """The fault rules of the process named `own`."""
 
     def __init__(self, own: str, seed: int = 0) -> None:
-        """No rule; the same seed loses the same frames."""
+        """`seed` makes the random losses and duplicates reproducible."""
         self.own = own
         self.active = False  # whether a link has a rule
         self.disk_delay_ms = 0.0
@@ -135,12 +134,12 @@ class FaultTable:
         ]
 
     def cuts(self, to: str, sender: str = "") -> bool:
-        """Whether a rule cuts all frames from `sender` (this process) to `to`."""
+        """Whether a partition drops all frames from `sender` (default: this process) to `to`."""
         rule = self._rule(sender or self.own, to) if self.active else None
         return rule is not None and rule.cut
 
     def plan(self, to: str, sender: str = "") -> tuple[float, ...]:
-        """When to send a frame: one delay in ms for each copy; empty when it is lost."""
+        """The delay in ms of each delivery of a frame: two if duplicated, and none if lost."""
         rule = self._rule(sender or self.own, to)
         if rule is None:
             return _AT_ONCE
@@ -180,11 +179,10 @@ def _number(document: dict[str, object], name: str) -> float:
 
 
 class Delayer:
-    """Calls actions later, in order of time, in a thread that starts with the first of them and
-    ends when it has been idle for a second."""
+    """Runs actions after a delay, in order of due time. Its thread starts on demand, and exits
+    after one idle second."""
 
     def __init__(self) -> None:
-        """The thread starts with the first action."""
         self._waiting: list[tuple[float, int, Callable[[], object]]] = []
         self._order = itertools.count()
         self._changed = threading.Condition()
@@ -198,7 +196,7 @@ class Delayer:
             if not self._running:
                 try:
                     threading.Thread(target=self._run, name="faults-delay", daemon=True).start()
-                except RuntimeError:  # the system has no thread: the frame is lost
+                except RuntimeError:  # no thread can be started, so the frame is lost
                     return
                 self._running = True
             due = SYSTEM.now_ms() + delay_ms

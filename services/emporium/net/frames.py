@@ -1,26 +1,26 @@
-"""Frames: how records travel between two processes of the store, and how they are authenticated.
+"""The wire format of internal connections: framing, the handshake and message authentication.
 
-A frame is a 4-byte big-endian length, a 32-byte code and a body: wire records as JSON lines. The
-first three frames of a connection are the handshake and carry no code:
+A frame is a 4-byte big-endian length, a 32-byte message authentication code (MAC), and a body of
+records as JSON lines. The first three frames of a connection are the handshake, and have no MAC:
 
     acceptor                                    connector
     Challenge(newest, oldest, who, nonce) ->
                                           <-    Introduction(version, who, nonce, proofs)
     Welcome(proof)                        ->              or Rejected(reason), and the end
 
-Each side proves that it knows the secret by an HMAC-SHA256 over both nonces and both names, so that
-a recorded proof is useless later. The connector gives one proof for each of its secrets (there are
-two while they are rotated); the acceptor uses the newest of its own that one of them fits. From
-then on every frame has an HMAC over its direction, its number and its body under a key made from
-both nonces: a frame that is altered, replayed, reordered or sent back is refused, and no clock is
-needed (PROTOCOL 5.5). TLS, where it is on, lies below and hides the bodies.
+Each side proves that it knows the secret with an HMAC-SHA256 over both nonces and both names, so a
+recorded proof cannot be replayed. The connector sends one proof per secret (two during a rotation),
+and the acceptor uses its newest secret that matches a proof. Every later frame has an HMAC over its
+direction, sequence number and body, under a key derived from the secret and both nonces. An
+altered, replayed, reordered or reflected frame is therefore rejected without relying on clocks
+(PROTOCOL 5.5). TLS, if enabled, runs underneath and encrypts the frames.
 
-The message version is agreed on for each connection: the acceptor offers its versions, and the
-connector chooses the newest that it knows too, or closes. Offer and choice are in every proof and
-in the key, so that an attacker between them can't force an older version. The versions come first
-in a Challenge of every version; its other fields are those of the oldest version offered.
+Each connection negotiates its message version. The acceptor offers a range, and the connector picks
+the newest version that it also supports, or disconnects. Every proof and the key cover the offer
+and the choice, so a man in the middle cannot force a downgrade. In every version, a Challenge
+starts with the version range. Its other fields follow the oldest version offered.
 
-This module has no socket and no thread; it can be read and tested as text.
+This module uses no sockets or threads, so it can be tested on bytes alone.
 """
 
 from __future__ import annotations
@@ -46,13 +46,13 @@ PUSH_BYTES = 64 * 1024  # the receiver handles a whole push in one step
 CODE_BYTES = 32
 NONCE_BYTES = 16
 _LENGTH = struct.Struct(">I")
-_HEADER = struct.Struct(f">I{CODE_BYTES}s")  # the length of the body, and its code
+_HEADER = struct.Struct(f">I{CODE_BYTES}s")  # the length of the body, and its MAC
 _NUMBER = struct.Struct(">cQ")
 Handshake = TypeVar("Handshake")
 
 
 class FrameError(ValueError):
-    """The other side has sent an invalid frame: what was wrong, in one line."""
+    """A frame or handshake is invalid. The message gives the reason in one line."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,14 +69,13 @@ class Peer:
 
 @dataclass(frozen=True, slots=True)
 class Versions:
-    """The message versions that a process speaks: these two and those between."""
+    """The inclusive range of message versions that a process supports."""
 
     newest: int
     oldest: int
 
     def __str__(self) -> str:
-        """As in the line that refuses a connection. It is cut, for it may come from an unknown
-        sender."""
+        """The range for error messages. It is truncated, as the sender may be unauthenticated."""
         return f"{str(self.oldest)[:20]} to {str(self.newest)[:20]}"
 
 
@@ -99,7 +98,7 @@ class Challenge(Record, frozen=True):
 
 
 class Introduction(Record, frozen=True):
-    """The connector's answer: the message version that it chose, and one proof in hex for each
+    """The connector's response: the message version that it chose, and one proof in hex for each
     secret that it has, newest first."""
 
     version: Int64
@@ -132,8 +131,8 @@ class Ask(Record, frozen=True):
 
 
 class Answered(Record, frozen=True):
-    """The answer to the `Ask` with this id. `timings` are those of the tiers behind, `took_ms` is
-    the time in this process."""
+    """The response to the `Ask` with this id. `took_ms` is the time spent in the responding
+    process, and `timings` are the times of its downstream tiers."""
 
     id: Int64
     payload: object
@@ -142,7 +141,7 @@ class Answered(Record, frozen=True):
 
 
 class Push(Record, frozen=True):
-    """Messages to a replica of another group, which have no answer."""
+    """One-way messages to a replica of another group."""
 
     messages: tuple[object, ...]
 
@@ -151,8 +150,8 @@ class Push(Record, frozen=True):
 
 
 def pack(record: object) -> bytes:
-    """The body of a frame. Raises FrameError when it is too large, or can't be read by any
-    receiver: half a surrogate pair, a float that is NaN or infinite."""
+    """Encode a record as a frame body. Raises FrameError if it is too large, or contains a value
+    that no receiver could decode: a lone surrogate, NaN or infinity."""
     try:
         body = wire.encode_bytes(record)
     except ValueError as error:
@@ -164,7 +163,8 @@ def pack(record: object) -> bytes:
 
 
 def split_push(messages: tuple[object, ...]) -> list[Push]:
-    """The messages in order, in pushes of about `PUSH_BYTES` at most, or of a single message."""
+    """Split messages, in order, into pushes of about `PUSH_BYTES` at most. A larger message gets
+    its own push."""
     if len(messages) == 1:
         return [Push(messages)]
     with contextlib.suppress(ValueError):
@@ -174,7 +174,7 @@ def split_push(messages: tuple[object, ...]) -> list[Push]:
     for position, message in enumerate(messages):
         try:
             size = len(msgspec.json.encode(message))
-        except ValueError:  # it fails alone, and is reported when it is sent
+        except ValueError:  # isolate the message; its failure is reported when it is sent
             size = MAXIMUM_BODY_BYTES
         total += size
         if total > PUSH_BYTES and position > first:
@@ -192,7 +192,7 @@ def unpack(body: bytes) -> object:
 
 
 def plain_frame(record: object) -> bytes:
-    """A frame of the handshake: length and body, without a code."""
+    """A frame of the handshake: length and body, without a MAC."""
     body = pack(record)
     return _LENGTH.pack(len(body)) + body
 
@@ -240,7 +240,7 @@ def choose_version(own: Versions, offered: Versions) -> int:
     return version
 
 
-# --- proofs and codes ---
+# --- proofs and MACs ---
 
 
 def _proof(secret: bytes, label: str, challenge: Challenge, introduction: Introduction) -> str:
@@ -263,7 +263,7 @@ def challenge_of(own: Versions, acceptor: Peer, nonce: str) -> Challenge:
 def introduce(
     secrets: Sequence[bytes], challenge: Challenge, own: Versions, connector: Peer, nonce: str
 ) -> Introduction:
-    """The connector's answer to a challenge. Raises FrameError without a common message version."""
+    """The connector's response to a challenge. Raises FrameError without a common version."""
     version = choose_version(own, Versions(challenge.newest, challenge.oldest))
     plain = Introduction(version, connector.role, connector.replica, nonce, ())
     proofs = tuple(_proof(secret, "connector", challenge, plain) for secret in secrets)
@@ -273,7 +273,7 @@ def introduce(
 def choose_secret(
     secrets: Sequence[bytes], challenge: Challenge, introduction: Introduction
 ) -> bytes:
-    """The acceptor's newest secret that the connector proves too. Raises FrameError for none."""
+    """The acceptor's newest secret that matches a proof. Raises FrameError if none matches."""
     for secret in secrets:
         expected = _proof(secret, "connector", challenge, introduction)
         if any(_same(expected, proof) for proof in introduction.proofs[:2]):
@@ -311,16 +311,17 @@ _INNER, _OUTER = (bytes(byte ^ pad for byte in range(256)) for pad in (0x36, 0x5
 
 
 class MessageAuthenticator:
-    """The codes of one direction of one connection. Not for use by two threads at once.
+    """Computes and checks the MACs for one direction of a connection. Not thread-safe.
 
-    HMAC-SHA256 (RFC 2104) from two hash states that contain the key already: half the time of
-    `hmac.digest`, and unlike that it keeps Python's lock, so that the driver doesn't queue behind
-    every other thread when it sends a frame."""
+    It computes HMAC-SHA256 (RFC 2104) from two hash states that already contain the key. This takes
+    half the time of `hmac.digest`, which also releases the GIL and would make the driver queue
+    behind every other thread whenever it sends a frame.
+    """
 
     __slots__ = ("_direction", "_inner", "_outer", "key", "number")
 
     def __init__(self, key: bytes, direction: bytes, number: int = 0) -> None:
-        """`direction` is FROM_CONNECTOR or FROM_ACCEPTOR, `number` that of the next frame."""
+        """`direction` is FROM_CONNECTOR or FROM_ACCEPTOR. `number` is the next sequence number."""
         self.key = key
         self.number = number
         self._direction = direction
@@ -329,7 +330,7 @@ class MessageAuthenticator:
         self._outer = hashlib.sha256(padded.translate(_OUTER))
 
     def close(self, body: bytes) -> bytes:
-        """The next frame with this body."""
+        """Seal `body` as the next frame, by prefixing its length and MAC."""
         return _HEADER.pack(len(body), self._code(body)) + body
 
     def check(self, code: bytes, body: bytes) -> None:
@@ -348,12 +349,12 @@ class MessageAuthenticator:
 
 
 class FrameReader:
-    """Cuts received bytes into checked bodies: `feed` bytes, then take `next_body` until None."""
+    """Splits bytes into authenticated frame bodies. Call `feed`, then `next_body` until None."""
 
     def __init__(
         self, authenticator: MessageAuthenticator, bound: int = MAXIMUM_BODY_BYTES
     ) -> None:
-        """`authenticator` is that of the incoming direction."""
+        """`authenticator` checks the incoming direction."""
         self._authenticator = authenticator
         self._bound = bound
         self._buffer = bytearray()
@@ -363,7 +364,7 @@ class FrameReader:
         self._buffer += data
 
     def next_body(self) -> bytes | None:
-        """The next whole body, None when more bytes are needed. Raises FrameError."""
+        """The next complete body, or None if more bytes are needed. Raises FrameError."""
         buffer = self._buffer
         if len(buffer) < _LENGTH.size:
             return None

@@ -1,7 +1,7 @@
-"""Lets a thread collect its requests and responses, and send those for one peer as one frame.
+"""Batches a thread's requests and responses for each peer into one frame.
 
-A thread opts in with `gathered` or `gather_until`. No record waits for a timer: they leave when the
-thread has finished the work that was ready.
+A thread opts in with `gathered` or `gather_until`. There is no batching timer: the records are sent
+as soon as the thread has finished the work that was ready.
 """
 
 from __future__ import annotations
@@ -22,14 +22,14 @@ Send = Callable[[Sequence[bytes]], object]
 class _Thread(threading.local):
     bodies: dict[Send, list[bytes]] | None = None
     schedule: Callable[[Callable[[], None]], object] | None = None
-    everything = False  # not only requests and responses
+    everything = False  # batch all records, not only requests and responses
 
 
 _thread = _Thread()
 
 
 def gather(send: Send, body: bytes) -> bool:
-    """Keep an encoded record for `send`. False if this thread does not gather."""
+    """Buffer an encoded record for `send`. Returns False if this thread is not batching."""
     bodies = _thread.bodies
     if bodies is None:
         return False
@@ -40,7 +40,8 @@ def gather(send: Send, body: bytes) -> bool:
 
 
 class _Block:
-    """A block that gathers. A generator would cost several times as much, in most steps."""
+    """A context manager for batching. Most steps use it, and `contextlib.contextmanager` would cost
+    several times as much."""
 
     def __init__(self, *, everything: bool) -> None:
         self._everything = everything
@@ -58,7 +59,7 @@ class _Block:
 
 
 def gathered() -> AbstractContextManager[None]:
-    """Gather until the end of the block."""
+    """Batch requests and responses until the end of the `with` block."""
     return _Block(everything=False)
 
 
@@ -73,7 +74,7 @@ def gathers_all() -> bool:
 
 
 def gather_until(schedule: Callable[[Callable[[], None]], object] | None) -> None:
-    """Gather in an event loop's thread, whose `call_soon` is `schedule`. None ends that."""
+    """Batch in an event loop's thread. `schedule` is the loop's `call_soon`, or None to stop."""
     _flush()
     _thread.bodies, _thread.schedule = None if schedule is None else {}, schedule
 

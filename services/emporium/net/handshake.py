@@ -1,8 +1,8 @@
-"""Handshakes of streams: each side proves who it is before any of its messages is read (`frames`).
+"""Runs the handshake that authenticates both peers before any message is read (see `frames`).
 
-A `Handshake` never waits: it is advanced when its connection has something. The accepting thread
-advances those of all strangers, so that a stranger costs neither a thread nor more memory than a
-short frame; a connector waits for its own in its own thread, up to one deadline for the whole.
+`Handshake.advance` never blocks, and is called when the socket is ready. The accepting thread
+advances all incoming handshakes, so an unauthenticated peer costs no thread, and only the memory of
+a short frame. A connector waits in its own thread, with one deadline for the whole handshake.
 """
 
 from __future__ import annotations
@@ -42,9 +42,9 @@ class Handshake:
         *,
         fallback: bool = False,
     ) -> None:
-        """The acceptor's side; or, with the peer that is `expected` at `host`, the connector's.
-        With `fallback`, it connects with TLS in mode `accept`, and without in mode `prefer`.
-        Raises OSError."""
+        """Act as the connector if a peer is `expected` at `host`, and otherwise as the acceptor.
+        With `fallback`, it connects with TLS in mode `accept`, and without in mode `prefer`. Raises
+        OSError."""
         connection.settimeout(0)
         connecting = expected is not None
         self.connection = connection
@@ -58,15 +58,16 @@ class Handshake:
         self._own = own
         self._credentials = credentials
         self._faults = faults
-        # Probes connect and leave; an acceptor that leaves is worth a line in the connector's log.
+        # Probes connect and disconnect routinely, so only a connector warns about a disconnect.
         self._left = FrameError if connecting else ConnectionResetError
         self._steps = self._accept() if expected is None else self._connect(expected)
 
     def advance(self) -> Stream | None:
-        """Go on as far as the received bytes allow: the stream, or None when more have to come.
+        """Process the received bytes. Returns the stream, or None if more bytes are needed.
 
-        Raises FrameError when one side doesn't believe the other (an acceptor has told the
-        connector why), OSError."""
+        Raises OSError, and FrameError if either side rejects the other. An acceptor first sends its
+        reason to the connector.
+        """
         try:
             self.events = next(self._steps)
         except StopIteration as end:
@@ -75,8 +76,9 @@ class Handshake:
         return None
 
     def finish(self, until: float) -> Stream:
-        """Advance until the stream is there, or until `until` (ms of the system's clock): a byte
-        now and then doesn't extend that. Raises what `advance` raises, TimeoutError."""
+        """Block until the stream is established. The deadline `until` (monotonic ms) is fixed, so a
+        peer cannot extend it by trickling bytes. Raises TimeoutError and the errors of
+        `advance`."""
         with selectors.PollSelector() as selector:
             selector.register(self.connection, self.events)
             while (stream := self.advance()) is None:
@@ -175,13 +177,13 @@ class Handshake:
                 return
 
     def _send(self, record: object) -> None:
-        """A short frame, which the system takes at once unless the other side reads nothing."""
+        """Send a handshake frame. It fits in the socket buffer unless the peer is not reading."""
         frame = frames.plain_frame(record)
         if self.connection.send(frame) < len(frame):
             raise BlockingIOError("the peer is not reading")
 
     def _receive(self) -> Generator[int, None, bytes]:
-        """The body of the next frame, and not one byte beyond it."""
+        """Read the body of the next frame, without consuming any later bytes."""
         prefix = yield from self._exactly(PREFIX_BYTES)
         length = frames.body_length(prefix, frames.HANDSHAKE_BODY_BYTES)
         return (yield from self._exactly(length))

@@ -1,14 +1,14 @@
-"""The server of the internal port: accepts streams, one thread for each of them.
+"""The server of the internal port, which accepts streams and reads each in its own thread.
 
-It is a server of its own inside the worker process, because readers that wait for the leader would
-otherwise hold all the threads that the leader's messages need (PROTOCOL 5.1). Handlers only
-enqueue. Closing it closes the listener and every connection, so that a fresh connect is refused; it
-can be started again.
+It is separate from the worker's HTTP server, because read requests that wait for the leader could
+otherwise occupy all threads that the leader's messages need (PROTOCOL 5.1). Handlers only enqueue.
+`close` closes the listener and every connection, so new connections are refused. The server can be
+restarted.
 
-One thread accepts and does all handshakes without waiting. A connection whose handshake isn't done
-has one of a few permits (`permits`), one deadline and no thread. A peer that has proved its
-identity always gets a stream: when there are too many, the oldest of the peer that has the most is
-closed.
+One thread accepts connections and runs all handshakes without blocking. An unauthenticated
+connection has one of a few permits (`ops.permits`), a fixed deadline and no thread. An
+authenticated peer always gets a stream. At the limit, the peer with the most streams loses its
+oldest stream.
 """
 
 from __future__ import annotations
@@ -35,13 +35,13 @@ HANDSHAKE_MS = 2_000.0
 CHECK_S = 0.25  # between two checks for expired handshakes
 BACKLOG = 128
 BIND_PATIENCE_MS = 2_000.0
-"""How long the port may still belong to the process before this one."""
+"""How long to retry binding, because the previous process may still hold the port."""
 
 _log = logs.logger("internal_server")
 
 
 class InternalServer:
-    """Accepts streams on (host, port); port 0 takes a free one, and `port` then has its number."""
+    """Accepts streams on (host, port). Port 0 picks a free port, which `start` stores in `port`."""
 
     def __init__(
         self,
@@ -52,7 +52,8 @@ class InternalServer:
         on_record: Callable[[Stream, object], None],
         on_change: StreamChanged,
     ) -> None:
-        """`on_change(stream, up=...)` is called when a stream is there and when it is lost."""
+        """`on_change(stream, up=...)` is called when a stream is established and when it is
+        lost."""
         self.port = address[1]
         self.refused = 0
         self._own = own
@@ -133,7 +134,7 @@ class InternalServer:
                 try:
                     self._run_once(listener)
                 except Exception:  # noqa: BLE001 (logged)
-                    # The system has no memory or thread for one connection: the port stays open.
+                    # Running out of memory or threads for one connection must not close the port.
                     _log.exception("cannot handle an incoming connection")
             for handshake in self._handshakes.all():
                 self._reject(handshake)
@@ -174,8 +175,8 @@ class InternalServer:
         self._advance(handshake)
 
     def _make_room(self, error: OSError) -> None:
-        """The system has no descriptor or no memory for a connection: end a handshake, or accept
-        none for a moment."""
+        """Handle a shortage of descriptors or memory: drop a pending handshake, or pause briefly if
+        there is none."""
         handshake = self._handshakes.give_up_one()
         if handshake is not None:
             self._reject(handshake)
@@ -184,7 +185,7 @@ class InternalServer:
         SYSTEM.sleep_ms(descriptors.REST_MS)
 
     def _advance(self, handshake: Handshake) -> None:
-        """One step of a handshake. An error in it ends its own connection alone."""
+        """Advance a handshake. An error closes only that handshake's connection."""
         try:
             stream = handshake.advance()
         except FrameError as error:
@@ -215,7 +216,8 @@ class InternalServer:
         with self._lock:
             full = len(self._streams) >= self._most_streams
             oldest = self._oldest_of_most() if full else None
-            kept = (one for one in self._streams if one is not oldest)  # its thread may end later
+            # Remove the evicted stream now, because its thread may end later.
+            kept = (one for one in self._streams if one is not oldest)
             self._streams = (*kept, stream)
             if self._listener is None:
                 stream.close("closed locally")
@@ -226,13 +228,14 @@ class InternalServer:
         )
         try:
             thread.start()
-        except RuntimeError as error:  # the system has no thread: the peer connects again
+        except RuntimeError as error:  # no thread can be started; the peer will reconnect
             self.refused += 1
             _log.warning("cannot serve the connection from %s: %s", stream.peer, error)
             self._forget(stream)
 
     def _oldest_of_most(self) -> Stream:
-        """Every process of a store has one stream: a peer with more has left old ones."""
+        """The oldest stream of the peer with the most streams. A peer needs only one stream, so any
+        others are stale."""
         peer = Counter(stream.peer for stream in self._streams).most_common(1)[0][0]
         return next(stream for stream in self._streams if stream.peer == peer)
 

@@ -1,8 +1,8 @@
-"""The transport's twin for tests: replicas in one process, no socket.
+"""An in-memory transport for tests, which connects replicas in one process without sockets.
 
-A `MemoryNetwork` joins any number of `MemoryTransport`s by name. Messages travel as wire text, so
-that both transports refuse the same ones; a fault table of the network may lose, delay, repeat and
-cut.
+A `MemoryNetwork` connects any number of `MemoryTransport`s by name. Messages are encoded and
+decoded, so a message that cannot be encoded fails as on the real transport. The network's fault
+table can inject loss, delay, duplication and partitions.
 """
 
 from __future__ import annotations
@@ -33,12 +33,12 @@ from emporium.replication.vital_signs import Vitals
 
 @dataclass(frozen=True, slots=True)
 class MemoryCorrelationId:
-    """Stands for a request from another replica of the network."""
+    """Identifies a request from another process, and routes the response back."""
 
     done: Callable[[object], None]
 
     def answer(self, payload: object, timings: tuple[tuple[str, float], ...]) -> None:
-        """Return the answer to the caller."""
+        """Return the response to the caller."""
         del timings
         self.done(payload)
 
@@ -47,7 +47,7 @@ class MemoryNetwork:
     """The members of a network and the faults between them."""
 
     def __init__(self, clock: Clock, seed: int = 0) -> None:
-        """No member; `seed` is that of the faults."""
+        """`seed` is the random seed of the fault table."""
         self.clock = clock
         self.faults = FaultTable("network", seed)
         self.members: dict[Peer, Deliver] = {}
@@ -77,7 +77,7 @@ class MemoryTransport:
     def __init__(
         self, network: MemoryNetwork, identity: Identity, group: tuple[int, ...], deliver: Deliver
     ) -> None:
-        """`group` are the ids of the own role, this one among them or not."""
+        """`group` has the replica ids of this role, with or without this replica's id."""
         self._network = network
         self._identity = identity
         self._own = identity.own
@@ -99,14 +99,14 @@ class MemoryTransport:
         self._network.carry(self._own, to, lambda queue: queue(_received(text)))
 
     def probe(self, replica: int) -> None:
-        """`Probed` is delivered at once: refused when there is no such member, unless a cut hides
-        that."""
+        """Deliver `Probed` at once. The probe is refused if the member is absent, unless a
+        partition hides its absence."""
         to = Peer(self._own.role, replica)
         cut = self._network.faults.cuts(str(to), str(self._own))
         self._deliver(Probed(replica, refused=not cut and to not in self._network.members))
 
     def broadcast(self, heartbeat: Heartbeat) -> None:
-        """Send to the group in envelopes, and as it is to the other members that need it."""
+        """Send to the group in envelopes, and unwrapped to the other members that need it."""
         for replica in self._group:
             self.send(replica, heartbeat)
         for peer in tuple(self._network.members):
@@ -127,7 +127,7 @@ class MemoryTransport:
         self._network.notified.append((holder, message))
 
     def call(self, role: str, replica: int, payload: object, timeout_ms: float, done: Done) -> None:
-        """Send a request to a replica; when there is none, `done` gets None at once."""
+        """Send a request to a replica. If the replica is absent, `done` gets None at once."""
         to = Peer(role, replica)
         if to not in self._network.members:
             done(None, {})

@@ -1,9 +1,9 @@
-"""What this process sends, as bodies of frames; what can't be sent is counted and logged.
+"""Encodes outgoing messages, and counts and logs those that cannot be sent.
 
-Everything that travels is bounded: parts of a state, batches of entries and of sales by bytes,
-commands before they are appended. A message that is too large all the same would be too large each
-time it is repeated, and its receiver would wait for ever without a sign. So it is counted for the
-process, shown in its status (`unsendable_messages`) and alerted.
+Every message should be bounded: snapshot parts and batches of entries or sales have byte limits,
+and commands are checked before they are appended. A message that is still too large would fail on
+every retry, and its receiver would silently wait forever. Such messages are therefore counted in
+the process's status (`unsendable_messages`), which has an alert.
 """
 
 from __future__ import annotations
@@ -19,24 +19,24 @@ from emporium.ops.clock import SYSTEM, Clock
 from emporium.ops.telemetry import logs
 
 SILENCE_MS = 60_000.0
-"""Between two lines about messages of one kind: what can't be sent is tried again and again."""
+"""The minimum time between log lines for one message type, since failed messages are retried."""
 
 _log = logs.logger("outgoing")
 
 
 class Outgoing:
-    """Packs what is sent. Safe for several threads."""
+    """Encodes outgoing records as frame bodies. Thread-safe."""
 
     def __init__(self, clock: Clock = SYSTEM) -> None:
         """`unsendable` counts the messages that could not be packed."""
         self.unsendable = 0
         self._clock = clock
         self._lock = threading.Lock()
-        self._logged: dict[str, float] = {}  # by kind of message, of which there are few
+        self._logged: dict[str, float] = {}  # the last log time of each of the few message types
 
     def pack(self, record: object, target: str) -> bytes | None:
-        """The body of a frame for `target`; None, counted, when it can't be sent. An answer becomes
-        one that says so, for its caller waits."""
+        """Encode a record for `target`. If that fails, count it and return None. A failed response
+        is instead replaced with an error response, because its caller is waiting."""
         try:
             return frames.pack(record)
         except FrameError as error:
@@ -60,10 +60,10 @@ class Outgoing:
 
 
 PROCESS = Outgoing()
-"""That of this process."""
+"""The process-wide instance."""
 
 
 def _kind(record: object) -> str:
-    """The name of the record that an envelope, a request or an answer carries."""
+    """The name of the record that an envelope, a request or a response carries."""
     inner = getattr(record, "message", None) or getattr(record, "payload", None)
     return type(record if inner is None else inner).__name__

@@ -1,10 +1,10 @@
-"""Streams: kept, authenticated connections that carry records in both directions.
+"""Streams: persistent, authenticated connections that carry records in both directions.
 
-A `Stream` has one reader, which hands every record to `on_record`; those handlers only enqueue.
-`send` never waits: while nothing is queued it gives the bytes to the system at once, in the
-caller's thread; the bytes that the system doesn't take go into a bounded queue that a writer
-drains. When the queue is full the frame is dropped and counted, because the sender repeats it (the
-core) or gives up (a call).
+A `Stream` has one reader thread, which passes every record to `on_record`. Those handlers only
+enqueue. `send` never blocks. If nothing is queued, it writes to the socket in the caller's thread.
+Bytes that do not fit in the socket buffer go into a bounded queue, which a writer thread drains. If
+the queue is full, the frame is dropped and counted: the core retransmits its messages, and a call
+fails.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ from emporium.replication.wire import NEWEST_MESSAGE_VERSION
 RECEIVE_BYTES = 64 * 1024
 QUEUE_FRAMES = 4_096
 QUEUE_BYTES = 2 * frames.MAXIMUM_BODY_BYTES
-SILENT_DEATH_S = 5  # of silence of the other machine: then its connection counts as lost
+SILENT_DEATH_S = 5  # a connection counts as lost after the peer's machine is silent for this long
 
 _log = logs.logger("streams")
 
@@ -54,7 +54,7 @@ class Credentials:
 
 
 class _Receiving(threading.local):
-    """What a thread that reads a stream does when it has handed on what it received."""
+    """A reader thread's state while it dispatches records: deferred actions and the record size."""
 
     actions: dict[Callable[[], None], None] | None = None
     frame_bytes = 0
@@ -64,8 +64,8 @@ _receiving = _Receiving()
 
 
 def after_records(action: Callable[[], None]) -> bool:
-    """Call `action` once, when this thread has handed on all records that it has received. False,
-    and nothing is called, in a thread that isn't handing on any."""
+    """Call `action` once, after this thread has dispatched all records that it has received.
+    Returns False and does nothing if this thread is not dispatching records."""
     if _receiving.actions is None:
         return False
     _receiving.actions[action] = None
@@ -78,8 +78,8 @@ def frame_bytes() -> int:
 
 
 class FrameSocket:
-    """A connected socket for one reading and many sending threads: plain, or TLS, whose object
-    mustn't be used by two threads at once."""
+    """A plain or TLS socket with one reader and many senders. A lock guards a TLS socket, which two
+    threads must not use at once."""
 
     def __init__(self, connection: socket.socket) -> None:
         """Take over a connected socket."""
@@ -97,7 +97,7 @@ class FrameSocket:
         self._readable.register(self._socket, select.POLLIN)
 
     def receive(self) -> bytes:
-        """The received bytes, at least one; empty at the end. Raises OSError."""
+        """Wait for at least one byte. Returns no bytes at end of stream. Raises OSError."""
         while True:
             self._polled_ms = self.awake_ms()
             try:
@@ -115,15 +115,15 @@ class FrameSocket:
                 self.wait_to_send(1.0)
 
     def awake_ms(self) -> float:
-        """The time. Raises TimeoutError after a long pause of the reader: requests would count
-        their deadlines from now, however long they have been buffered (PROTOCOL 3.3)."""
+        """The monotonic time. Raises TimeoutError after a long pause of the reader: requests would
+        count their deadlines from now, however long they have been buffered (PROTOCOL 3.3)."""
         now = SYSTEM.now_ms()
         if now - self._polled_ms > MAX_STALL_MS:
             raise TimeoutError("this process has been suspended")
         return now
 
     def send_now(self, data: bytes | memoryview) -> int:
-        """Send what the system takes without waiting: how many bytes. Raises OSError."""
+        """Send without blocking, and return the number of bytes sent. Raises OSError."""
         try:
             if self._tls_lock is None:
                 return self._socket.send(data)
@@ -133,16 +133,16 @@ class FrameSocket:
             return 0
 
     def wait_to_send(self, timeout_s: float) -> None:
-        """Wait until the system takes bytes again. Raises OSError, ValueError when closed."""
+        """Wait until the socket is writable. Raises OSError, and ValueError if it is closed."""
         self._wait(select.POLLOUT, timeout_s)
 
     def _wait(self, what: int, timeout_s: float) -> None:
-        poll = select.poll()  # select() knows no descriptor above 1023
+        poll = select.poll()  # select() does not support descriptors above 1023
         poll.register(self._socket, what)
         poll.poll(timeout_s * 1000)
 
     def shut(self) -> None:
-        """End both directions, so that the reader sees the end."""
+        """Shut down both directions, so that the reader sees end of stream."""
         with contextlib.suppress(OSError):
             socket.socket.shutdown(self._socket, socket.SHUT_RDWR)
 
@@ -165,13 +165,13 @@ class Stream:
         faults: FaultTable,
         min_version: Callable[[], int] = lambda: 0,
     ) -> None:
-        """`authenticators` are those of the incoming and of the outgoing direction."""
+        """`authenticators` is the pair (incoming, outgoing)."""
         self.peer = peer
         self.version = version
         self.closed = False
         self.reason = ""
         self.dropped = 0
-        self.rows_requested_at = -math.inf  # by a peer that is copying the row table
+        self.rows_requested_at = -math.inf  # when the peer last requested a part of a bulk copy
         self._socket = sock
         self._name = str(peer)
         self._incoming, self._outgoing = authenticators
@@ -184,12 +184,13 @@ class Stream:
         self._writer: threading.Thread | None = None
 
     def send(self, record: object, *, past_faults: bool = False) -> bool:
-        """Send a record without waiting. False when it is surely not sent."""
+        """Send a record without blocking. Returns False if it was definitely not sent.
+        `past_faults` bypasses injected faults."""
         body = outgoing.PROCESS.pack(record, self._name)
         if body is None or self._fenced():
             return False
         if self._faults.active and not past_faults:
-            # A frame that a fault has lost counts as sent: the sender can't know.
+            # A frame dropped by an injected fault counts as sent, as a real sender could not tell.
             self._faults.send(self._name, lambda: self._send(body))
             return not self.closed
         # With a full queue, `_send` tells the caller at once that the record is not sent.
@@ -245,7 +246,8 @@ class Stream:
             self._writer = threading.Thread(target=self._drain, name=name, daemon=True)
             try:
                 self._writer.start()
-            except RuntimeError as error:  # the sender must go on; the connector tries again
+            except RuntimeError as error:
+                # Do not fail the sending thread; the connector reconnects.
                 self._end(f"send: {error}")
                 return
         self._backlogged.notify()
@@ -292,7 +294,7 @@ class Stream:
             if isinstance(error, FrameError):
                 _log.warning("invalid frame from %s: %s", self._name, error)
         except Exception:  # noqa: BLE001 (logged)
-            # A handler's fault ends its stream; the connector goes on with a new one.
+            # A handler's error closes only this stream, and the connector reconnects.
             _log.exception("cannot handle a message from %s", self._name)
         finally:
             self.release()
@@ -300,7 +302,7 @@ class Stream:
     def _hand_on(
         self, reader: frames.FrameReader, on_record: Callable[[Stream, object], None]
     ) -> None:
-        """Hand on the whole records of the received bytes, then do what they have asked for."""
+        """Dispatch all complete records, then run the actions deferred with `after_records`."""
         actions: dict[Callable[[], None], None] = {}
         _receiving.actions = actions
         try:
@@ -325,7 +327,7 @@ class Stream:
         self._socket.close()
 
     def close(self, reason: str) -> None:
-        """End the stream; the first reason stays."""
+        """Close the stream. Only the first reason is kept."""
         with self._lock:
             self._end(reason)
 
@@ -339,17 +341,17 @@ class Stream:
 
 
 class StreamChanged(Protocol):
-    """A callback for streams that are up, or lost."""
+    """A callback for when a stream is established or lost."""
 
     def __call__(self, stream: Stream, *, up: bool) -> None:
-        """It must not wait."""
+        """Must not block."""
 
 
 def tune(connection: socket.socket) -> None:
     """Send small frames without delay, and notice a machine that fails silently."""
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-    options = {  # not every system has all of them; SILENT_DEATH_S in all
+    options = {  # these add up to SILENT_DEATH_S; not every platform has all of them
         "TCP_KEEPIDLE": 2,
         "TCP_KEEPALIVE": 2,  # macOS's name for TCP_KEEPIDLE
         "TCP_KEEPINTVL": 1,
@@ -364,7 +366,7 @@ def tune(connection: socket.socket) -> None:
 def credentials_of(
     secrets: Sequence[str], tls_files: tuple[str, str, str] | None = None
 ) -> Credentials:
-    """Credentials from settings; `tls_files` are certificate, key and authority. Without a secret
-    (loopback only) both sides prove the empty one."""
+    """Build credentials. `tls_files` are the certificate, key and CA. Without a secret (loopback
+    only), both sides authenticate with the empty secret."""
     keys = tuple(secret.encode() for secret in secrets) or (b"",)
     return Credentials(keys, Certificates(*tls_files) if tls_files else None)

@@ -1,15 +1,18 @@
-"""What carries a replica's messages: to its group, to lease holders, to another group, and back.
+"""Carries messages between a replica and its group, the lease holders and the other group.
 
-The driver sends through a `Transport`; this is the real one, over the streams of
-`connection_manager` (those that this process has opened) and `internal_server` (those that others
-have opened). `memory_transport` is its twin for tests. No method waits or decides: what can't be
-sent is dropped, for the core repeats messages and a call ends as unanswered.
+The driver sends through a `Transport`. `StreamTransport` uses the outgoing streams of
+`connection_manager` and the incoming streams of `internal_server`. `memory_transport` is a fake for
+tests. Sending never blocks, and makes no protocol decisions. A message that cannot be sent is
+dropped: the core retransmits its messages, and a call ends without a response.
 
-What goes over which stream: messages and heartbeats to the group over the streams that this process
-has opened, so that a one-way cut cuts one way; answers over the stream of their request; heartbeats
-to frontends, caches and the other group over theirs; messages to a lease holder over the stream
-that it last used. A replica of the group whose address the settings don't have (`unlisted`) is
-answered over the stream that it has opened.
+The stream depends on the message:
+
+- Messages and heartbeats to the group use outgoing streams, so that a one-way partition affects
+  only one direction.
+- A response uses the stream of its request.
+- Heartbeats to frontends, caches and the other group use the streams that those processes opened.
+- A message to a lease holder uses the stream that the holder last used.
+- A group member without a configured address (`_unlisted`) is reached over the stream it opened.
 """
 
 from __future__ import annotations
@@ -79,7 +82,7 @@ class Transport(Protocol):
         """Send to a replica of the group, in an envelope."""
 
     def probe(self, replica: int) -> None:
-        """Make a fresh connect; `Probed` is delivered."""
+        """Test whether the replica's port refuses connections, and deliver `Probed`."""
 
     def broadcast(self, heartbeat: Heartbeat) -> None:
         """Send to the group and to the other processes that need it."""
@@ -88,7 +91,7 @@ class Transport(Protocol):
         """Send to a lease holder."""
 
     def call(self, role: str, replica: int, payload: object, timeout_ms: float, done: Done) -> None:
-        """Send a request; `done` gets the answer, or None, perhaps from another thread."""
+        """Send a request; `done` gets the response, or None, perhaps from another thread."""
 
     def push(self, role: str, replica: int, messages: tuple[object, ...]) -> None:
         """Send messages to a replica of another group, in order."""
@@ -118,7 +121,7 @@ class Identity:
 
 @dataclass(eq=False, slots=True)
 class StreamCorrelationId:
-    """Stands for a request that came over a stream."""
+    """Identifies a request from another process, and routes the response back."""
 
     stream: Stream
     ask: Ask
@@ -127,11 +130,11 @@ class StreamCorrelationId:
 
     @property
     def trace_id(self) -> str:
-        """That of the request."""
+        """The request's trace id."""
         return self.ask.trace_id
 
     def answer(self, payload: object, timings: tuple[tuple[str, float], ...]) -> None:
-        """Send the answer, if the stream is still up."""
+        """Send the response, if the stream is still up."""
         took_ms = round(self.clock.now_ms() - self.started_ms, 3)
         self.stream.send(Answered(self.ask.id, payload, timings, took_ms))
         level = logging.INFO if isinstance(payload, OutcomeUnknown) else logging.DEBUG
@@ -155,10 +158,10 @@ class StreamTransport:
         deliver: Deliver,
         copy_rows: Callable[[CopyRows, Callable[[CopiedRows], object]], None] = lambda *_: None,
     ) -> None:
-        """`listen` is (host, internal port); the own role's addresses in `connections` are the
-        group. `copy_rows` reads a part of the rows, and sends it."""
+        """`listen` is (host, internal port). The addresses of this role in `connections` define the
+        group. `copy_rows` reads and sends one part of a bulk copy."""
         self.connections = connections
-        self.misplaced = 0  # messages that no other process should have sent
+        self.misplaced = 0  # counts messages of an unexpected type or sender
         self._identity = identity
         self._role = identity.own.role
         self._group = connections.addresses[self._role]
@@ -195,8 +198,8 @@ class StreamTransport:
         self.connections.close()
 
     def message_version(self) -> int:
-        """The lowest message version that is spoken with a process that is connected now; the
-        newest of this program when there is none."""
+        """The lowest message version among the current streams, or this release's newest version if
+        there is no stream."""
         streams = (*self.server.streams(), *self.connections.streams())
         return min((each.version for each in streams), default=frames.spoken().newest)
 
@@ -205,7 +208,7 @@ class StreamTransport:
         peer = Peer(self._role, replica)
         return min((each.version for each in streams if each.peer == peer), default=0)
 
-    # --- out ---
+    # --- sending ---
 
     def send(self, replica: int, message: object) -> None:
         """Send to a replica of the group, in an envelope."""
@@ -220,7 +223,8 @@ class StreamTransport:
             stream.send(envelope)
 
     def probe(self, replica: int) -> None:
-        """A fresh connect in a thread of its own, at most one for each replica."""
+        """Probe the replica's port in a new thread, with at most one probe per replica at a
+        time."""
         with self._lock:
             if replica in self._probing or replica not in self._group:
                 return
@@ -229,11 +233,11 @@ class StreamTransport:
         thread = threading.Thread(target=self._probe, args=(replica,), name=name, daemon=True)
         try:
             thread.start()
-        except RuntimeError:  # the system has no thread for it, which proves nothing
+        except RuntimeError:  # no thread can be started, which says nothing about the peer
             self._probed(replica, refused=False)
 
     def broadcast(self, heartbeat: Heartbeat) -> None:
-        """Send to the group in envelopes, and as it is to the other processes that need it."""
+        """Send to the group in envelopes, and unwrapped to the other processes that need it."""
         for replica in (*self._group, *tuple(self._unlisted)):
             self.send(replica, heartbeat)
         streams = self.server.streams()
@@ -243,7 +247,7 @@ class StreamTransport:
         self._fault_control.report(streams)
 
     def publish(self, vitals: Vitals) -> None:
-        """Send over the streams that carry each peer's other messages, if the peer knows vitals."""
+        """Send vitals to each peer that supports them, on the stream of its other messages."""
         ignored = (self._role, "cache")
         incoming = [each for each in self.server.streams() if each.peer.role not in ignored]
         for stream in (*self.connections.streams(), *tuple(self._unlisted.values()), *incoming):
@@ -261,7 +265,8 @@ class StreamTransport:
         self.connections.call(role, replica, payload, timeout_ms, done)
 
     def push(self, role: str, replica: int, messages: tuple[object, ...]) -> None:
-        """Send to a replica of another group: over the stream to it, or over its own."""
+        """Send to a replica of another group, over the incoming stream on which it has pushed, or
+        else over the outgoing stream."""
         stream = self._pushing.get((role, replica))
         for push in frames.split_push(messages):
             if stream is None:
@@ -269,7 +274,7 @@ class StreamTransport:
             else:
                 stream.send(push)
 
-    # --- in ---
+    # --- receiving ---
 
     def _received(self, stream: Stream, record: object) -> None:
         """Dispatch a record from a stream that another process has opened."""
@@ -297,7 +302,8 @@ class StreamTransport:
                 self.misplaced += 1
 
     def _own_request(self, stream: Stream, ask: Ask) -> None:
-        """Serve a request for the transport. The service rejects it if another role has sent it."""
+        """Serve a request addressed to the transport. If the sender has the wrong role, the request
+        goes to the service, which rejects it."""
         match ask.payload:
             case ChangeFaults() | SlowDisk() as wanted if stream.peer.role == "frontend":
                 self._fault_control.change(stream, ask, wanted)
@@ -319,8 +325,8 @@ class StreamTransport:
             correlation_id.answer(Overloaded(), ())
 
     def _answered(self, role: str, replica: int, record: object) -> None:
-        """A replica that doesn't know this one's address, or pushes to it, uses this one's
-        stream."""
+        """Dispatch a record from an outgoing stream. A peer uses that stream for pushes and vitals,
+        and when it does not know this replica's address."""
         if isinstance(record, Push):
             self._deliver(Pushed(role, replica, record.messages))
         elif isinstance(record, Envelope) and (role, replica) == (self._role, record.sender):
@@ -335,7 +341,7 @@ class StreamTransport:
                     table[key] = stream
 
     def _changed(self, stream: Stream, *, up: bool) -> None:
-        """A stream that another process has opened is up, or lost."""
+        """Handle an incoming stream that was established or lost."""
         peer = stream.peer
         if up and peer.role == self._role:
             self.connections.reconnect_now(peer.role, peer.replica)
@@ -359,7 +365,7 @@ class StreamTransport:
             self._deliver(Lost(replica))
 
     def _probe(self, replica: int) -> None:
-        # A cut swallows the connect as well: no answer comes, which proves nothing.
+        # A real partition would drop the connection attempt too, so the probe is not refused.
         cut = self.connections.faults.cuts(str(Peer(self._role, replica)))
         timeout_s = self.connections.connect_timeout_ms / 1000
         self._probed(replica, refused=not cut and probe(self._group[replica], timeout_s))
