@@ -1,1 +1,1 @@
-"""Process basics: clocks, errors, files, shutdown."""
+"""Utilities for every process: settings, telemetry, clocks, errors, files and shutdown."""

@@ -23,13 +23,14 @@ _in_use: weakref.WeakValueDictionary[str, CertificateFiles[Any]] = weakref.WeakV
 
 
 class CertificateFiles(_watched_files.WatchedFiles[T], Generic[T]):
-    """A certificate outside its validity period is a `problem`, and replaces no other. A process
-    still starts with it, because its other ports may work."""
+    """Watched certificate files. A certificate outside its validity period is a `problem`, and
+    never replaces a loaded certificate. A process still starts with it, because its other ports may
+    work."""
 
     def __init__(
         self, what: str, certificates: Mapping[str, str], key: str, load: Callable[[], T]
     ) -> None:
-        """`certificates` are paths by name, which ends with `-ca` for a bundle. Raises OSError."""
+        """`certificates` maps names to paths. A CA bundle's name ends in `-ca`. Raises OSError."""
         paths = [*certificates.values(), key]
         self._certificates = certificates
         self.periods = in_use = dict[str, _Periods]()
@@ -49,7 +50,7 @@ class CertificateFiles(_watched_files.WatchedFiles[T], Generic[T]):
         _in_use[what] = self
 
     def refresh(self) -> T:
-        """Also notice that a certificate in use has expired."""
+        """Reload changed files, and detect the expiry of a certificate in use."""
         if not self.problem and _invalid_now(self._certificates, self.periods, self.periods):
             self.problem = "a certificate is not valid now"  # loading again logs the details
         return super().refresh()
@@ -78,8 +79,9 @@ def refresh() -> dict[str, float]:
 def _invalid_now(
     paths: Mapping[str, str], periods: Mapping[str, _Periods], in_use: Mapping[str, _Periods]
 ) -> str:
-    """A bundle needs any valid CA. A chain needs all its certificates, except that the last of
-    three or more may stay if it is `in_use`: clients ignore an expired cross-signature."""
+    """Describe the first certificate that is not valid now, if any. A bundle needs one valid CA. A
+    chain needs all its certificates, except that the last of three or more may stay if it is
+    `in_use`: clients ignore an expired cross-signature."""
     now = SYSTEM.stamp_ms() / 1000
     for name, found in periods.items():
         if name.endswith("-ca") and any(start <= now <= end for start, end in found):

@@ -1,4 +1,4 @@
-"""Requests with http.client, which takes a tenth of the CPU time of `requests`."""
+"""Makes HTTP requests with http.client, which takes a tenth of the CPU time of `requests`."""
 
 from __future__ import annotations
 

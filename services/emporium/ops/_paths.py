@@ -1,4 +1,4 @@
-"""Tests for files that do not mistake an inaccessible file for a missing one.
+"""Checks whether a file exists, without mistaking an inaccessible file for a missing one.
 
 From Python 3.14 on, `Path.exists` returns False for every error. Stored data would then look lost.
 """
@@ -10,7 +10,7 @@ from pathlib import Path
 
 
 def exists(path: Path) -> bool:
-    """Raises OSError if that cannot be determined."""
+    """Whether the path exists. Raises OSError if that cannot be determined."""
     try:
         path.stat()
     except OSError as error:

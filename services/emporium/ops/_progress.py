@@ -70,7 +70,8 @@ def _write(text: str) -> None:
 
 
 def write_unbuffered(stream: TextIO, text: str) -> None:
-    """Text left in the stream's buffer would fail again at exit, and change the exit code."""
+    """Write directly to the descriptor. After an error, text left in the stream's buffer would fail
+    again at exit, and change the exit code."""
     try:
         descriptor = stream.fileno()
     except io.UnsupportedOperation:

@@ -1,4 +1,4 @@
-"""Configuration files that may be replaced while the process runs."""
+"""Reloads configuration files that may be replaced while the process runs."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _watched: weakref.WeakValueDictionary[str, WatchedFiles[Any]] = weakref.WeakValu
 
 
 class WatchedFiles(Generic[T]):
-    """The last good `value` that `load` made of some files. `problem` says why their present
+    """The last good `value` that `load` read from some files. `problem` says why their present
     content is not in use, and is otherwise empty. Thread-safe."""
 
     def __init__(

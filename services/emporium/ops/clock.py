@@ -1,8 +1,8 @@
-"""The two clocks: a monotonic one for periods, leases and deadlines, and the wall clock for stamps.
+"""A monotonic clock for intervals, leases and deadlines, and a wall clock for timestamps.
 
-The monotonic clock must also run while the machine sleeps: a lease holder that wakes from a
-suspended laptop must see that its lease is over (PROTOCOL 4.2). Linux has CLOCK_BOOTTIME for that,
-macOS CLOCK_MONOTONIC. No other module reads a clock (test_tidy).
+The monotonic clock must keep running while the machine is suspended: a lease holder on a laptop
+that wakes up must see that its lease has expired (PROTOCOL 4.2). Linux provides CLOCK_BOOTTIME for
+this, and macOS provides CLOCK_MONOTONIC.
 """
 
 from __future__ import annotations
@@ -13,20 +13,20 @@ from typing import Final, Protocol
 NANOSECONDS_PER_MS: Final = 1_000_000
 _THROUGH_SLEEP: Final[int] = getattr(
     time, "CLOCK_BOOTTIME", getattr(time, "CLOCK_MONOTONIC", 0)
-)  # neither on Windows, where the Python client runs, which makes no use of it
+)  # Windows has neither, but only the Python client runs there, and it does not use this clock
 
 
 class Clock(Protocol):
-    """The clock that a process is given."""
+    """The clock interface, which lets tests control time."""
 
     def now_ms(self) -> float:
-        """Milliseconds, monotonic; only differences mean something."""
+        """Monotonic time in ms. Only differences are meaningful."""
 
     def stamp_ms(self) -> int:
         """Milliseconds since 1970; may jump."""
 
     def processor_ms(self) -> float:
-        """Milliseconds for which a processor has run this thread."""
+        """The CPU time of this thread, in ms."""
 
     def sleep_ms(self, duration_ms: float) -> None:
         """Wait for this many milliseconds."""
@@ -44,7 +44,7 @@ class SystemClock:
         return time.time_ns() // NANOSECONDS_PER_MS
 
     def processor_ms(self) -> float:
-        """Milliseconds for which a processor has run this thread."""
+        """The CPU time of this thread, in ms."""
         return time.thread_time_ns() / NANOSECONDS_PER_MS
 
     def sleep_ms(self, duration_ms: float) -> None:
@@ -53,11 +53,9 @@ class SystemClock:
 
 
 class ManualClock:
-    """A clock that only `advance` and `set_stamp` move. The twin for tests; not for several
-    threads."""
+    """A fake clock for tests, which moves only when told to. Not thread-safe."""
 
     def __init__(self, now_ms: float = 0.0, stamp_ms: int = 1_700_000_000_000) -> None:
-        """`now_ms` and `stamp_ms` are the first times."""
         self._now_ms = now_ms
         self._stamp_ms = float(stamp_ms)
 
@@ -70,11 +68,11 @@ class ManualClock:
         return int(self._stamp_ms)
 
     def processor_ms(self) -> float:
-        """The monotonic time: nothing else runs."""
+        """The monotonic time, as if this thread were always running."""
         return self._now_ms
 
     def sleep_ms(self, duration_ms: float) -> None:
-        """Advance at once."""
+        """Advance the clock without blocking."""
         self.advance(max(0.0, duration_ms))
 
     def advance(self, duration_ms: float) -> None:

@@ -134,7 +134,7 @@ def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
 
 
 def blocking(function: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, T]:
-    """The form of a coroutine function for threads."""
+    """Wrap a coroutine function as a blocking function, for use outside the event loop."""
 
     @functools.wraps(function)
     def run(*arguments: P.args, **keywords: P.kwargs) -> T:

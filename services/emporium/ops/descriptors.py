@@ -1,9 +1,9 @@
-"""How many files and connections this process may have open, and how they are shared out.
+"""Divides the process's file descriptors among the kinds of connections.
 
-The system's limit (`ulimit -n`) is raised as far as possible and then shared out, so that no kind
-of connection can take the descriptors that another needs: the journal, the logs and the streams to
-peers keep their part under any load. Other shortages (the system's own table, memory, threads) end
-no process: the accepting thread waits for a moment and goes on.
+The limit (`ulimit -n`) is raised as far as useful and then divided, so that no kind of connection
+can starve another. The journal, the logs and the peer streams keep their share under any load.
+Other shortages (the system-wide file table, memory, threads) do not end the process: the accepting
+thread pauses briefly and continues.
 """
 
 from __future__ import annotations
@@ -15,17 +15,18 @@ from dataclasses import dataclass
 from typing import Final
 
 USEFUL: Final = 12_288
-"""More than a process can use."""
+"""The limit to request, which is more descriptors than a process can use."""
 RESERVED: Final = 80
-"""Interpreter, journal, logs, listeners, pollers, and the streams and probes that this process
-opens: about 50, and some reserve."""
+"""Descriptors for the interpreter, journal, logs, listeners, pollers, outgoing streams and probes:
+about 50, plus a margin."""
 LEAST: Final = 192
-"""With fewer, none would be left for clients."""
+"""The minimum descriptor limit. A lower limit would leave too few for clients."""
 MOST_PUBLIC: Final = 11_000
-"""Room for all requests that may wait (`EMPORIUM_WAITING_REQUESTS`), viewers and long polls."""
+"""The maximum public connections: enough for all queued requests (`EMPORIUM_WAITING_REQUESTS`),
+event stream viewers and long polls."""
 MOST_VIEWERS: Final = 500
 PASSING: Final = frozenset({errno.EAGAIN, errno.EWOULDBLOCK, errno.ECONNABORTED, errno.EINTR})
-"""Errors of accept(2) about one connection that has ended already."""
+"""Transient errors of accept(2), such as a connection that has already ended."""
 REST_MS: Final = 50.0
 """How long no connection is accepted after any other error of accept(2), which means a shortage."""
 
@@ -35,14 +36,14 @@ class Shares:
     """How many connections of each kind may be open at the same time."""
 
     public: int
-    streams: int  # on the internal port, of peers that have proved who they are
-    strangers: int  # on the internal port, of those that haven't yet
+    streams: int  # authenticated connections on the internal port
+    strangers: int  # unauthenticated connections on the internal port
     health: int
 
     @property
     def viewers(self) -> int:
-        """The number of public connections that may be viewers of events: the others are for
-        requests."""
+        """The number of public connections that may watch the cluster event stream. The others
+        remain available for requests."""
         return min(self.public // 2, MOST_VIEWERS)
 
     @property
@@ -52,7 +53,7 @@ class Shares:
 
 
 def raise_limit() -> int:
-    """Raise the soft limit of open files as far as it is useful and allowed; the limit."""
+    """Raise the soft limit of open files as far as useful and allowed, and return it."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     wanted = USEFUL if hard == resource.RLIM_INFINITY else min(hard, USEFUL)
     if soft != resource.RLIM_INFINITY and soft < wanted:
@@ -68,7 +69,7 @@ def limit() -> int:
 
 
 def shares(of: int | None = None) -> Shares:
-    """The limit (of this process where none is given), shared out."""
+    """Divide `of` descriptors, by default this process's limit, among the connection kinds."""
     spare = max((limit() if of is None else of) - RESERVED, 0)
     streams = min(max(spare // 4, 24), 256)
     strangers = min(max(spare // 8, 12), 64)

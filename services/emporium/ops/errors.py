@@ -1,14 +1,14 @@
-"""Every error that Emporium raises on purpose, as one tree.
+"""The exception hierarchy that the services share for request failures and fatal errors.
 
     EmporiumError                 500 internal
     ├── SettingsError             500 settings            a setting can't be used; nothing starts
     ├── RequestError              the caller must change something
     │   ├── BadRequest            400 bad-request         malformed; names the field
-    │   ├── Unauthorized          401 unauthorized        no or a wrong operator token
+    │   ├── Unauthorized          401 unauthorized        the token is missing or wrong
     │   │   └── OrderKeyRequired  401 unauthorized        no sell token and no proof of ownership
     │   ├── Forbidden             403 forbidden           not for this caller, or not on this port
     │   ├── NotFound              404 not-found           no such item, order or route
-    │   ├── OutOfStock            409 out-of-stock        refused, for this request id for ever
+    │   ├── OutOfStock            409 out-of-stock        final for this idempotency key
     │   ├── PriceChanged          409 price-changed       the line names another price
     │   ├── CustomerLimit         409 customer-limit      over the limit per customer
     │   ├── CustomerRequired      409 customer-required   a limited item needs a customer
@@ -18,34 +18,36 @@
     │   ├── ItemExists            409 item-exists         the item id is in use
     │   ├── ItemLimit             409 item-limit          the catalog is full
     │   ├── VotersBusy            409 voters-busy         the voters can't be changed yet
-    │   ├── FaultRefused          409 fault-refused       an operator's fault can't be made here
+    │   ├── FaultRefused          409 fault-refused       the fault cannot be injected here
     │   ├── SwitchoverRefused     409 switchover-refused  the chosen replica can't lead now
     │   ├── ClocksDisagree        409 clocks-disagree     no majority has the same time
     │   ├── UpgradeBlocked        409 upgrade-blocked     a process is outdated or unreachable
     │   ├── FeatureNotEnabled     409 feature-not-enabled the feature level is too low
     │   ├── TooLarge              413 too-large           the body is over the limit
     │   ├── Misdirected           421 misdirected         forwarded once already; has a hint
-    │   ├── Conflict              422 conflict            the request id names another purchase
+    │   ├── Conflict              422 conflict            the key was used for another request
     │   ├── NoMajority            422 no-majority         too few of the new voters are alive
-    │   └── TooMany               429 too-many            this caller asks too often
+    │   └── TooMany               429 too-many            the caller exceeds its rate limit
     ├── ServiceError              the caller may try again
-    │   ├── NotServing            503 not-serving         this replica can't answer now
+    │   ├── NotServing            503 not-serving         this replica cannot serve now
     │   ├── Overloaded            503 overloaded          a bounded queue is full
-    │   ├── OutcomeUnknown        503 outcome-unknown     done or not: ask by the request id
+    │   ├── OutcomeUnknown        503 outcome-unknown     retry with the same idempotency key
     │   └── CallError             a call to another role failed
-    │       ├── TimedOut          503 timed-out           no answer within the deadline
+    │       ├── TimedOut          503 timed-out           no response within the deadline
     │       ├── Unreachable       503 unreachable         no stream, or it broke
     │       └── Abandoned         503 abandoned           given up in flight for a newer leader
     └── FatalError                the process must exit at once, with `exit_code`
-        ├── DataFolderInUse       another process holds the data folder's lock
+        ├── DataFolderInUse       another process holds the data directory's lock
         └── JournalError          the journal can't be written or trusted
             ├── DiskFull          no space left; the journal is intact (PROTOCOL 1.7)
             └── Corrupt           a record or checksum is broken
 
-Each class says its HTTP `status`, the `slug` of its problem type (RFC 9457) and whether it is
-`definite`: True means that this request has surely done nothing. It says nothing about earlier
-requests under the same request id: what they left open stays open. `members()` are the further
-fields of the problem document.
+Each class defines its HTTP `status`, the `slug` of its problem type (RFC 9457) and whether it is
+`definite`: True means that this request certainly had no effect. It says nothing about earlier
+attempts with the same idempotency key, which may have succeeded. `members()` returns the additional
+fields of the problem document. The tree shows only this module: other modules add subclasses, such
+as `JournalLost`, and unrelated exceptions, such as `LocalError`, `InvariantError` and the client's
+`StoreError`.
 """
 
 from __future__ import annotations
@@ -57,7 +59,7 @@ from emporium.contracts._messages.bugs import REQUEST_FAILED
 
 
 class EmporiumError(Exception):
-    """The root. `detail` is one sentence for people."""
+    """The base class. `detail` is a human-readable sentence."""
 
     status: ClassVar[int] = 500
     slug: ClassVar[str] = "internal"
@@ -65,7 +67,7 @@ class EmporiumError(Exception):
     definite: bool = False
 
     def __init__(self, detail: str = "") -> None:
-        """Keep the sentence; the title stands in for a missing one."""
+        """`detail` defaults to the title."""
         self.detail = detail or self.title
         super().__init__(self.detail)
 
@@ -86,7 +88,7 @@ class SettingsError(EmporiumError):
 
 
 class RequestError(EmporiumError):
-    """The request can't be done as it is; it has surely changed nothing."""
+    """The request was rejected, and certainly had no effect."""
 
     status = 400
     slug = "bad-request"
@@ -117,7 +119,6 @@ class BadRequest(RequestError):
     title = "Invalid request"
 
     def __init__(self, field: str, detail: str = "") -> None:
-        """Name the field, then say what is wrong with it."""
         super().__init__(detail or f"{field} is not valid")
         self.field = field
 
@@ -127,7 +128,7 @@ class BadRequest(RequestError):
 
 
 class Unauthorized(RequestError):
-    """The route is for operators and the bearer token is missing or wrong."""
+    """The route requires a bearer token, which is missing or wrong."""
 
     status = 401
     slug = "unauthorized"
@@ -157,7 +158,7 @@ class NotFound(RequestError):
 
 
 class OutOfStock(RequestError):
-    """The stock doesn't cover the quantity; recorded as the outcome of this request id."""
+    """The stock does not cover the quantity. This is the idempotency key's recorded outcome."""
 
     status = 409
     slug = "out-of-stock"
@@ -229,7 +230,7 @@ class ItemLimit(RequestError):
 
 
 class VotersBusy(RequestError):
-    """Another change of the voters is under way, or the new voter hasn't caught up: ask again."""
+    """Another membership change is in progress, or the new voter has not caught up. Retry later."""
 
     status = 409
     slug = "voters-busy"
@@ -252,7 +253,7 @@ class Misdirected(RequestError):
     title = "Not the leader"
 
     def __init__(self, hint: int = -1, epoch: int = 0, detail: str = "") -> None:
-        """Keep the id of the replica that leads (-1: not known) and its epoch."""
+        """`hint` is the leader's id, or -1 if unknown, and `epoch` is that leader's epoch."""
         super().__init__(
             detail or (f"replica {hint} is the leader" if hint >= 0 else "no leader is known")
         )
@@ -265,7 +266,7 @@ class Misdirected(RequestError):
 
 
 class Conflict(RequestError):
-    """The request id was used for another purchase."""
+    """The idempotency key was already used for a different request."""
 
     status = 422
     slug = "conflict"
@@ -273,7 +274,7 @@ class Conflict(RequestError):
 
 
 class FaultRefused(RequestError):
-    """A fault or the load that an operator asks for can't be made here."""
+    """The fault injection or load generation that an operator requested is not available here."""
 
     status = 409
     slug = "fault-refused"
@@ -320,7 +321,7 @@ class FeatureNotEnabled(RequestError):
 
 
 class NoMajority(RequestError):
-    """After the change of the voters no majority of them would be alive."""
+    """After the membership change, no majority of the voters would be alive."""
 
     status = 422
     slug = "no-majority"
@@ -328,14 +329,13 @@ class NoMajority(RequestError):
 
 
 class TooMany(RequestError):
-    """The caller is over its rate; `retry_after_ms` says when to come back."""
+    """The caller has exceeded its rate limit, and may retry after `retry_after_ms`."""
 
     status = 429
     slug = "too-many"
     title = "Too many requests"
 
     def __init__(self, retry_after_ms: int = failures.RETRY_AFTER_MS, detail: str = "") -> None:
-        """Keep the time to wait, in milliseconds."""
         super().__init__(detail)
         self.retry_after_ms = retry_after_ms
 
@@ -344,7 +344,7 @@ class TooMany(RequestError):
 
 
 class ServiceError(EmporiumError):
-    """The store can't answer now."""
+    """The store cannot serve the request now. The caller may retry."""
 
     status = 503
     slug = "not-serving"
@@ -353,48 +353,46 @@ class ServiceError(EmporiumError):
 
 
 class NotServing(ServiceError):
-    """This replica, or the group, can't answer now; surely nothing was done."""
+    """This replica or its group cannot serve now. The request certainly had no effect."""
 
     definite = True
 
 
 class Overloaded(ServiceError):
-    """A bounded queue is full; surely nothing was done."""
+    """A bounded queue is full. The request certainly had no effect."""
 
     slug = "overloaded"
     title = "Overloaded"
     definite = True
 
     def __init__(self, retry_after_ms: int = failures.RETRY_AFTER_MS, detail: str = "") -> None:
-        """Keep the time after which a retry makes sense, in milliseconds."""
         super().__init__(detail)
         self.retry_after_ms = retry_after_ms
 
 
 class OutcomeUnknown(ServiceError):
-    """The request may or may not have been done: repeat it under the same `request_id`."""
+    """The request may have been executed. Retry with the same idempotency key (`request_id`)."""
 
     slug = "outcome-unknown"
     title = "Outcome unknown"
 
     def __init__(self, request_id: str, detail: str = "") -> None:
-        """Keep the request id, the one way to find the outcome."""
         super().__init__(
             detail or f"the outcome of {request_id} is unknown; retry with the same key"
         )
         self.request_id = request_id
 
     def members(self) -> dict[str, str | int]:
-        """The request id to ask with."""
+        """The idempotency key with which to retry or look up the outcome."""
         return {"request_id": self.request_id}
 
 
 class CallError(ServiceError):
-    """A call to another role has no answer. Not definite unless it was surely never sent."""
+    """An internal call got no response. It is definite only if it was certainly never sent."""
 
 
 class TimedOut(CallError):
-    """No answer within the deadline."""
+    """No response within the deadline."""
 
     slug = "timed-out"
     title = "Request timed out"
@@ -407,7 +405,7 @@ class Unreachable(CallError):
     title = "Replica unreachable"
 
     def __init__(self, detail: str = "", *, sent: bool = True) -> None:
-        """`sent` is False only when not one byte of the call can have left."""
+        """`sent` is False only if no byte of the call can have been sent."""
         super().__init__(detail)
         self.definite = not sent
 
@@ -423,7 +421,7 @@ class Abandoned(CallError):
 
 
 class FatalError(EmporiumError):
-    """The process can keep no promise any more: it logs one line and exits with `exit_code`
+    """The process can no longer keep its guarantees, so it logs one line and exits with `exit_code`
     (PROTOCOL 5.3)."""
 
     slug = "fatal"
@@ -432,14 +430,14 @@ class FatalError(EmporiumError):
 
 
 class DataFolderInUse(FatalError):
-    """Another process holds the lock of the data folder (PROTOCOL 5.4)."""
+    """Another process holds the lock of the data directory (PROTOCOL 5.4)."""
 
     slug = "data-folder-in-use"
     title = "Data directory in use"
 
 
 class JournalError(FatalError):
-    """A write or an fsync failed: what is on the disk isn't known (PROTOCOL 1.7)."""
+    """The journal cannot be opened, read, written or trusted (PROTOCOL 1.7)."""
 
     slug = "journal"
     title = "Journal write failed"
@@ -453,14 +451,14 @@ class DiskFull(JournalError):
 
 
 class Corrupt(JournalError):
-    """A record, a checksum or the chain is broken, or the format is newer than this version."""
+    """A record, checksum or hash chain is invalid, or the journal has lost transactions."""
 
     slug = "corrupt"
     title = "Journal corrupt"
 
 
 def of_failure(answer: object) -> EmporiumError | None:
-    """The error of an answer of `contracts.failures`; None for any other answer."""
+    """Convert a response from `contracts._messages.failures` to its error; otherwise None."""
     if type(answer).__module__ != failures.__name__:
         return None
     match answer:

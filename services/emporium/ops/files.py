@@ -1,4 +1,4 @@
-"""Functions for files: some survive a power cut, some bound the size of logs."""
+"""File helpers: durable writes, log rotation, and the file names in a data directory."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ HIGH_WATER_MARK: Final = "high-water-mark"
 FORMAT_1_MARKER: Final = "mark"
 """In a replica's directory: the durability marker of a journal that is not migrated yet."""
 PATH_BYTES: Final = 504
-"""The longest path that SQLite opens: of its 512 it keeps 8 for a suffix."""
+"""The longest path that SQLite opens: it reserves 8 of its 512 bytes for a suffix."""
 
 
 def sync_file(path: Path) -> None:
-    """Bring a file's data to stable storage. Raises OSError."""
+    """Flush a file's data to stable storage. Raises OSError."""
     file = os.open(path, os.O_RDONLY)
     try:
         if sys.platform == "darwin":  # there, fsync leaves the data in the disk's own cache
@@ -40,7 +40,7 @@ def sync_file(path: Path) -> None:
 
 
 def sync_folder(path: Path) -> None:
-    """Bring a folder's entries to stable storage, after files in it were made or renamed."""
+    """Flush a directory to stable storage, after files in it were created or renamed."""
     file = os.open(path, os.O_RDONLY)
     try:
         os.fsync(file)
@@ -49,14 +49,14 @@ def sync_folder(path: Path) -> None:
 
 
 def replace_file(path: Path, text: str, like: os.stat_result | None = None) -> None:
-    """As `replace_lines`, with one text. Raises OSError."""
+    """Like `replace_lines`, for a single string. Raises OSError."""
     replace_lines(path, (text,), like)
 
 
 def replace_lines(path: Path, texts: Iterable[str], like: os.stat_result | None = None) -> None:
-    """Write a file as a whole or not at all, readable by its owner only. It is first written under
-    a unique name, which is removed after an error. Raises OSError, and what `texts` raises.
-    With `like`, it gets that file's owner and mode instead."""
+    """Replace a file atomically and durably, readable by its owner only. It is first written under
+    a unique name, which is removed after an error. Raises OSError, and any error of `texts`. With
+    `like`, it gets that file's owner and mode instead."""
     handle, name = tempfile.mkstemp(prefix=".emporium-", dir=path.parent)
     temporary = Path(name)
     try:
@@ -75,8 +75,8 @@ def replace_lines(path: Path, texts: Iterable[str], like: os.stat_result | None 
 
 
 def make_way(path: Path, kept: int) -> Path:
-    """Rename the older files of a log, the newest of `kept` to path.1, so that `path` is free;
-    return `path`. Raises OSError."""
+    """Shift a log's rotated files (path.1 to path.2, and so on up to `kept`), and return path.1,
+    which the caller may overwrite. Raises OSError."""
     for number in range(kept, 1, -1):
         with contextlib.suppress(FileNotFoundError):
             path.with_name(f"{path.name}.{number - 1}").replace(
@@ -86,11 +86,12 @@ def make_way(path: Path, kept: int) -> Path:
 
 
 def cut_off(path: Path, bound: int, kept: int) -> bool:
-    """Move the content of a log above `bound` bytes to path.1, while another process appends to it;
-    return whether it was moved. A line that is written at that moment may be lost, and all of the
-    content when the disk is full.
+    """Rotate a log that exceeds `bound` bytes by copying it to path.1 and truncating it, while
+    another process appends to it. Returns whether it was rotated. A line written at that moment may
+    be lost, and on a full disk all of the content is lost.
 
-    Raises OSError."""
+    Raises OSError.
+    """
     if path.stat().st_size <= bound:
         return False
     older = make_way(path, kept)
@@ -103,7 +104,7 @@ def cut_off(path: Path, bound: int, kept: int) -> bool:
 
 
 def fits(folder: Path) -> bool:
-    """Whether SQLite can open a journal in this folder: its path, with and without links, must be
-    short enough."""
+    """Whether the journal's path in this directory is short enough for SQLite, both before and
+    after resolving symbolic links."""
     paths = (folder.absolute() / JOURNAL, Path(os.path.realpath(folder)) / JOURNAL)
     return all(len(os.fsencode(path)) <= PATH_BYTES for path in paths)

@@ -1,4 +1,4 @@
-"""One small request to another process of this machine, with JSON in both directions."""
+"""Sends a small JSON request over HTTP to another process on this machine."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def ask_json(
     timeout_s: float,
     content: Mapping[str, object] | None = None,
 ) -> tuple[int, dict[str, Any]]:
-    """The status and the object of an answer; {} for another body. Raises NotServing."""
+    """Return the response's status and JSON object, or {} for other JSON. Raises NotServing."""
     line = http.client.HTTPConnection(address.host, address.port, timeout=timeout_s)
     with closing(line):
         try:

@@ -1,8 +1,8 @@
-"""The graceful shutdown of a process: actions for SIGTERM, and actions for its end.
+"""Runs a process's graceful shutdown actions, first at SIGTERM and then at exit.
 
-Parts that must shut down gracefully register here when they are built: a replica transfers its
+Components that must shut down gracefully register here when they are built: a replica transfers its
 leadership, a lease holder returns its lease. The worker calls `leave` at SIGTERM, while it still
-answers, and `stop` at its end. From `leave` on the process is unready.
+serves requests, and `stop` at exit. From `leave` on the process is unready.
 """
 
 from __future__ import annotations
@@ -21,14 +21,13 @@ class Lifecycle:
     """The registered actions of one process."""
 
     def __init__(self) -> None:
-        """No action is registered."""
         self._shutting_down = threading.Event()
         self._on_leave: list[Callable[[], object]] = []
         self._on_stop: list[Callable[[], object]] = []
 
     @property
     def shutting_down(self) -> bool:
-        """Whether SIGTERM has come: the process is unready and still answers."""
+        """Whether shutdown has begun. The process is then unready, but still serves requests."""
         return self._shutting_down.is_set()
 
     def on_leave(self, action: Callable[[], object]) -> None:
@@ -36,18 +35,17 @@ class Lifecycle:
         self._on_leave.append(action)
 
     def on_stop(self, action: Callable[[], object]) -> None:
-        """Register an action for the end; the last registered is called first."""
+        """Register an action for exit. These actions run in reverse order of registration."""
         self._on_stop.append(action)
 
     def leave(self) -> None:
-        """Shut down gracefully, once. After an action that fails the others are called all the
-        same."""
+        """Run the SIGTERM actions, once. A failing action does not prevent the others."""
         if not self._shutting_down.is_set():
             self._shutting_down.set()
             self._do(self._on_leave)
 
     def stop(self) -> None:
-        """Call the actions for the end, once."""
+        """Run the exit actions, once."""
         self._shutting_down.set()
         actions, self._on_stop = self._on_stop, []
         self._do(reversed(actions))

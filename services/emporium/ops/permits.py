@@ -1,9 +1,9 @@
-"""A bounded number of permits for connections of unknown clients, so that honest ones get in.
+"""Limits the connections of unknown clients, without locking out legitimate clients.
 
-Every connection gets a permit. When all are taken, another connection loses its own: the oldest of
-the address that has the most. An honest client needs its permit for milliseconds; to lose it, it
-would have to be overtaken by as many newcomers as there are permits. No connection keeps a permit
-beyond one deadline, however slowly it sends.
+Every new connection gets a permit. If none is free, the address with the most permits loses its
+oldest connection. A legitimate client needs its permit for only milliseconds, so only a burst of
+new connections in that time can evict it. Each permit has a fixed deadline, however slowly its
+client sends.
 """
 
 from __future__ import annotations
@@ -16,15 +16,14 @@ Client = TypeVar("Client")
 
 
 class ConnectionPermits(Generic[Client]):
-    """Clients with a permit, in the order of their coming. Safe for several threads. Times in
-    ms."""
+    """The clients that hold a permit, in order of arrival. Thread-safe. Times are in ms."""
 
     def __init__(self, bound: int, patience_ms: float) -> None:
-        """All permits are free; each client may keep its own for `patience_ms`."""
+        """There are `bound` permits, and each expires after `patience_ms`."""
         self._bound = bound
         self._patience_ms = patience_ms
         self._lock = threading.Lock()
-        self._clients: dict[Client, tuple[str, float]] = {}  # its address, until when
+        self._clients: dict[Client, tuple[str, float]] = {}  # (host, deadline)
 
     def __contains__(self, client: Client) -> bool:
         """Whether the client has a permit."""
@@ -35,24 +34,24 @@ class ConnectionPermits(Generic[Client]):
         return len(self._clients)
 
     def take(self, client: Client, host: str, now: float) -> Client | None:
-        """Give `client` from `host` a permit: the client that has lost its own for it, if any."""
+        """Give a permit to `client` from `host`. Returns the client evicted for it, if any."""
         with self._lock:
             last = self._push_out() if len(self._clients) >= self._bound else None
             self._clients[client] = (host, now + self._patience_ms)
             return last
 
     def give_back(self, client: Client) -> bool:
-        """The client needs its permit no more; False when it had none."""
+        """Release the client's permit. Returns False if it had none."""
         with self._lock:
             return self._clients.pop(client, None) is not None
 
     def give_up_one(self) -> Client | None:
-        """Free a permit: the client that has lost it, if there was one."""
+        """Evict one client and return it, or None if no client holds a permit."""
         with self._lock:
             return self._push_out() if self._clients else None
 
     def overdue(self, now: float) -> list[Client]:
-        """The clients whose time is over; they have lost their permits."""
+        """Revoke the expired permits, and return their clients."""
         with self._lock:
             late = [client for client, (_, until) in self._clients.items() if until <= now]
             for client in late:

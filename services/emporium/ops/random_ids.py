@@ -1,4 +1,4 @@
-"""Ids that nobody else makes."""
+"""Generates unique random ids."""
 
 from __future__ import annotations
 
@@ -12,14 +12,13 @@ _VARIANT: Final = 2 << 62
 
 
 def new_suffix() -> str:
-    """What tells a process from an earlier one of the same name."""
+    """A random suffix that distinguishes a process from earlier processes of the same name."""
     return secrets.token_hex(16)
 
 
 def new_request_id() -> str:
-    """The id under which a client buys, and repeats the purchase. It is a UUID of version 7 (RFC
-    9562, 5.7) as 32 hexadecimal digits: the time in ms, then 74 random bits. So the newest ids are
-    together in an index, however many there are."""
+    """A new idempotency key. It is a version 7 UUID (RFC 9562, 5.7) as 32 hexadecimal digits: the
+    time in ms, then 74 random bits. Recent keys are therefore adjacent in an index of any size."""
     stamp = SYSTEM.stamp_ms() % (1 << 48)
     random = secrets.randbits(12) << 64 | secrets.randbits(62)
     return f"{stamp << 80 | _VERSION | _VARIANT | random:032x}"

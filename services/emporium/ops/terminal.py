@@ -1,8 +1,9 @@
-"""Output streams that can print every text, in any encoding.
+"""Lets the standard streams print any string in any encoding.
 
-Messages have a few characters outside of ASCII (…, →, ≤), and names of files may be no text at all.
-On a stream that can't show them (`LC_ALL=C`, `PYTHONIOENCODING=ascii`, an old code page) the known
-characters are written in ASCII and the others by their numbers, so that no output raises an error.
+Messages contain a few non-ASCII characters (…, →, ≤), and file names may not be valid Unicode. If a
+stream cannot encode them (`LC_ALL=C`, `PYTHONIOENCODING=ascii`, an old code page), known characters
+get ASCII replacements and the others get backslash escapes, so printing never raises an encoding
+error.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ _by_number = codecs.lookup_error("backslashreplace")
 
 
 def _plain(error: UnicodeError) -> tuple[str | bytes, int]:
-    """An error handler for codecs: the text in place of the characters that can't be encoded."""
+    """A codec error handler that replaces the first character that cannot be encoded."""
     if not isinstance(error, UnicodeEncodeError):
         raise error
     sign = error.object[error.start]
@@ -34,7 +35,7 @@ codecs.register_error(ERRORS, _plain)
 
 
 def show_everything() -> None:
-    """Make standard output and standard error print every text from now on."""
+    """Make standard output and standard error replace characters that they cannot encode."""
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors=ERRORS)

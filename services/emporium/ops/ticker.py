@@ -1,4 +1,4 @@
-"""A thread that calls one function again and again, and sooner when it is woken."""
+"""A thread that calls a function periodically, and can be woken early."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ class Ticker:
         self.wake()
 
     def join(self, timeout_s: float) -> bool:
-        """Wait for the thread's end; False when the time is over."""
+        """Wait for the thread to end. Returns False on timeout."""
         self._thread.join(timeout_s)
         return not self._thread.is_alive()
 

@@ -26,7 +26,7 @@ _DIGEST: Final = re.compile(r"[0-9a-fA-F]{64}")
 
 
 class Holder(NamedTuple):
-    """Who has a token. Only a named token has a `digest`."""
+    """The owner of a token. Only a named token has a `digest`."""
 
     name: str
     role: str
@@ -34,7 +34,7 @@ class Holder(NamedTuple):
 
 
 def digest_of(token: str) -> str:
-    """Tokens have 256 random bits, so they need neither a salt nor a slow hash."""
+    """Hash a token. Tokens have 256 random bits, so they need neither a salt nor a slow hash."""
     return hashlib.sha256(token.encode()).hexdigest()
 
 
@@ -63,8 +63,8 @@ def digests_in(text: str) -> set[str]:
 
 
 def parse(text: str) -> tuple[dict[str, Holder], str]:
-    """The holders in the valid lines by digest, and what is wrong with the first other line. That
-    message is public, and the line may contain a token, so it quotes nothing."""
+    """The holders in the valid lines by digest, and an error message for the first invalid line.
+    That message is public, and the line may contain a token, so it quotes nothing."""
     holders: dict[str, Holder] = {}
     names: set[str] = set()
     first_problem = ""

@@ -1,4 +1,4 @@
-"""The variable that replaces `--data`. It is not a setting: services ignore it."""
+"""The environment variable for `--data`. It is not a setting, and services ignore it."""
 
 from typing import Final
 

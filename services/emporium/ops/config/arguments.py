@@ -1,4 +1,4 @@
-"""Types of arguments that several programs take."""
+"""Argument types for argparse that several commands share."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def of_kind(kind: Kind[_T]) -> Callable[[str], _T]:
 
 
 def whole_number(least: int, most: int) -> Callable[[str], int]:
-    """A type for argparse: a whole number from `least` to `most`, in plain digits."""
+    """A type for argparse: an integer from `least` to `most`, in plain digits."""
 
     def parse(text: str) -> int:
         if not re.fullmatch(r"-?[0-9]{1,18}", text) or not least <= int(text) <= most:
@@ -36,7 +36,7 @@ def whole_number(least: int, most: int) -> Callable[[str], int]:
 
 
 def whole_numbers(least: int, most: int) -> Callable[[str], tuple[int, ...]]:
-    """A type for argparse: whole numbers with commas between them, in ascending order."""
+    """A type for argparse: comma-separated integers, returned sorted and without duplicates."""
     number = whole_number(least, most)
     return lambda text: tuple(sorted({number(part) for part in text.split(",")}))
 

@@ -1,4 +1,4 @@
-"""The form of a setting, and the kinds of its values: how a text is read, and what is allowed."""
+"""Defines `Setting`, and the value types (`Kind`) that parse and validate settings."""
 
 from __future__ import annotations
 
@@ -15,20 +15,20 @@ from emporium.ops.files import PATH_BYTES, fits
 
 PREFIX: Final = "EMPORIUM_"
 LAST_PORT: Final = 65_535
-SECRET_LENGTH: Final = 16  # characters at least, so that a secret can't be guessed
+SECRET_LENGTH: Final = 16  # the minimum in characters, so that a secret cannot be guessed
 
 T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
 class Address:
-    """Where a replica's public port is. Printed as host:port."""
+    """A host and port, printed as host:port."""
 
     host: str
     port: int
 
     def shifted(self, offset: int) -> Address:
-        """The same host, `offset` ports further."""
+        """The same host, with `offset` added to the port."""
         return Address(self.host, self.port + offset)
 
     def __str__(self) -> str:
@@ -37,7 +37,7 @@ class Address:
 
 
 def default_port(role: str, replica: int) -> int:
-    """The public port of a replica where nothing else is set."""
+    """The default public port of a process."""
     first, step = {
         "frontend": (8000, 10),
         "catalog": (8001, 1),
@@ -55,7 +55,8 @@ def default_addresses(role: str, count: int, host: str = "127.0.0.1") -> tuple[A
 
 @dataclass(frozen=True, slots=True)
 class Kind(Generic[T]):
-    """`parse` raises ValueError for a text that isn't allowed."""
+    """A value type. `parse` raises for an invalid string, and `allowed` describes the valid
+    values."""
 
     parse: Callable[[str], T]
     allowed: str
@@ -63,11 +64,10 @@ class Kind(Generic[T]):
 
 
 def whole(low: int, high: int) -> Kind[int]:
-    """A whole number from `low` to `high`."""
+    """An integer from `low` to `high`."""
     form = r"-?[0-9]{1,15}" if low < 0 else r"[0-9]{1,15}"
 
     def parse(text: str) -> int:
-        """Digits alone, and a minus sign only if the range has negative numbers."""
         if not re.fullmatch(form, text) or not low <= int(text) <= high:
             raise ValueError(text)
         return int(text)
@@ -79,7 +79,6 @@ def choice(*words: str) -> Kind[str]:
     """One of a few words."""
 
     def parse(text: str) -> str:
-        """The word as it is."""
         if text not in words:
             raise ValueError(text)
         return text
@@ -103,10 +102,9 @@ def _parse_ordinal(text: str) -> int:
 
 
 def file(allowed: str) -> Kind[str]:
-    """The path of a file, or nothing."""
+    """The path of an existing file, or an empty string."""
 
     def parse(text: str) -> str:
-        """The path as it is."""
         if text and not Path(text).is_file():
             raise ValueError(text)
         return text
@@ -115,8 +113,8 @@ def file(allowed: str) -> Kind[str]:
 
 
 def uncommented_lines(path: str | Path, content: bytes = b"") -> list[str]:
-    """The lines of a token or secret file, without blank lines and `#` comments. Any `content`
-    stands for the file's. Raises OSError and UnicodeError."""
+    """The lines of a token or secret file, without blank lines and `#` comments. If `content` is
+    given, the file is not read. Raises OSError and UnicodeError."""
     # A rotation that prepends a line moves the byte order mark to the second line.
     text = decoded(content or Path(path).read_bytes()).replace("\n\ufeff", "\n")
     lines = [line for line in map(str.strip, text.splitlines()) if line and not _is_comment(line)]
@@ -135,10 +133,10 @@ def _is_comment(line: str) -> bool:
 
 
 def secret_lines(most: int) -> Kind[tuple[str, ...]]:
-    """The lines of a secret's file, none when no file is named."""
+    """A path, parsed into the file's 1 to `most` secrets. An empty path yields no secrets."""
 
     def parse(path: str) -> tuple[str, ...]:
-        """Raises ValueError, as Unicode errors are, and OSError."""
+        """Raises ValueError (including UnicodeError) and OSError."""
         if not path:
             return ()
         lines = tuple(uncommented_lines(path))
@@ -164,17 +162,16 @@ PEER_SECRETS: Final = Kind(_parse_peer_secrets, secret_lines(2).allowed, "FILE")
 
 
 def _parse_data_dir(text: str) -> str:
-    """A folder in which the longest path of a replica's files fits."""
+    """A directory in which the journal's path is short enough for SQLite."""
     if not text or not fits(Path(text)):
         raise ValueError(text)
     return text
 
 
 def _name(form: str, allowed: str) -> Kind[str]:
-    """A name of this form."""
+    """A string that matches the regular expression `form`."""
 
     def parse(text: str) -> str:
-        """The name as it is."""
         if not re.fullmatch(form, text):
             raise ValueError(text)
         return text
@@ -198,7 +195,7 @@ def _parse_address(text: str) -> Address:
 
 
 def _parse_addresses(text: str) -> tuple[Address, ...]:
-    """Addresses with a comma between."""
+    """Distinct, comma-separated addresses."""
     addresses = tuple(_parse_address(part.strip()) for part in text.split(","))
     if len(set(addresses)) != len(addresses):
         raise ValueError(text)
@@ -206,7 +203,7 @@ def _parse_addresses(text: str) -> tuple[Address, ...]:
 
 
 def _parse_failing_store(text: str) -> tuple[int, ...]:
-    """(replica, order) of order-ID@order=NUMBER, or nothing."""
+    """Parse order-ID@order=NUMBER into (replica, order number), and an empty string into ()."""
     match = re.fullmatch(r"order-([0-9]{1,4})@order=([1-9][0-9]{0,11})", text)
     if text and match is None:
         raise ValueError(text)
@@ -254,8 +251,8 @@ DATA_DIR: Final = Kind(
 
 @dataclass(frozen=True, slots=True)
 class Setting(Generic[T]):
-    """How a field is read. `default` is the text that stands in for a missing value; where it is
-    empty, `derived` works the value out from the fields before it.
+    """The definition of one setting. If it is unset, `derived` computes its value from the earlier
+    fields. Without `derived`, the string `default` is parsed instead.
 
     `scope` says how `emporium up` treats the setting:
 
@@ -295,7 +292,7 @@ def own_host(values: Mapping[str, Any]) -> str:
 
 
 def own_port(values: Mapping[str, Any]) -> int:
-    """The port that the list of the role's addresses has for this id, if it has one."""
+    """This process's port in its role's address list, or else its default port."""
     role, replica = values["role"], values["replica"]
     listed = values.get(role, ())
     return listed[replica].port if replica < len(listed) else default_port(role, replica)

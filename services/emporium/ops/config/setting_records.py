@@ -57,7 +57,7 @@ MODES: Final = ("primary-backup", "leader", "raft")
 CONNECTED_TO: Final = ("catalog", "order", "cache")  # the roles that others open streams to
 LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
 AS_THE_EDITION: Final = -1
-WAITERS_KEPT_FREE: Final = 2  # PROTOCOL 5.1: threads that answer while all others wait
+WAITERS_KEPT_FREE: Final = 2  # threads kept free to respond while all others wait (PROTOCOL 5.1)
 _SCOPES: Final = {  # name patterns; the first match applies, and the default is "store"
     "machine": "ARCHIVE HTTPS_CERT_FILE HTTPS_KEY_FILE HTTPS_OFFSET",
     "data": "EDITION DIALECT PRICE_DECIMALS MODE CATALOG_MODE ORDER_MODE ITEMS_*",
@@ -69,7 +69,7 @@ _SCOPES: Final = {  # name patterns; the first match applies, and the default is
 T = TypeVar("T")
 
 
-# --- a line of the table ---
+# --- helpers that define a setting ---
 
 
 def _setting(
@@ -83,8 +83,8 @@ def _setting(
     optional: bool = False,
     default_text: str = "",
 ) -> T:
-    """A field of a record with its setting, which has the field's name where no other is given.
-    Secrets stay out of the printed form. The constructor does not require an `optional` field."""
+    """Define a dataclass field for a setting. `name` defaults to the field's name in upper case.
+    Secrets are omitted from `repr`. The constructor does not require an `optional` field."""
     made = Setting(kind, default, meaning, derived, name, default_text)
     value = kind.parse(default) if optional else MISSING
     return cast("T", field(default=value, repr=not secret, metadata={"setting": made}))
@@ -137,7 +137,7 @@ def _scope_of(name: str) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Tls:
-    """Files of the internal port's TLS, PEM."""
+    """The PEM files for TLS on the internal port."""
 
     cert_file: str
     key_file: str
@@ -376,7 +376,7 @@ class CommonSettings:
 
     @property
     def internal_port(self) -> int:
-        """Where the replicas talk with each other."""
+        """The port for connections between the store's processes."""
         return self.port + self.internal_offset
 
     @property
@@ -431,7 +431,7 @@ class CommonSettings:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReplicaSettings(CommonSettings):
-    """A replica of a replicated log."""
+    """The settings that catalog and order replicas share."""
 
     data_dir: str = _setting(
         DATA_DIR, "", "data directory of this replica", default_text="data/ROLE-ID"
@@ -482,7 +482,7 @@ class ReplicaSettings(CommonSettings):
 
     @property
     def fails_at_order(self) -> int:
-        """The order at which this replica's disk is to fail; 0: never."""
+        """The order number at which this replica simulates a disk failure; 0 for never."""
         own = self.fail_store and self.name == f"order-{self.fail_store[0]}"
         return self.fail_store[1] if own else 0
 
@@ -511,7 +511,7 @@ class ReplicaSettings(CommonSettings):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CatalogSettings(ReplicaSettings):
-    """A replica of the catalog."""
+    """The settings of a catalog replica."""
 
     items_columns: str = _setting(
         replace(TEXT, allowed="a JSON object"),
@@ -582,7 +582,7 @@ class CatalogSettings(ReplicaSettings):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OrderSettings(ReplicaSettings):
-    """A replica of the order role."""
+    """The settings of an order replica."""
 
     order_acknowledge: str = _setting(
         choice("sold", "recorded"),
@@ -595,19 +595,19 @@ class OrderSettings(ReplicaSettings):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LeaseHolderSettings(CommonSettings):
-    """A process that may keep copies of items."""
+    """The settings of a process that may cache items."""
 
     cache_items: int = _setting(COUNT, "1024", "maximum number of entries in each LRU cache")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CacheSettings(LeaseHolderSettings):
-    """The cache role."""
+    """The settings of a cache server."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FrontendSettings(LeaseHolderSettings):
-    """A frontend."""
+    """The settings of a frontend."""
 
     currency: str = _setting(CURRENCY, "", "currency sign in the web UI")
     frontend_minimum: int = _setting(
@@ -623,7 +623,7 @@ class FrontendSettings(LeaseHolderSettings):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClientSettings(CommonSettings):
-    """A program that makes load, breaks the store and checks it."""
+    """The settings of a client job, such as a load generator, a checker or an archiver."""
 
     archive_retention_days: int = _setting(
         whole(1, 3_650),

@@ -1,9 +1,9 @@
-"""Every setting: read once from the environment, checked, and handed on as one frozen record.
+"""Reads and validates the settings from the environment, and returns them as a frozen record.
 
-House rules. All names begin with `EMPORIUM_`; a name with this prefix that isn't in the table is
-refused, with the nearest known name, so that a typing error never leaves a default in force. An
-empty value counts as not set. Every role may be given every setting (one environment serves a whole
-store) and checks those that it reads. Times are in milliseconds.
+All names begin with `EMPORIUM_`. An unknown name with this prefix is rejected with a suggestion, so
+a typo never silently leaves a default in effect. An empty value counts as unset. Every role accepts
+every setting, so that one environment can serve a whole store, and validates only the settings that
+it reads. Times are in milliseconds unless the name has another unit.
 
 The records are defined in `setting_records` and exported from here.
 """
@@ -93,9 +93,10 @@ _ADJACENT = {
 
 
 def read(environ: Mapping[str, str], role: str = "") -> Settings:
-    """The settings of a role; without `role`, of the one that EMPORIUM_ROLE names.
+    """Read the settings of `role`, which defaults to EMPORIUM_ROLE.
 
-    Raises SettingsError, naming the setting, its value and what is allowed."""
+    Raises SettingsError, naming the setting, its value and what is allowed.
+    """
     return _Reader(environ).read(role)
 
 
@@ -125,7 +126,7 @@ class _Reader:
         self.values: dict[str, Any] = {}
 
     def read(self, role: str) -> Settings:
-        """The record of the role, checked."""
+        """Read and validate the role's settings."""
         self._refuse_unknown()
         if self._text("role") or not role:
             self._take("role")
@@ -153,7 +154,7 @@ class _Reader:
         return self._environ.get(SETTINGS[name].variable, "").strip()
 
     def _take(self, name: str) -> None:
-        """Read one field: its text, or its default, must be allowed."""
+        """Parse one field from its variable or its default, and store it in `values`."""
         setting, text = SETTINGS[name], self._text(name)
         if not text and setting.derived is not None:
             self.values[name] = setting.derived(self.values)
@@ -164,7 +165,7 @@ class _Reader:
             raise self._refused(name, setting.kind.allowed) from problem
 
     def _refused(self, name: str, allowed: str) -> SettingsError:
-        """The error for a value: which setting, which value, what is allowed."""
+        """The error for an invalid value, naming the setting, the value and the allowed values."""
         setting, text = SETTINGS[name], self._text(name)
         unset = f"{setting.default} by default" if setting.default else "not set"
         return SettingsError(
@@ -172,7 +173,7 @@ class _Reader:
         )
 
     def _refuse_unknown(self) -> None:
-        """A name with our prefix that isn't in the table is a typing error, or a newer one's."""
+        """Reject unknown `EMPORIUM_` names, which are typos or settings of a newer release."""
         for name in sorted(self._environ):
             if name.startswith(PREFIX) and name not in NAMES and name != STORE_VARIABLE:
                 near = difflib.get_close_matches(name, sorted(NAMES), n=1, cutoff=0.7)
@@ -182,9 +183,9 @@ class _Reader:
     # --- rules between settings ---
 
     def _check_addresses(self) -> None:
-        """Groups have a size that can have a majority. A frontend or client may stand beside its
-        list (a pod of a Deployment has no ordinal); a member of a list that others connect to may
-        not."""
+        """A group has 1, 3 or 5 replicas. The id of a replica or cache must be in its role's
+        address list. A frontend's or client's id need not be, since a Deployment's pods have no
+        ordinal."""
         for group in ("catalog", "order"):
             if len(self.values[group]) not in GROUP_SIZES:
                 raise self._refused(group, "1, 3 or 5 addresses")
@@ -196,7 +197,7 @@ class _Reader:
             raise self._refused("replica", f"0 to {last}, an ID in {SETTINGS[role].variable}")
 
     def _check_ports(self) -> None:
-        """The public, internal, health and HTTPS ports are distinct ports that exist."""
+        """The public, internal, health and HTTPS ports are distinct and within the valid range."""
         internal, health = self.values["internal_offset"], self.values["health_offset"]
         if internal == health:
             raise self._refused("health_offset", f"any offset but {internal}, the internal one")
@@ -221,7 +222,7 @@ class _Reader:
             raise self._refused("lease_ms", f"at most {timeout // 2}, half {of}")
 
     def _check_stores(self) -> None:
-        """A restock adds pieces; the store that is to fail exists."""
+        """A restock must add units, and the replica with a simulated disk failure must exist."""
         if self.values.get("restock_below", 0) > (level := self.values.get("restock_level", 0)):
             raise self._refused("restock_below", f"at most {level}, the restock level")
         failing, orders = self.values.get("fail_store"), len(self.values["order"])
@@ -249,7 +250,8 @@ class _Reader:
             raise self._refused("faults", allowed)
 
     def _check_encryption(self) -> None:
-        """A server has the files that its settings need. Jobs share those settings."""
+        """A server must have the TLS files that its settings need. Client jobs are exempt, because
+        they share the servers' settings."""
         if self.values["role"] == "client":
             return
         for name, other in permutations(("https_cert_file", "https_key_file")):

@@ -24,9 +24,11 @@ LINE: Final = re.compile(
 )
 SUM_MS: Final = 600_000.0
 MAX_SUMS: Final = 32
-"""For each message and name. Further events share a sum that has only the name."""
+"""The maximum number of separate sums per message and token name. Further events share a sum that
+has only the name."""
 BULK_RECORDS: Final = 1_000
-"""Does not apply to archivers, which read every row."""
+"""A sum is written early once it has this many records, except for archivers, which read every
+row."""
 _APPEND: Final = os.O_RDWR | os.O_APPEND | os.O_CREAT
 _Fields = tuple[tuple[str, object], ...]
 _log = logs.logger("web")
@@ -75,9 +77,9 @@ class AuditLog:
         return SUM_MS
 
     def write(self, message: str, lines: Iterable[Mapping[str, object]]) -> bool:
-        """Hand the lines to the operating system, and return whether it took them."""
+        """Write the lines without an fsync, and return whether that succeeded."""
         now, source = SYSTEM.stamp_ms(), ("audit", "info")
-        trace = ""  # a caller may use its key as the trace id
+        trace = ""  # omitted, because a caller may use its idempotency key as the trace id
         text = "".join(f"{self._format(now, source, trace, message, each)}\n" for each in lines)
         with self._lock:
             if self.path:

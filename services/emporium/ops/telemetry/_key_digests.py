@@ -1,4 +1,4 @@
-"""The digests that stand for idempotency keys in logs and traces."""
+"""Replaces idempotency keys with digests in logs and traces."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ _POSSIBLE_KEY: Final = re.compile(r"[A-Za-z0-9._:-]{16,}")
 
 
 def key_digest(key: str) -> str:
-    """Empty for an empty key."""
+    """A short SHA-256 digest of the key; empty for an empty key."""
     return key and "sha256:" + hashlib.sha256(key.encode()).hexdigest()[:16]
 
 

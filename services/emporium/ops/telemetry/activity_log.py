@@ -1,12 +1,14 @@
-"""The activity log: one line per operation of a process, in the seeds' format.
+"""Writes the activity log: one line per operation, in the format of the course designs.
 
-`catalog0_log` and `order1_log` carry the id; `cache_log` and `client_log` do so only from the
-second process on, and a replica that is alone in its group has `catalog_log` or `order_log`, as in
-seed 001. The lines are for people and for the comparison with the seeds' logs. No promise rests on
-them, so nothing waits for them: `write` puts a line into a bounded queue, and one thread appends
-the lines of 100 ms at once, because waking that thread for each line would cost the caller more
-than the line. When the queue is full, or the disk fails, lines are dropped and counted. SIGKILL
-can lose the lines of the last milliseconds; `close` loses none.
+File names such as `catalog0_log` and `order1_log` include the id. `cache_log` and `client_log`
+include it only from the second process on. The only replica of a group writes `catalog_log` or
+`order_log`, as in course design 001.
+
+The lines are for people, and for comparison with the course designs' logs. No guarantee depends on
+them, so nothing waits for them. `write` puts a line into a bounded queue, and a thread appends the
+lines every 100 ms, because waking it for each line would cost the caller more than the line itself.
+If the queue is full or the disk fails, lines are dropped and counted. SIGKILL can lose the most
+recent lines, whereas `close` writes them.
 """
 
 from __future__ import annotations
@@ -28,17 +30,17 @@ from emporium.ops.terminal import show_everything
 
 QUEUE_LINES: Final = 10_000
 FILE_BYTES: Final = 16 * 1024 * 1024
-FILES_KEPT: Final = 2  # older ones beside it
+FILES_KEPT: Final = 2  # rotated files, in addition to the current file
 CLOSE_TIMEOUT_S: Final = 2.0
 GATHER_S: Final = 0.1
-"""How long a line waits for others: with one client, to wake the writer for each took 7 % of the
-processor time of a purchase."""
+"""The batching delay. With one client, waking the writer for each line took 7 % of a purchase's CPU
+time."""
 _WITH_ID: Final = ("catalog", "order", "frontend")
 _log = logs.logger("activity_log")
 
 
 def file_name(role: str, replica: int, *, alone: bool = False) -> str:
-    """The seeds' name of a role's activity log. `alone`: there is no other replica of it."""
+    """The log's file name in the course designs. `alone` means that the role has one replica."""
     numbered = replica > 0 or (role in _WITH_ID and not alone)
     return f"{role}{replica}_log" if numbered else f"{role}_log"
 
@@ -78,9 +80,9 @@ class ActivityLog:
         path: Path | None = None,
         line_of: Callable[[Any], str] = str,
     ) -> None:
-        """`line_of` gives the edition's line of a fact, empty for none. `owned` streams are closed
-        with the log; with a `path` it is bounded: what is older moves to path.1 and further, and
-        away in the end."""
+        """`line_of` formats a fact as the edition's line, or returns "" to skip it. An `owned`
+        stream is closed with the log. With a `path`, the file is rotated to path.1 and so on, and
+        the oldest file is deleted."""
         self._stream = stream
         self._path = path
         self._line_of = line_of
@@ -98,8 +100,8 @@ class ActivityLog:
 
     @best_effort
     def write(self, fact: object) -> None:
-        """Queue the line of a fact; returns at once. A line end within becomes a space, and what
-        could change how a terminal shows the line is escaped."""
+        """Queue a fact's line without blocking. Line breaks become spaces, and terminal control
+        characters are escaped."""
         text = self._line_of(fact)
         if not text.isprintable():
             text = in_a_line(" ".join(text.splitlines()))
@@ -115,7 +117,7 @@ class ActivityLog:
                 self._changed.notify_all()
 
     def flush(self, timeout_s: float = CLOSE_TIMEOUT_S) -> bool:
-        """Wait until all queued lines are written; False when the time was too short."""
+        """Wait until all queued lines are written; False on timeout."""
         with self._changed:
             self._hurry = True
             self._changed.notify_all()
@@ -162,7 +164,7 @@ class ActivityLog:
             return lines
 
     def _bound(self) -> None:
-        """Begin a new file when this one is large enough; keep it when that fails."""
+        """Rotate the file once it exceeds `FILE_BYTES`. If that fails, keep the current file."""
         if self._path is None or self._stream.tell() <= FILE_BYTES:
             return
         temporary = self._path.with_name(f"{self._path.name}.new")

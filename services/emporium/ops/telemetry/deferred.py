@@ -34,13 +34,14 @@ class _Batch:
 
 
 class DeferredUpdates(Collector):
-    """Register it first, so that every scrape sees all updates. Thread-safe."""
+    """Applies batched metric updates at each scrape. Register it first, so that every scrape sees
+    all updates. Thread-safe."""
 
     def __init__(self) -> None:
         self._batches: list[_Batch] = []
 
     def batched(self, apply: Callable[[list[float]], None]) -> Callable[[float], None]:
-        """A function that collects values for `apply`, which is also called with none."""
+        """Return a function that collects values for `apply`, which must accept an empty batch."""
         batch = _Batch(apply)
         self._batches.append(batch)
         return batch.add

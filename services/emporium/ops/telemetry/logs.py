@@ -3,19 +3,20 @@
     time=2026-01-31T12:00:00.123Z level=info role=catalog id=0 trace_id=- logger=driver
     message="leader begins" epoch=4
 
-(in one line). Every line names the role, the id and, while a request is served, its trace id, which
-`traced` binds to the thread or the task; calls to other processes carry it on. It may be the text
-of a W3C `traceparent`, of which lines show the trace id. Further fields come with `fields`:
+The example is wrapped here. Every line names the role, the id and, while a request is served, its
+trace id, which `traced` binds to the thread or the task; calls to other processes propagate it. It
+may be the text of a W3C `traceparent`, of which lines show the trace id. Further fields are added
+with `fields`:
 
     log = logs.logger("driver")
     log.info("leader begins", extra=logs.fields(epoch=4))
 
-The number of lines is bounded: of each kind (the part and the text before its values are put in) a
-handler writes so many within ten seconds; then one line says that there are more, and another how
-many there were when the time is over.
+Logging is rate-limited for each kind of line, meaning its logger, level and message template. A
+handler writes `LINES_A_WINDOW` lines of a kind per ten seconds. The next line is marked
+`more=suppressed`, and after the window a summary gives the number of suppressed lines.
 
-`configure` also takes over what Python would print by itself: warnings and errors that end a
-thread. A traceback stays in its line, its line ends escaped.
+`configure` also captures Python's warnings and uncaught exceptions in threads. A traceback stays on
+one line, with its line breaks escaped.
 """
 
 from __future__ import annotations
@@ -40,7 +41,8 @@ ROOT: Final = "emporium"
 WINDOW_S: Final = 10.0
 LINES_A_WINDOW: Final = 100
 MORE_LINES: Final = {("emporium.web", "answered"): 2_000}
-"""Every answered write has a line: 200 a second are the record of a busy store."""
+"""Higher limits by (logger, message). Every completed write is logged, so a busy store may log up
+to 200 of these lines a second."""
 MOST_KINDS: Final = 512
 _PLAIN: Final = re.compile(r"[^\s\"=\\]+")
 _MESSAGE: Final = re.compile(r' logger=(\S+) message=("(?:[^"\\]|\\.)*"|\S+)')
@@ -50,7 +52,7 @@ _trace_id: ContextVar[str] = ContextVar("trace_id", default="")
 
 
 def logger(name: str) -> logging.Logger:
-    """The logger of one part; `name` is one word."""
+    """The logger of a component; `name` is one word."""
     return logging.getLogger(f"{ROOT}.{name}")
 
 
@@ -86,7 +88,7 @@ def id_in(traceparent: str) -> str:
 
 
 def quoted(value: object) -> str:
-    """A value in the form of a line: quoted when it could be read as another field."""
+    """Format a value for a log line, with quotes if it could be mistaken for another field."""
     text = str(value)
     if _PLAIN.fullmatch(text) and (text.isprintable() or in_a_line(text) == text):
         return text
@@ -102,15 +104,14 @@ def message_in(line: str, logger_name: str) -> str:
 
 
 class LineFormatter(logging.Formatter):
-    """One record, one line."""
+    """Formats each log record as one `key=value` line."""
 
     def __init__(self, role: str, replica: int) -> None:
-        """The process's own part of every line."""
         super().__init__()
         self._process = f"role={quoted(role)} id={replica}"
 
     def format(self, record: logging.LogRecord) -> str:
-        """The line, without its end."""
+        """The line, without a trailing newline."""
         values = getattr(record, "fields", {})
         stamp_ms, source = round(record.created * 1e6) // 1000, (record.name, record.levelname)
         line = self.line(stamp_ms, source, trace_id(), record.getMessage(), values)
@@ -146,7 +147,7 @@ class _Window:
 
     began: float
     count: int = 0
-    last: logging.LogRecord | None = None  # the newest that was suppressed
+    last: logging.LogRecord | None = None  # the last suppressed record
 
 
 class RateLimit(logging.Filter):
@@ -162,9 +163,11 @@ class RateLimit(logging.Filter):
         self._looked = 0.0
 
     def filter(self, record: logging.LogRecord) -> bool:
-        """Whether the line is written. Counts of windows that are over are written first.
+        """Whether to write the line. Summaries of expired windows are written first.
 
-        The time is that of the record, which may jump: a window that began later is over, too."""
+        Records have wall-clock times, which may jump back, so a window that begins more than
+        `WINDOW_S` in the future also counts as expired.
+        """
         if record.levelno >= logging.CRITICAL:
             return True
         with self._lock:
@@ -175,7 +178,7 @@ class RateLimit(logging.Filter):
         return written
 
     def suppresses(self, kind: tuple[str, int, str], count: int = 1) -> bool:
-        """Count lines of this kind as suppressed, if such lines already are."""
+        """If this kind is already being suppressed, count `count` more lines and return True."""
         with self._lock:
             window = self._windows.get(kind)
             if window is None or window.last is None or abs(time.time() - window.began) > WINDOW_S:
@@ -195,7 +198,7 @@ class RateLimit(logging.Filter):
     def _count(self, record: logging.LogRecord) -> bool:
         kind = (record.name, record.levelno, str(record.msg))
         if kind not in self._windows and len(self._windows) >= MOST_KINDS:
-            kind = ("", 0, "")  # texts with their values put in: all of them share one
+            kind = ("", 0, "")  # too many kinds, as with preformatted messages: share one window
         window = self._windows.get(kind) or self._windows.setdefault(kind, _Window(record.created))
         window.count += 1
         bound = MORE_LINES.get((record.name, str(record.msg)), LINES_A_WINDOW)
@@ -223,7 +226,8 @@ def _summary(kind: tuple[str, int, str], window: _Window) -> logging.LogRecord:
 
 
 def wanted(log: logging.Logger, level: int, message: str, count: int = 1) -> bool:
-    """Whether to make `count` log calls. For frequent lines: a record costs more than the check."""
+    """Whether `count` such lines should be logged, given the level and the rate limit. For frequent
+    lines, this check is cheaper than creating a record."""
     if not log.isEnabledFor(level):
         return False
     handlers = logging.root.handlers

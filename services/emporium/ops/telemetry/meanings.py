@@ -1,4 +1,4 @@
-"""The meaning of the numbers of a status as metrics, and whether each is a counter.
+"""The help text and type of each status field that is exported as a metric.
 
 A number that only grows is a counter and its metric ends in `_total`; all others are gauges.
 """
@@ -98,14 +98,14 @@ NAMES: Final = frozenset(
         *("catalog_leader", "catalog_epoch", "order_leader", "order_epoch"),
     }
 )
-"""Numbers that name a process or its leadership. They measure nothing: the labels have the first
-two, and `leading` and `epoch` of the replicas say the rest."""
+"""Status fields that identify a process or its leadership, and are not exported. The first two are
+labels, and the replicas' `leading` and `epoch` metrics cover the rest."""
 VERSION: Final = "0.6.0"
-"""The version in pyproject.toml, which isn't in an image."""
+"""Repeats the version in pyproject.toml, because container images lack that file."""
 
 
 def meaning(name: str) -> tuple[str, bool] | None:
-    """The meaning of a number of the status, and whether it is a counter; None for `NAMES`."""
+    """A status field's help text and whether it is a counter; None if it is not exported."""
     if name in COUNTERS:
         return COUNTERS[name], True
     return (GAUGES[name], False) if name in GAUGES else None

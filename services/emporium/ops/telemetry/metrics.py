@@ -1,7 +1,7 @@
-"""Metrics of one process: its counters and times, and the numbers and flags of its status.
+"""The Prometheus metrics of one process: counters, latencies and status fields.
 
-The numbers and flags of the status are metrics by themselves (`emporium_epoch`,
-`emporium_commit_index`, ...), read at each scrape.
+The status fields listed in `meanings` are read at each scrape, and exported under their own names
+(`emporium_epoch`, `emporium_commit`, ...).
 """
 
 from __future__ import annotations
@@ -38,15 +38,15 @@ OUTCOMES: Final = (
     *((FAILED, reason) for reason in ("not-serving", "overloaded", "unreachable")),
     *((UNKNOWN, reason) for reason in ("outcome-unknown", "timed-out", "abandoned")),
 )
-"""Outcomes of a purchase and their usual reasons. They are counted from 0 on, because an increase
-isn't visible in a counter that appears with its first event."""
+"""Outcomes of a purchase and their usual reasons. Their counters are initialized to 0, because an
+increase isn't visible in a counter that appears with its first event."""
 _log = logs.logger("health")
 
 Status = Mapping[str, Any]
 
 
 def peak_bytes(maxrss: int) -> int:
-    """The most memory that a process has had, in bytes, from `ru_maxrss` of its usage."""
+    """Convert `ru_maxrss`, a process's peak resident memory, to bytes."""
     return maxrss if sys.platform == "darwin" else maxrss * 1024
 
 
@@ -62,11 +62,11 @@ class StatusCollector(Collector):
         self._labels = labels
 
     def describe(self) -> list[Metric]:
-        """No metric: the names are known only when the replica runs."""
+        """Describe no metrics, because their names are known only once the replica runs."""
         return []
 
     def collect(self) -> Iterator[Metric]:
-        """The metrics; a number without a meaning in `meanings.py` is none."""
+        """Yield a metric for each numeric status field that `meanings.py` lists."""
         status = self._status()
         if self._deprecated:
             # Python's parser gives the gauge `x` and the counter `x_total` one family name. With
@@ -86,13 +86,12 @@ class RequestLoadCollector(Collector):
     """The load on the public port, at the time of the scrape."""
 
     def __init__(self, load: RequestLoad, labels: dict[str, str]) -> None:
-        """`load` is that of this process."""
         self._traffic = load
         self._labels = labels
 
     def collect(self) -> Iterator[Metric]:
-        """Gauges for waiting requests, a counter for requests that were refused before a route
-        answered."""
+        """Yield gauges for waiting requests, and a counter of requests rejected before a route
+        could respond."""
         names, values = list(self._labels), list(self._labels.values())
         for name, (number, text) in self._traffic.numbers().items():
             gauge = GaugeMetricFamily(f"emporium_{name}", text, labels=names)
@@ -191,8 +190,8 @@ class Metrics:
         return self._recorder(self._seconds, counter, route=route)
 
     def request(self, route: str, status: int, seconds: float) -> None:
-        """Count an answered request. `route` is the rule, never the path, whose values have no
-        bound."""
+        """Count a completed request. `route` must be the URL pattern, because paths would create
+        unbounded label values."""
         self._by_route(route, status)(seconds)
 
     def show(self, status: Callable[[], Status]) -> None:
@@ -207,10 +206,9 @@ class Metrics:
 
 
 class FrontendMetrics(Metrics):
-    """Those of a frontend, which also counts purchases."""
+    """A frontend's metrics, which add purchase counts and latencies."""
 
     def __init__(self, replica: int, *, deprecated: bool = True) -> None:
-        """Nothing has been sold."""
         super().__init__("frontend", replica, deprecated=deprecated)
         self._purchases = self._counter(
             "purchases", "Completed purchase requests, by outcome and reason", "outcome", "reason"
@@ -238,15 +236,15 @@ class FrontendMetrics(Metrics):
         return self._recorder(None if outcome in {FAILED, UNKNOWN} else self._purchase, counter)
 
     def purchase(self, outcome: str, reason: str, seconds: float) -> None:
-        """Count an answered purchase, and time it if it was decided."""
+        """Count a completed purchase, and time it unless it failed or its outcome is unknown."""
         self._by_outcome(outcome, reason)(seconds)
 
 
 class ReplicaMetrics(Metrics):
-    """Those of a replica of a group, which also counts events and times steps and syncs."""
+    """A replica's metrics, which add event counts and the durations of steps and syncs."""
 
     def __init__(self, role: str, replica: int, mode: str = "", *, deprecated: bool = True) -> None:
-        """`mode` is that of the replica's group."""
+        """`mode` is the group's election mode."""
         super().__init__(role, replica, deprecated=deprecated)
         if mode:
             names = (*self._labels, "mode")

@@ -1,5 +1,7 @@
-"""The load on the public port of this process: requests that wait, requests that are refused, and
-whether any thread is free. The worker and the permits count it, the health port shows it."""
+"""Tracks the load on the public port: waiting requests, rejected requests and busy threads.
+
+The HTTP worker and the request permits update the counts, and the health port reports them.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +11,8 @@ from typing import Final
 from emporium.ops.clock import SYSTEM, Clock
 
 AT_CAPACITY_MS: Final = 2_000.0
-"""When requests have waited for a thread for so long without a break, the process is unready."""
+"""The process is unready once requests have been waiting for a thread continuously for this
+long."""
 REASONS: Final = (
     *("no-permit", "queue-full", "long-wait", "no-thread"),
     *("malformed", "too-large", "slow-request", "slow-reader"),
@@ -17,10 +20,9 @@ REASONS: Final = (
 
 
 class RequestLoad:
-    """Numbers of one process. Safe for several threads."""
+    """The load counters of one process. Thread-safe."""
 
     def __init__(self, clock: Clock = SYSTEM) -> None:
-        """All numbers are 0."""
         self._clock = clock
         self._lock = threading.Lock()
         self._refused = dict.fromkeys(REASONS, 0)
@@ -29,7 +31,7 @@ class RequestLoad:
         self._unbegun_since = 0.0
 
     def refuse(self, reason: str, count: int = 1) -> None:
-        """Count a request that is refused, or whose connection is ended, for one of REASONS."""
+        """Count requests that were rejected or disconnected for one of `REASONS`."""
         with self._lock:
             self._refused[reason] += count
 
@@ -39,26 +41,26 @@ class RequestLoad:
             self._waiting += change
 
     def handed_over(self) -> None:
-        """Count a whole request that is given to the threads."""
+        """Count a fully received request that is queued for a thread."""
         with self._lock:
             if self._unbegun == 0:
                 self._unbegun_since = self._clock.now_ms()
             self._unbegun += 1
 
     def begun(self) -> None:
-        """Count a request that a thread has taken."""
+        """Record that a thread has started a queued request."""
         with self._lock:
             self._unbegun -= 1
 
     def numbers(self) -> dict[str, tuple[int, str]]:
-        """Number and meaning, by name."""
+        """The value and help text of each gauge, by name."""
         return {
             "requests_waiting": (self._waiting, "Requests queued for a concurrency slot"),
             "requests_without_thread": (self._unbegun, "Received requests waiting for a thread"),
         }
 
     def refused(self) -> dict[str, int]:
-        """How many requests were refused, by reason."""
+        """How many requests were rejected, by reason."""
         with self._lock:
             return dict(self._refused)
 

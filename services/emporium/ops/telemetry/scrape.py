@@ -9,7 +9,7 @@ from typing import Any
 from emporium.ops._json_exchange import get_body
 
 STATUS_TIMEOUT_S = 1.0
-"""A paused process accepts connections and never answers."""
+"""A timeout is needed because a paused process accepts connections but never responds."""
 _EVENT = re.compile(r'^emporium_events_total\{.*event="([^"]*)".*\} ([0-9.e+]+)$', re.MULTILINE)
 _METRIC = re.compile(
     r'^([a-z_]+)(?:\{id="[0-9]+",(?:le="([^"]+)",)?role="[a-z]+"\})? ([0-9.e+]+)$', re.MULTILINE
@@ -32,13 +32,13 @@ def read_event_counts(health: str, timeout_s: float = STATUS_TIMEOUT_S) -> dict[
 
 
 def read_metrics(health: str, timeout_s: float = STATUS_TIMEOUT_S) -> dict[str, float]:
-    """The metrics of a process that belong to no event or route, by name; the buckets of a
-    histogram by name and bound."""
+    """A process's metrics by name, except those with labels such as an event or route. A histogram
+    bucket's key is its name and upper bound."""
     found = _METRIC.findall(_get_text(health, "/metrics", timeout_s))
     return {f"{name} {bound}".strip(): float(value) for name, bound, value in found}
 
 
 def _get_text(health: str, path: str, timeout_s: float) -> str:
-    """The body of a page at a health port; empty without an answer."""
+    """The body of a page at a health port; empty without a response."""
     host, _, port = health.rpartition(":")
     return get_body(host.strip("[]"), int(port), path, timeout_s)[1].decode("utf-8", "replace")

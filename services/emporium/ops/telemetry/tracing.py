@@ -1,9 +1,8 @@
-"""Traces by OpenTelemetry: off, unless its standard variables name a collector (OTLP over HTTP).
+"""OpenTelemetry tracing, enabled when its standard variables name a collector (OTLP over HTTP).
 
-Spans are made by decorators around parts of a process: `http._web.request_spans` around the app,
-`frontend.traced_client` around the calls, `node.traced_node` around the steps of a replica. They
-exist only while traces are on, so that none of these parts knows of traces, and traces that are
-off cost nothing.
+Wrappers create the spans: `http._web.request_spans` wraps the app, `frontend.routing.traced_client`
+the calls, and `node.traced_node` a replica's steps. They exist only while tracing is enabled, so
+the wrapped components know nothing about tracing, and disabled tracing costs nothing.
 
 The context of a span travels as the text of a W3C `traceparent`. `logs.traced` binds it to a
 thread: then log lines have its trace id, and calls to other processes carry it.
@@ -39,18 +38,18 @@ _log = logs.logger("tracing")
 
 
 def sampled(context: str) -> bool:
-    """Whether `context` is that of a trace whose spans are recorded."""
+    """Whether the `traceparent` in `context` has its sampled flag set."""
     return _SAMPLED.fullmatch(context) is not None
 
 
 def context_of(span: Span) -> str:
-    """The `traceparent` of what happens within the span."""
+    """The `traceparent` for children of the span."""
     own = span.get_span_context()
     return f"00-{own.trace_id:032x}-{own.span_id:016x}-{own.trace_flags:02x}"
 
 
 def prefixed(attributes: Mapping[str, str | int]) -> dict[str, str | int]:
-    """Our own attributes of a span: their names get the prefix `emporium.`, empty ones go."""
+    """Prefix span attribute names with `emporium.`, and drop empty values."""
     return {f"emporium.{name}": value for name, value in attributes.items() if value != ""}
 
 
@@ -58,7 +57,7 @@ class Tracer:
     """Makes the spans of this process. Safe for several threads."""
 
     def __init__(self, provider: TracerProvider) -> None:
-        """`provider` samples and exports them."""
+        """`provider` samples and exports the spans."""
         from opentelemetry.trace import SpanKind, StatusCode  # noqa: PLC0415 (an extra package)
         from opentelemetry.trace.propagation import tracecontext  # noqa: PLC0415
 
@@ -79,13 +78,13 @@ class Tracer:
 
     @best_effort
     def fail(self, span: Span, kind: str, description: str = "") -> None:
-        """Mark a span as an error; `kind` is one of few words."""
+        """Mark a span as failed. `kind` is an error type from a small, fixed set."""
         span.set_attribute("error.type", kind)
         span.set_status(self._error, without_keys(description) or None)
 
     @contextmanager
     def span(self, name: str, kind: str, parent: str, **attributes: str | int) -> Iterator[Span]:
-        """A span for what the block does; its log lines and calls belong to it. See `begin`."""
+        """Record a span around the block, including its log lines and calls. See `begin`."""
         span = self.begin(name, kind, parent, **attributes)
         try:
             with logs.traced(context_of(span)):
@@ -113,7 +112,7 @@ def configure(role: str, replica: int, environ: Mapping[str, str]) -> None:
         return
     for name, value in list(os.environ.items()):
         if name.startswith("OTEL_") and not value:
-            del os.environ[name]  # the SDK takes some empty variables for values
+            del os.environ[name]  # the SDK does not treat all empty variables as unset
     try:
         from opentelemetry.exporter.otlp.proto.http.trace_exporter import (  # noqa: PLC0415
             OTLPSpanExporter,
@@ -131,9 +130,11 @@ def configure(role: str, replica: int, environ: Mapping[str, str]) -> None:
         "service.namespace": "emporium",
         "service.instance.id": f"{role}-{replica}",
         "service.version": VERSION,
-        "host.name": socket.gethostname(),  # else viewers take work after an answer for clock skew
+        # Without a host name, trace viewers mistake work after a response for clock skew.
+        "host.name": socket.gethostname(),
     }
-    named = resources.OTELResourceDetector().detect()  # OTEL_SERVICE_NAME and others: they win
+    # OTEL_SERVICE_NAME and others take precedence.
+    named = resources.OTELResourceDetector().detect()
     try:
         provider = trace.TracerProvider(resource=resources.Resource.create(own).merge(named))
         provider.add_span_processor(BatchSpanProcessor(OTLPSpanExporter()))
