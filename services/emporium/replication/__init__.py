@@ -1,1 +1,1 @@
-"""The replication protocol, pure: one core, one replicated log, modes as policies."""
+"""The consensus core: a replicated log without I/O, with one election policy per mode."""

@@ -1,4 +1,4 @@
-"""Why a replica stops taking part in its group, and how a leader makes it check (PROTOCOL 1.17)."""
+"""Halts a replica whose journal was rolled back or conflicts with its group (PROTOCOL 1.17)."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ CONFLICTING_HISTORY: Final = "conflicting_history"
 
 
 class Halt(InvariantError):
-    """The replica must neither vote nor change its journal. `kind` is one of the words above."""
+    """The replica must stop voting and changing its journal. `kind` is a constant from above."""
 
     def __init__(self, kind: str, reason: str) -> None:
         super().__init__(reason)
@@ -27,8 +27,11 @@ def conflict(what: str) -> Halt:
 
 
 class CheckMatch(Record, frozen=True):
-    """The leader of `epoch` doubts the acknowledgement of entry `index` by `incarnation`. The
-    leader's log ends at `last_index`, and has `chain` at `index` (empty: it has no such entry)."""
+    """The leader of `epoch` asks `incarnation` to verify its acknowledgement of entry `index`.
+
+    The leader's log ends at `last_index`. `chain` is the leader's chain hash at `index`, or empty
+    if it has no such entry.
+    """
 
     min_version = 11
 

@@ -1,4 +1,4 @@
-"""Cuts large writes into pieces, each of which is small enough for one step.
+"""Splits large disk writes into chunks (`Piece`), each small enough for one step of the core.
 
 Disk work is counted in units. A unit is an index key, which may need a page of its own, or 2 KiB
 of text.
@@ -22,11 +22,12 @@ STEP_UNITS: Final = 128
 UNIT_CHARACTERS: Final = 2_048
 _RECORD_CHARACTERS: Final = 64  # the cost of a row or an entry, besides its text
 _ROW_NUMBERS: Final = 2**63
-_new_row: Callable[[tuple[int, str, str]], Row] = partial(tuple.__new__, Row)  # no Python frame
+# Creates a `Row` without the cost of a Python call frame.
+_new_row: Callable[[tuple[int, str, str]], Row] = partial(tuple.__new__, Row)
 
 
 class Piece(NamedTuple):
-    """A part of a transaction, and its cost."""
+    """A chunk of writes for one transaction, and its cost in units."""
 
     units: float
     writes: Persist
@@ -53,15 +54,15 @@ class Batch:
         self._keys: list[int] = []
         self._numbers, self._texts = list[int](), list[str]()
         self._secondary_counts: dict[int, int] = {}
-        self.rows = self.keys = self.characters = 0  # that are in no piece yet
+        self.rows = self.keys = self.characters = 0  # not yet handed out by `pieces`
 
     @property
     def units(self) -> float:
-        """The cost of the remaining pieces."""
+        """The cost of the remaining chunks."""
         return self.keys + (self.characters + self.rows * _RECORD_CHARACTERS) / UNIT_CHARACTERS
 
     def add(self, numbers: Sequence[int], keys: Sequence[str], texts: Sequence[str]) -> None:
-        """Add rows in ascending order, before the first piece is taken."""
+        """Add rows in ascending order. Call this only before iterating over `pieces`."""
         entries = index_entries(zip(numbers, keys, strict=True))
         for hashed, number in entries:
             heappush(self._keys, hashed * _ROW_NUMBERS + number)
@@ -73,10 +74,10 @@ class Batch:
         self.characters += sum(map(len, texts))
 
     def pieces(self, units: int) -> Iterator[Piece]:
-        """The sorted index entries, and then the rows.
+        """Yield chunks of the sorted index entries, and then chunks of the rows.
 
         Sorted keys share pages. They come first because a stored row must be found by its key,
-        whereas a key without its row means nothing.
+        whereas a key without its row is ignored.
         """
         while count := min(self.keys, units):
             self.keys -= count
@@ -93,15 +94,18 @@ class Batch:
 
 
 def of_snapshot(snapshot: Snapshot, sections: Mapping[str, str]) -> Iterator[Piece]:
-    """Each new section, and then the snapshot that uses them."""
+    """Yield a chunk for each new section, and then for the snapshot that uses the sections."""
     for name, text in sections.items():
         yield Piece(1 + len(text) / UNIT_CHARACTERS, Persist(sections={name: text}))
     yield Piece(1 + len(snapshot.head) / UNIT_CHARACTERS, Persist(snapshot=snapshot))
 
 
 def of_compaction(log: Log, base: int, units: int) -> Iterator[Piece]:
-    """The deletion of the entries before `base`, which changes as many pages as writing them did.
-    The base's entry stays on the disk, because a restart needs its chain hash."""
+    """Yield chunks that delete the log entries before `base`.
+
+    Deleting entries changes as many pages as writing them did. Entry `base` stays on disk, because
+    a restart needs its chain hash.
+    """
     first = log.base_index + 1
     commands = [log.entry(index).command for index in range(first, base + 1)]
     for _, end, cost in _runs(commands, units):
@@ -109,7 +113,7 @@ def of_compaction(log: Log, base: int, units: int) -> Iterator[Piece]:
 
 
 def _runs(texts: Sequence[str], units: int) -> Iterator[tuple[int, int, float]]:
-    """Cut the texts into runs that each reach `units`: their start, end and cost."""
+    """Split the texts into runs that cost about `units` each, and yield (start, end, cost)."""
     sums = [0, *accumulate([len(text) + _RECORD_CHARACTERS for text in texts])]
     start = 0
     while start < len(texts):

@@ -57,7 +57,7 @@ class Proofs:
         self.known = tuple(known)
 
     def merge(self, proofs: Iterable[RowProof]) -> None:
-        """The result does not depend on the order or the number of merges."""
+        """Add proofs. The result does not depend on the order or the number of merges."""
         ranked = sorted((*self.known, *proofs), key=_rank)
         latest = {each.witness: each for each in ranked}
         self.known = tuple(sorted(latest.values(), key=_rank)[:MAX_PROOFS])

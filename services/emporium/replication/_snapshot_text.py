@@ -13,9 +13,10 @@ from typing import Final
 
 from emporium.replication import levels
 
-_FIRST_LEVEL: Final = 6  # the text of earlier levels is released
+_FIRST_LEVEL: Final = 6  # the snapshot text of earlier levels is a released format
 LARGE_CHARACTERS: Final = 1 << 20
-_RARE: Final = 0.05  # of UTF-8 continuation bytes: escapes then add at most a quarter
+# The limit on UTF-8 continuation bytes per character. Below it, escapes add at most a quarter.
+_RARE: Final = 0.05
 _ASTRAL: Final = re.compile("[\U00010000-\U0010ffff]+")
 
 
@@ -34,6 +35,9 @@ def joined(texts: Sequence[str]) -> str:
 
 
 def _narrow(text: str) -> str:
-    """Python's escapes are valid JSON, except that JSON needs surrogate pairs above U+FFFF."""
+    """Escape the characters outside Latin-1.
+
+    Python's escapes are valid JSON, except that JSON needs surrogate pairs above U+FFFF.
+    """
     text = _ASTRAL.sub(lambda found: json.dumps(found[0])[1:-1], text)
     return text.encode("latin-1", "backslashreplace").decode("latin-1")

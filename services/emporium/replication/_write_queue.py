@@ -1,7 +1,7 @@
-"""Spreads a batch of rows, and the snapshot that counts them, evenly over time (PROTOCOL 1.14).
+"""Spreads the disk writes of rows and snapshots evenly over time (PROTOCOL 1.14).
 
-Orders arrive in bursts, but a cloud volume allows only so many writes in each moment. While one
-batch is written, the rows of the next one collect in memory, so the pace follows the load.
+Orders arrive in bursts, but a cloud volume limits the rate of writes. While one batch is written,
+the rows of the next batch collect in memory, so the pace follows the load.
 """
 
 from __future__ import annotations
@@ -18,9 +18,10 @@ from emporium.replication.rows import Rows
 from emporium.replication.state import ReplicaState
 
 SPREAD_MS: Final = 12_000.0
-"""Larger batches would share more index pages, but lengthen the replay after a restart."""
-_MAX_UNIT_MS: Final = 8.0  # a small batch ends sooner
-_STAGGER: Final = 0.07  # slower for each replica id, so that a group does not write in lockstep
+"""The time over which a batch is spread. Larger batches would share more index pages, but lengthen
+the replay after a restart."""
+_MAX_UNIT_MS: Final = 8.0  # caps the pause per unit of work, so a small batch ends sooner
+_STAGGER: Final = 0.07  # slowdown per replica id, so that a group does not write in lockstep
 BACKLOG_KEYS: Final = 65_536
 """No entry is applied while this many keys are unwritten. It scales with `write_units`."""
 _KEY_CHARACTERS: Final = 512  # unwritten text counts as keys, so it is limited to 32 MiB
@@ -32,22 +33,23 @@ class WriteQueue:
     def __init__(self, replica: ReplicaState, outbox: Outbox) -> None:
         self._replica, self._outbox = replica, outbox
         self._unit_ms = 0.0
-        self._transaction, self._written = Persist(), 0.0  # the last one with pieces, and its units
+        # The last transaction to which chunks were added, and their cost in units.
+        self._transaction, self._written = Persist(), 0.0
         self.clear()
 
     def clear(self) -> None:
         """Drop both batches."""
         self._current, self._next = Batch(), Batch()
         self._pieces: Iterator[Piece] = iter(())
-        self.piece: Piece | None = None  # the next to write
-        self.due = -math.inf  # of that piece, or of the next batch
+        self.piece: Piece | None = None  # the next chunk to write
+        self.due = -math.inf  # when that chunk, or the next batch, is due
         self.full = False  # whether the unwritten rows have reached their memory limit
-        # The last row that is written, that the current batch covers, and that the next covers.
+        # The numbers of the last written row, and of the last rows of the two batches.
         self._written_row = self._current_row = self._next_row = 0
 
     @property
     def busy(self) -> bool:
-        """Whether pieces are waiting, or are in this step's transaction."""
+        """Whether chunks are waiting, or are in this step's transaction."""
         return self.piece is not None or self._transaction is self._outbox.effects.persist
 
     @property
@@ -75,7 +77,7 @@ class WriteQueue:
             rows.persisted(last)
 
     def start(self, rows: Rows, *others: Piece) -> None:
-        """Start a batch of all remaining rows, followed by `others`. Its first piece is due at
+        """Start a batch of all remaining rows, followed by `others`. Its first chunk is due at
         once. The previous batch must be complete."""
         self.collect(rows)
         self._current, self._next = self._next, Batch()
@@ -87,9 +89,9 @@ class WriteQueue:
         self._unit_ms *= 1 + _STAGGER * self._replica.id
 
     def write(self, limit: float) -> None:
-        """Write pieces until this step has `limit` units. A larger piece gets a step of its own."""
+        """Write chunks until this step has `limit` units. A larger chunk gets a step of its own."""
         replica = self._replica
-        self.due = min(self.due, replica.now)  # writing early does not delay the next piece
+        self.due = min(self.due, replica.now)  # writing early does not delay the next chunk
         while piece := self.piece:
             if (persist := self._outbox.persist()) is not self._transaction:
                 self._transaction, self._written = persist, 0

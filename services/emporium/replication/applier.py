@@ -1,4 +1,4 @@
-"""Brings committed entries into the state machine, and its state to the disk (PROTOCOL 1.10, 1.14).
+"""Applies committed entries to the state machine, and persists its state (PROTOCOL 1.10, 1.14).
 
 Rows are written in batches, each of which is spread over many steps (`_write_queue`). Some batches
 end with a snapshot of the moment at which they began. A restart loads the last complete snapshot,
@@ -25,33 +25,34 @@ from emporium.replication.state import ReplicaState
 from emporium.replication.state_machine import Leveled, Outcome, Section, Sectioned, StateMachine
 
 ROWS_A_WRITE: Final = 64
-"""Rows join the next batch in groups of this size. Fewer wait for more, or for a snapshot."""
+"""Waiting rows are added to the next batch once there are this many, or at a snapshot."""
 WRITE_CHARACTERS: Final = 16 * 1024
-"""Fewer rows join it if they have this total size."""
+"""Waiting rows are also added to the next batch once they reach this total size."""
 _PATIENCE_MS: Final = 150.0
 APPLY_CHARACTERS: Final = 32 * 1024
 """A step stops applying entries at this size, counting the larger of each command and its rows."""
 SNAPSHOT_CHARACTERS: Final = 1024 * 1024
-"""A snapshot is due after this total size, however few entries it took."""
+"""A snapshot is due after applying this many characters, even if they were in few entries."""
 STAGE_CHARACTERS: Final = 1024 * 1024
 """The size of the changed sections that one step encodes."""
 MAX_STAGING_STEPS: Final = 64
-"""After this many, the snapshot is taken even if the tables change faster than they are encoded."""
+"""After this many steps, the snapshot is taken even if the tables change faster than they are
+encoded."""
 _SECTION_CHARACTERS: Final = 8 * 1024  # the cost of encoding a section, however short it is
 
 
 class Applier:
-    """The one user of the state machine's methods."""
+    """Drives the state machine: applies entries, and takes and restores snapshots."""
 
     def __init__(self, replica: ReplicaState, outbox: Outbox, machine: StateMachine) -> None:
-        """`machine` has no state yet."""
+        """`machine` must be empty."""
         self.replica, self.outbox, self.machine = replica, outbox, machine
         self._leveled = machine if isinstance(machine, Leveled) else None
         self._changed = machine.changed_sections if isinstance(machine, Sectioned) else None
         self._characters = 0  # applied since the last snapshot
         self._staged: dict[str, str] = {}  # sections encoded for the next snapshot
         self._staging_steps = 0
-        self._marked = 0  # the commit index at the start: replay must not lower the marker
+        self._marked = 0  # the commit index at startup; replay must not lower the durability marker
         self._queue = WriteQueue(replica, outbox)
         self._urgent = 0  # the index that a snapshot must reach as soon as possible
         self.write_due = math.inf  # when `write_state` has work without new entries
@@ -61,7 +62,7 @@ class Applier:
     def begin_step(self) -> None:
         """Renew the work budget."""
         self._room = APPLY_CHARACTERS
-        self._postponed = False  # the snapshot, in this step
+        self._postponed = False  # whether this step has postponed the snapshot
 
     # --- entries ---
 
@@ -74,8 +75,10 @@ class Applier:
         return 0 if behind and replica.gets_state else behind
 
     def apply_committed(self) -> Iterator[tuple[m.Entry, Outcome | None]]:
-        """Apply the entries that can be, but not more than a step may take: after a restart there
-        are very many. Each is given when it is applied, with its outcome if it is a command."""
+        """Apply committed entries within the step's budget; a restart may leave a long backlog.
+
+        Yields each entry as it is applied, with its outcome if it is a command.
+        """
         replica, most = self.replica, self.replica.settings.apply_entries
         rows, most_rows = self.machine.rows, self.machine.rows.length + most
         if self._queue.full:  # only `write_state` fills it, so a replay without writes never waits
@@ -96,7 +99,8 @@ class Applier:
                 size = max(len(entry.command), rows.appended_characters - before)
                 self._characters += size
                 self._room -= size
-                if type(outcome.fact) is m.SetLevel:  # a replay would count the whole ledger
+                # Make a snapshot due, because replaying `SetLevel` would count the whole ledger.
+                if type(outcome.fact) is m.SetLevel:
                     self._characters += SNAPSHOT_CHARACTERS
             elif entry.kind == m.BOOTSTRAP:
                 facts = self._start(data_within(entry))
@@ -122,7 +126,7 @@ class Applier:
             self.machine.resume(snapshot.head)
         self._update_level()
 
-    # --- to the disk ---
+    # --- persisting the state ---
 
     @property
     def staging(self) -> bool:
@@ -130,9 +134,11 @@ class Applier:
         return self._staging_steps > 0 or self._queue.piece is not None
 
     def write_state(self, *, at_once: bool) -> None:
-        """Write the pieces that are due, and start the next batch after the last one. `at_once`
-        asks for a snapshot without pauses, after a change of the voters: a replica that starts must
-        know that the change is committed, or neither incarnation counts for it."""
+        """Write the chunks that are due, and start the next batch when the current batch is done.
+
+        `at_once` requests a snapshot without pauses, after a voter was replaced. A restarted
+        replica must know that the replacement is committed, or it counts neither incarnation.
+        """
         replica, queue, rows = self.replica, self._queue, self.machine.rows
         if rows.waiting >= ROWS_A_WRITE or rows.waiting_characters >= WRITE_CHARACTERS:
             queue.collect(rows)
@@ -149,7 +155,7 @@ class Applier:
         self.write_due = -math.inf if hurry or self._postponed else queue.due
 
     def _start_batch(self, *, urgent: bool) -> bool:
-        """Start a batch if its time has come. Returns whether there is enough to write for one."""
+        """Start a batch if it is due. Return whether there is enough data for a batch."""
         queue = self._queue
         if urgent or (self._head_due() and not self.replica.gets_state):
             if urgent or not self._postpone():
@@ -164,7 +170,7 @@ class Applier:
         return max(self.write_due + _PATIENCE_MS, self.replica.now)
 
     def drain(self) -> bool:
-        """Write the next pieces without a pause. Returns whether more is left to write."""
+        """Write the next chunks without a pause. Returns whether more is left to write."""
         queue = self._queue
         if not queue.busy:
             queue.start(self.machine.rows)
@@ -173,7 +179,7 @@ class Applier:
         return bool(queue.piece or queue.collected or self.machine.rows.waiting)
 
     def persisted(self) -> None:
-        """The last step's transaction is written, so its rows can leave the memory."""
+        """Release the rows of the last step's transaction from memory, now that it is written."""
         self._queue.release(self.machine.rows)
 
     def _postpone(self) -> bool:
@@ -198,10 +204,12 @@ class Applier:
         return {*self._staged, *(self.replica.snapshot.sections if self.replica.snapshot else ())}
 
     def _head_due(self) -> bool:
-        """Whether a restart would have many entries to apply, or many rows to make: an entry of the
-        orders has up to 128."""
+        """Whether a snapshot is due, because a restart would replay many entries or rows.
+
+        Rows are counted separately because an entry of the order group has up to 128.
+        """
         replica, settings, head = self.replica, self.replica.settings, self.replica.snapshot
-        # A large head is written less often, so that its cost per entry stays constant.
+        # A large snapshot is written less often, so that its cost per entry stays constant.
         size = len(head.head) // 256 if head else 0
         entries = replica.applied - (head.index if head else 0)
         rows = self.machine.rows.length - (head.rows if head else 0)
@@ -212,7 +220,7 @@ class Applier:
         )
 
     def snapshot(self) -> m.Snapshot:
-        """The state of this moment: its head, and how many rows it has."""
+        """Return a snapshot of the applied state."""
         return self._snapshot(self.machine.head())
 
     def _snapshot(self, head: str) -> m.Snapshot:
@@ -227,12 +235,13 @@ class Applier:
         )
 
     def _take_snapshot(self) -> None:
-        """Start a batch of the waiting rows, the snapshot of this moment, and log compaction."""
+        """Start a batch with the waiting rows, a new snapshot, and log compaction."""
         replica, log, settings = self.replica, self.replica.log, self.replica.settings
         snapshot, sections = self._encode(self._snapshot(""), self._stored())
         replica.voters.settle(snapshot.index)
         start = log.start_of(snapshot.index, settings.keep_characters)
-        # A peer fetches 64 sections in the time in which it applies some thousand entries.
+        # Keep more entries for a large snapshot: a peer needs as long to fetch 64 sections as to
+        # apply about a thousand entries.
         fetching = len(snapshot.sections) // 64 * 1_024
         base = max(snapshot.index - settings.keep_entries - fetching, start)
         self._queue.start(
@@ -244,7 +253,7 @@ class Applier:
     def _encode(
         self, snapshot: m.Snapshot, stored: Container[str]
     ) -> tuple[m.Snapshot, dict[str, str]]:
-        """The snapshot with its head, and those of its sections that the disk lacks."""
+        """Return the snapshot with its text filled in, and the sections that are not on disk."""
         (head, sections), staged = self.machine.sections(stored), self._staged
         names = tuple([name for name, _ in sections])
         missing = {name: staged[name] for name in names if name in staged}
@@ -252,10 +261,10 @@ class Applier:
         self._characters, self._staging_steps, self._staged = 0, 0, {}
         return replace(snapshot, head=head, sections=names), missing
 
-    # --- a state that comes from elsewhere ---
+    # --- loading an initial or fetched state ---
 
     def begin(self, data: str) -> None:
-        """Begin with a data set that isn't in the first entry."""
+        """Initialize the state from a data set that is too large for the bootstrap entry."""
         replica = self.replica
         self.outbox.effects.activity.extend(self._start(data))
         self._update_level()
@@ -264,8 +273,10 @@ class Applier:
         self._queue.write(math.inf)  # the bootstrap entry must not be stored without its state
 
     def install(self, snapshot: m.Snapshot) -> None:
-        """Replace the state by a fetched one, which is ahead of what is committed here. Its rows
-        are on the disk, or in this step's transaction."""
+        """Install a fetched snapshot that is ahead of the local commit index.
+
+        Its rows must be on disk, or in this step's transaction.
+        """
         replica, log = self.replica, self.replica.log
         self._resume(snapshot)
         known = snapshot.index <= log.last_index
@@ -286,12 +297,12 @@ class Applier:
         replica.durable = min(replica.durable, log.last_index)
         self.outbox.report("snapshot_installed", f"index {snapshot.index}")
 
-    # --- start ---
+    # --- startup ---
 
     def restore(self, durable: Durable) -> None:
-        """Take log and state over from the journal, after its bootstrap entry."""
+        """Restore the log and the state from a journal that has a bootstrap entry."""
         replica = self.replica
-        assert durable.bootstrap is not None  # noqa: S101 - the caller has looked
+        assert durable.bootstrap is not None  # noqa: S101 - checked by the caller
         replica.log = Log()
         voters = tuple(voters_of(durable.bootstrap))
         if durable.snapshot is not None:
@@ -309,12 +320,13 @@ class Applier:
     def _restore_snapshot(
         self, snapshot: m.Snapshot, entries: Sequence[m.Entry]
     ) -> tuple[tuple[int, str], ...]:
-        """Load a snapshot of the own journal; the voters at its index."""
+        """Load the journal's snapshot, and return the voters at its index."""
         self._resume(snapshot)
         replica = self.replica
-        replica.snapshot = replace(snapshot, head="")  # the next one is as large as what changes
+        # Drop the full text: the cost of the next snapshot depends only on what changes.
+        replica.snapshot = replace(snapshot, head="")
         replica.commit = replica.applied = snapshot.index
-        kept = bool(entries) and entries[0].index <= snapshot.index  # for peers that lack a few
+        kept = bool(entries) and entries[0].index <= snapshot.index  # for lagging peers
         base = entries[0] if kept else snapshot
         replica.log.reset(base.index, base.epoch, base.chain)
         return snapshot.voters

@@ -1,10 +1,10 @@
-"""The bootstrap entry: entry 1 of a group's log, in epoch 0 (PROTOCOL 1.8, 1.12).
+"""Builds and reads the bootstrap entry: entry 1 of a group's log, in epoch 0 (PROTOCOL 1.8, 1.12).
 
-It has what all replicas of the group must agree on. Its chain hash is the group id.
+It holds everything that the replicas of a group must agree on. Its chain hash is the group id.
 
-The entry is small, whatever the group begins with. A data set above `bootstrap_bytes` (a store that
-was restored, a long list of items) isn't in the entry: that names its digest, so that the group id
-stands for the data as well. Each replica begins with the data set that it was given.
+The entry is always small. If the initial data set exceeds `bootstrap_bytes` (a restored store, or a
+long list of items), the entry holds only its digest, so that the group id still covers the data.
+Each replica then loads the data set from its own settings.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from emporium.replication.log import chain_hash
 from emporium.replication.settings import CoreSettings
 
 KEPT = ("mode", "edition")
-"""Settings that a group keeps for ever: a replica with other ones isn't of this group."""
+"""Settings that are fixed when a group forms. A replica with other values cannot join it."""
 
 
 OTHER_GROUP = "to change the mode, restore a backup with --mode"
@@ -29,8 +29,8 @@ class OtherGroupError(ValueError):
 
 
 def bootstrap_entry(settings: CoreSettings, voters: dict[int, str]) -> m.Entry:
-    """Entry 1 of a new group, the same at each replica that forms it with these voters (id →
-    incarnation) and equal settings."""
+    """Build entry 1 of a new group. Replicas with the same voters (id → incarnation) and settings
+    build identical entries."""
     contents: dict[str, object] = {
         "role": settings.role,
         "mode": settings.mode,
@@ -47,13 +47,13 @@ def bootstrap_entry(settings: CoreSettings, voters: dict[int, str]) -> m.Entry:
 
 
 def is_large(settings: CoreSettings) -> bool:
-    """Whether the data set is beside the entry, not in it."""
+    """Whether the data set is too large to embed in the bootstrap entry."""
     return len(settings.data.encode()) > settings.bootstrap_bytes
 
 
 def other_group(bootstrap: m.Entry, settings: CoreSettings) -> str:
-    """How the settings differ from what the group was formed with, with both names; empty where
-    they agree. Raises Unsupported."""
+    """Describe how the settings differ from the bootstrap entry, or return "" if they agree. Raises
+    Unsupported."""
     check_entry(bootstrap)
     formed = json.loads(bootstrap.command)
     differ = [
@@ -66,17 +66,17 @@ def other_group(bootstrap: m.Entry, settings: CoreSettings) -> str:
 
 
 def digest_of(data: str) -> str:
-    """What a bootstrap entry names a data set by; 32 hex digits."""
+    """The digest that identifies a data set in a bootstrap entry; 32 hex digits."""
     return hashlib.blake2b(data.encode(), digest_size=16).hexdigest()
 
 
 def named_digest(bootstrap: m.Entry) -> str:
-    """The digest of the data set that is beside the entry; empty when it is in it."""
+    """The digest of the entry's external data set; empty if the data set is embedded."""
     return str(json.loads(bootstrap.command).get("data_digest", ""))
 
 
 def data_within(bootstrap: m.Entry) -> str:
-    """The data set in the entry, as JSON text. Raises KeyError when it is beside."""
+    """The embedded data set, as JSON text. Raises KeyError if the entry has only a digest."""
     return json.dumps(json.loads(bootstrap.command)["data"])
 
 

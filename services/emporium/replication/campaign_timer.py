@@ -1,15 +1,16 @@
-"""When a replica campaigns: after a silence or a proven death, and a delay of its mode.
+"""The election timer, which decides when a replica campaigns.
 
-    leader silent           timeout, then the delay
-    leader proven dead      the delay
-    no leader since start   the delay
+The wait consists of the failure timeout and a delay that the mode's policy chooses:
 
-Who may campaign, by the example of replicas 0, 1 and 2 in mode primary-backup. All three restart at
-once, and 2 is the first to run. It has received nothing from 0 and 1, which may be on their way as
-it is. If it took them for dead, it would campaign at once, and the leadership would go to 2, then
-back to 0 two seconds later. So a voter without any message counts as alive for one timeout after
-the start: 2 waits for two quarters of a timeout, 0 starts in that time and leads. After the timeout
-silence means what it always means, and 2 doesn't wait for replicas that are gone.
+    the leader is silent             the timeout, then the delay
+    the leader refuses connections   only the delay
+    no leader seen since startup     only the delay
+
+A voter that has sent nothing yet counts as alive for one timeout after startup. For example,
+replicas 0, 1 and 2 in mode primary-backup restart together, and 2 is the first to run. If it
+considered 0 and 1 dead, it would campaign at once, win, and fail back to 0 two seconds later.
+Instead, 2 waits a quarter of a timeout for each of them, during which 0 starts and wins. After the
+first timeout, silent replicas count as dead as usual, and 2 does not wait for them.
 """
 
 from __future__ import annotations
@@ -22,58 +23,60 @@ from emporium.replication.policy import CampaignView, Policy
 from emporium.replication.state import PeerState, ReplicaState
 
 FRONTENDS_SILENT = 2
-"""After so many timeouts without a nomination there is no frontend."""
+"""The frontends are considered absent after this many timeouts without a nomination."""
 UNRELIABLE_TIMEOUTS = 60
 """A replica that has lost its majority twice within this many timeouts campaigns last. That covers
 faults which vitals do not show, such as a link that loses only large messages."""
 
 
 class CampaignTimer:
-    """The delay before the next campaign, and the campaigns that failed."""
+    """Computes the time of the next campaign, and counts failed campaigns."""
 
     def __init__(self, replica: ReplicaState, policy: Policy) -> None:
-        """No leader has been observed since the start."""
         self.replica, self.policy = replica, policy
         self._since = replica.now  # when the delay began
-        self._leader_gone = True  # no timeout has to pass
+        self._leader_gone = True  # whether to skip the failure timeout
         self._attempts = 0
         self._majority_lost: deque[float] = deque([-math.inf] * 2, maxlen=2)
-        self._nomination: Nominated | None = None  # the newest one, and when it came
+        self._nomination: Nominated | None = None  # the newest nomination
         self._nomination_received = -math.inf
 
     def restart(self) -> None:
-        """Begin again: a whole timeout and the delay."""
+        """Restart the timer with a full timeout and the delay."""
         self._since, self._leader_gone = self.replica.now, False
 
     def restart_later(self) -> None:
-        """Begin again when each other voter has had its turn, even if frontends go on to nominate
-        this one: the others leave it the choice for `FRONTENDS_SILENT` timeouts."""
+        """Restart the timer so late that every other voter can campaign first.
+
+        This holds even if frontends keep nominating this replica, which makes the other voters wait
+        for `FRONTENDS_SILENT` timeouts.
+        """
         self.restart()
         self._since += (FRONTENDS_SILENT + 1) * self.replica.timeout
 
     def leader_gone(self) -> None:
-        """Begin again without the timeout: there is surely no leader."""
+        """Restart the timer without the timeout, because there is certainly no leader."""
         self._since, self._leader_gone = self.replica.now, True
 
     def leader_observed(self) -> None:
-        """A leader is alive: whichever replica was proven dead, it isn't the leader."""
+        """Require the full timeout again, because a leader is alive."""
         self._leader_gone = False
 
     def failed(self) -> None:
-        """A campaign failed. What was known of the leader's death is still known."""
+        """Restart the timer after a failed campaign. A dead leader still counts as dead."""
         self._attempts += 1
         self._since = self.replica.now
 
     def won(self) -> None:
-        """This replica leads."""
+        """Reset the count of failed campaigns."""
         self._attempts = 0
 
     def majority_lost(self) -> None:
-        """This replica has stepped down because no majority responded."""
+        """Record that this replica stepped down because it lost its majority."""
         self._majority_lost.append(self.replica.now)
 
     def nominated(self, nomination: Nominated) -> None:
-        """A frontend proposes the next leader."""
+        """Record a frontend's nomination of the next leader."""
         self._nomination, self._nomination_received = nomination, self.replica.now
 
     def due(self) -> float:
@@ -107,14 +110,16 @@ class CampaignTimer:
         return fresh and nomination.epoch >= replica.leader_epoch
 
     def _left_to_frontends(self) -> float:
-        """How long after the start of the delay the choice is the frontends': until none has
-        nominated for two timeouts. Frontends that nominate in vain delay a campaign no longer than
-        that, so that a voter campaigns in the end."""
+        """How long to wait for a nomination, in ms from the start of the delay.
+
+        The wait ends when no frontend has nominated for two timeouts. It is also capped at two
+        timeouts, so that a voter eventually campaigns even if the nominations keep failing.
+        """
         silent = FRONTENDS_SILENT * self.replica.timeout
         return min(silent, max(0.0, self._nomination_received + silent - self.delay_start()))
 
     def view(self) -> CampaignView:
-        """What the policy sees."""
+        """Build the input for the election policy."""
         replica = self.replica
         alive = [peer for peer in replica.peers.values() if self._may_campaign(peer)]
         reach = replica.commit - replica.settings.batch_entries
@@ -153,8 +158,7 @@ class CampaignTimer:
         return behind or impaired or replica.shutting_down or replica.clock_ahead
 
     def _may_campaign(self, peer: PeerState) -> bool:
-        """Whether a peer is a voter that is alive or, shortly after the own start, may be starting
-        too (see the module)."""
+        """Whether a peer is a live voter, or may still be starting (see the module docstring)."""
         replica = self.replica
         if replica.alive(peer):
             return replica.counts(peer.id, peer.incarnation)

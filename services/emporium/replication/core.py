@@ -1,34 +1,41 @@
-"""The core of a replica: one replicated log, in every mode and for every role.
+"""The consensus core of a replica: one replicated log, used by every mode and role.
 
-House rules: no socket, file, thread, clock or random number here. Time comes in as an argument. A
-step takes a batch of events and gives `Effects`; nothing else goes in or out. An impossible state
-raises and the process dies: a replica that went on could break a promise to a customer.
+The core uses no socket, file, thread, clock or random number. A step receives a batch of events and
+the time, and returns `Effects`; there is no other input or output. An impossible state raises an
+exception that ends the process, because continuing could violate a guarantee to a customer.
 
-Theory of operation. Entries are (epoch, index, command). An epoch has at most one leader, because a
-majority of the voters voted for it, and a vote is persisted. An entry is committed when a majority
-has it on stable storage and it, or a later one, is of the leader's own epoch. A leadership begins
-with the most up-to-date log of its vote majority, which has every committed entry, and a no-op;
-until its commit it answers nothing. Failure detection decides who campaigns, never who may commit.
+Theory of operation. Entries are (epoch, index, command), where an epoch is Raft's term. An epoch
+has at most one leader, because a leader needs persisted votes from a majority of the voters. An
+entry of the leader's epoch is committed when a majority has it on stable storage, which also
+commits all earlier entries. A new leader adopts the most up-to-date log of the majority that
+elected it, which contains every committed entry. It then appends a no-op, and serves no requests
+until that is committed. Failure detection decides who campaigns, never who may commit.
 
-The tree. `state` is a passive record, with `log`, `voters`, `tracker` and `rounds`. The parts look
-at it, change the fields that they are about, add to the `outbox`, and return what happened
-(`events`). No part knows another one, or the core. The core alone changes the replica's state
-(`states`), and lists below what follows each event, in order.
+Structure. The modules `state`, `log`, `voters`, `tracker` and `rounds` hold passive data. The
+components below read that data, update the fields they own, add effects to the `outbox`, and return
+an internal event (`events`). They do not know each other or `Core`. Only `Core` makes state
+transitions (`states`), and its `_after_*` methods list the consequences of each event in order.
 
-    FirstStart              into a group              Follower     being replicated to
-    Election, LogSync       to a leadership           Reads        linearizable reads
-    Leadership, Replicator  leading                   LeadershipTransfer
-    Membership              who votes                 StateTransfer
-    LevelChange             the feature level         Fitness      disks and links
+    FirstStart              forming or joining a group
+    Election, LogSync       becoming the leader
+    Leadership, Replicator  committing and sending entries
+    Follower                receiving entries
+    Reads                   linearizable reads
+    Membership              changing the voters
+    LeadershipTransfer      handing the leadership over
+    StateTransfer           fetching rows and a snapshot
+    LevelChange             raising the feature level
+    Fitness                 measuring disks and links
 
 Scheduling. Besides handling events, a step has two kinds of work. Each runs only if its input has
-changed or its time has come, which `_schedule` computes from the parts' `idle_until`.
+changed or it is due, which `_schedule` computes from the components' `idle_until`.
 
     supervision   campaigns, check-quorum, voters, transfers    after an event that is not routine
     replication   committing, applying, sending, reads          after any event
 
-Sources: PROTOCOL 1 and 2; Ongaro and Ousterhout, In Search of an Understandable Consensus
-Algorithm, 5 and 8; Oki and Liskov, Viewstamped Replication, 4; Gray and Cheriton, Leases, 2.
+Sources: PROTOCOL 1 and 2 (sections of docs/internals/protocols.md); Ongaro and Ousterhout, In
+Search of an Understandable Consensus Algorithm, 5 and 8; Oki and Liskov, Viewstamped Replication,
+4; Gray and Cheriton, Leases, 2.
 """
 
 from __future__ import annotations
@@ -77,17 +84,18 @@ _ROUTINE_MESSAGES: Final = frozenset(
 _ROUTINE_EVENTS: Final = frozenset(
     {fx.Received, fx.Persisted, fx.Propose, fx.Read, fx.FromLeaseHolder, fx.Seen, fx.Reported}
 )
-"""These can only postpone supervision, unless they change the role or a peer's incarnation."""
+"""Routine events and messages never make supervision due earlier, unless they change this replica's
+`State` or a peer's incarnation."""
 _EARLY_HEARTBEAT: Final = 1 / 8
-"""A heartbeat leaves with every periodic round, and with any other round if it is due within this
-part of its interval. The followers then wake once for both."""
+"""A heartbeat is sent with every periodic confirmation round, and with any other round if it is due
+within this fraction of its interval. The followers then wake once for both."""
 _HEARTBEAT_GRACE: Final = 1 / 16
 """A follower sends its heartbeat when the leader's arrives, which saves it a step. Its own timer
-waits this part of an interval longer, or it would usually come first."""
+waits this fraction of an interval longer, or it would usually fire first."""
 
 
 class Core:
-    """One replica of one group. `replica` is what it knows."""
+    """Runs the consensus protocol for one replica. Its components share the state `replica`."""
 
     def __init__(
         self,
@@ -97,17 +105,18 @@ class Core:
         now: float,
         leases: MakeVisibility,
     ) -> None:
-        """Begin with what the journal holds. A leadership is volatile: whatever this replica was
-        before, it starts as a follower without a leader.
+        """Restore the replica from its journal. Leadership is not persisted, so a member of a group
+        always starts as a follower without a leader.
 
-        Raises ValueError for a mode that isn't known, and OtherGroupError where the group of the
-        journal has another mode or edition."""
+        Raises ValueError for an unknown mode, and OtherGroupError if the journal's group has a
+        different mode or edition.
+        """
         if durable.bootstrap and (differs := other_group(durable.bootstrap, settings)):
             raise OtherGroupError(differs)
         self.replica = replica = state_at_start(settings, durable, now)
         self.outbox = outbox = Outbox()
         self._supervision_due = self._replication_due = now  # earlier steps skip this work
-        self._supervision_timer = self._step_due = now  # these cause a step
+        self._supervision_timer = self._step_due = now  # these timers trigger a step
         policy, rounds = policy_of(settings.mode), Rounds()
         tracker, writer = Tracker(replica, rounds), LogWriter(replica, outbox)
         self.applier = Applier(replica, outbox, machine)
@@ -210,7 +219,7 @@ class Core:
         self.state_transfer.take_waiting()
 
     def handle(self, event: object) -> None:
-        """Take one event of the step. Raises Halt."""
+        """Handle one input event of the step. Raises Halt."""
         self._replication_due = self.replica.now
         if type(event) not in _ROUTINE_EVENTS:
             self._supervise_now()
@@ -220,8 +229,10 @@ class Core:
             raise Halt(CONFLICTING_HISTORY, str(error)) from error
 
     def advance(self) -> None:
-        """Do what the time and the events so far demand: campaign, commit, apply, send. The service
-        may answer with more events, and the step advances again."""
+        """Do the work that is due: campaign, commit, apply and send.
+
+        The role's service may react with more events, and the step then advances again.
+        """
         replica = self.replica
         if replica.now < self._replication_due:
             self.leases.advance()  # leases expire without an event
@@ -237,14 +248,14 @@ class Core:
         self._schedule()
 
     def end(self) -> fx.Effects:
-        """Close the step: its effects."""
+        """Close the step, and return its effects."""
         self.check_invariants()
         if self.proofs.known or self._stored_proofs:
             self._share_proofs(self.outbox.effects)
         return self.outbox.effects
 
     def step(self, events: Sequence[object], now: float, clock: int) -> fx.Effects:
-        """A whole step without a service. The outbox keeps the answers."""
+        """Run a whole step without a service. Results for the service stay in the outbox."""
         self.begin(now, clock)
         for event in events:
             self.handle(event)
@@ -252,8 +263,11 @@ class Core:
         return self.end()
 
     def waits_for_disk(self) -> bool:
-        """Whether `Persisted` has to be stepped at once: not at a follower that has applied what is
-        committed, nor at a leader whose disk completes no majority."""
+        """Whether the `Persisted` event needs a step immediately.
+
+        It can wait at a follower that has applied all committed entries, and at a leader whose own
+        write would not complete a majority.
+        """
         replica = self.replica
         lags = replica.applied < replica.commit or replica.voters.changing(replica.commit)
         if replica.state is State.LEADER and not lags and not self.state_transfer.writing:
@@ -277,15 +291,15 @@ class Core:
         return self._step_due
 
     def status(self) -> dict[str, object]:
-        """What people and scenarios see of this replica."""
+        """Return this replica's status, for operators and test scenarios."""
         return status.status(self.replica) | {"can_commit": self.leadership.can_commit()}
 
     def heartbeat(self) -> m.Heartbeat:
-        """The heartbeat of this moment."""
+        """Build a heartbeat from the current state."""
         return status.heartbeat(self.replica, self.time.now())
 
     def _follow(self, event: ev.Happened) -> None:
-        """Do what follows an event, and what follows from that."""
+        """Handle an internal event, and every further event that its handler returns."""
         while event is not None:
             event = self._consequences[type(event)](event)
 
@@ -333,8 +347,8 @@ class Core:
         self._supervision_due = self._replication_due = self.replica.now
 
     def _schedule(self) -> None:
-        """Compute when work is due. A part's `idle_until` only lets it run in steps that happen
-        anyway, while its `wake_at`, which is never earlier, causes a step."""
+        """Compute when work is due. A component's `idle_until` only lets it run in steps that
+        happen anyway, while its `wake_at`, which is never earlier, triggers a step."""
         replica, write_timer = self.replica, self.applier.wake_at()
         if replica.now >= self._supervision_due:
             self._schedule_supervision()
@@ -352,7 +366,8 @@ class Core:
                 )
 
     def _schedule_supervision(self) -> None:
-        """A heartbeat may change the timeout and who is impaired, so it ends every idle period."""
+        """Schedule supervision no later than the next heartbeat, which may change the timeout and
+        the set of impaired replicas."""
         if self.replica.leading:
             parts = (self.leadership, self.membership, self.transfer)
             idle_until, timer = min(part.idle_until() for part in parts), self.transfer.wake_at()
@@ -362,7 +377,7 @@ class Core:
         self._supervision_due = min(idle_until, self._next_heartbeat)
         self._supervision_timer = min(timer, self._next_heartbeat)
 
-    # --- what follows each event, in order ---
+    # --- handlers of internal events ---
 
     def _after_group_formed(self, formed: ev.GroupFormed) -> None:
         self._enter_group(formed.bootstrap, formed.data)
@@ -390,7 +405,7 @@ class Core:
         self._heartbeat_now()
 
     def _joined(self) -> None:
-        self.election.timer.restart()  # those that formed the group campaign first
+        self.election.timer.restart()  # the replicas that formed the group campaign first
         self.outbox.report("group_joined", "as a voter" if self.replica.voter else "as a learner")
 
     def _after_campaign_due(self, _due: ev.CampaignDue) -> ev.Happened:
@@ -427,7 +442,6 @@ class Core:
         self.election.timer.restart_later()  # the source campaigns first
 
     def _after_won(self, won: ev.Won) -> None:
-        """A leadership begins."""
         replica = self.replica
         self.become(State.LEADER)
         self.election.timer.won()
@@ -444,7 +458,7 @@ class Core:
         self._step_down(event.why)
 
     def _step_down(self, why: str) -> None:
-        """End the own leadership or campaign. What was proposed may be committed, or not."""
+        """Stop leading or campaigning. Pending proposals may or may not be committed later."""
         replica = self.replica
         if replica.leading:
             self.outbox.report("stepped_down", f"epoch {replica.epoch}: {why}")
@@ -511,8 +525,10 @@ class Core:
                 self._heartbeat_early(1 / 2)
 
     def _observe_leader(self, leader: int, epoch: int, *, transferring: bool) -> None:
-        """A leader of `epoch` is alive. That ends an older leadership, and a delay of the own
-        campaign begins anew; whom this replica votes for is decided elsewhere."""
+        """Record that the leader of `epoch` is alive.
+
+        This ends an older leadership and restarts the election timer. It does not change the vote.
+        """
         replica = self.replica
         if epoch < max(replica.epoch, replica.leader_epoch):
             return
@@ -538,7 +554,7 @@ class Core:
         return self.follower.on_append(peer, message)
 
     def _follow_leader(self, peer: PeerState, epoch: int, *, transferring: bool) -> None:
-        """The leader of the newest epoch has sent something: be its follower."""
+        """Become a follower of `peer`, the leader of the newest epoch."""
         if self.replica.state is not State.FOLLOWER:
             self._step_down(f"replica {peer.id} leads epoch {epoch}")
         self._observe_leader(peer.id, epoch, transferring=transferring)
@@ -547,7 +563,7 @@ class Core:
             self.reads.leader_changed()
 
     def _on_stale_epoch(self, peer: PeerState, stale: m.StaleEpoch) -> None:
-        """A peer has seen a newer epoch than the one of this replica's message."""
+        """Step down if the peer has seen a newer epoch than this replica's."""
         replica = self.replica
         replica.seen_epoch = max(replica.seen_epoch, stale.epoch)
         if stale.epoch > replica.epoch:
@@ -569,7 +585,7 @@ class Core:
     # --- applying, confirming, heartbeats ---
 
     def _confirm(self) -> None:
-        """Grant leases and answer reads whose round is confirmed."""
+        """Grant the leases and serve the reads whose round is confirmed."""
         self.leases.advance()
         self.reads.advance()
 
@@ -605,7 +621,8 @@ class Core:
         self.transfer.review()
 
     def _share_proofs(self, effects: fx.Effects) -> None:
-        """Proofs precede each vote, so a new leader has those of its voters (PROTOCOL 1.18)."""
+        """Store and send row proofs. They precede each vote, so that a new leader has the proofs of
+        its voters (PROTOCOL 1.18)."""
         known = self.proofs.known
         if known != self._stored_proofs:
             effects.proofs = self._stored_proofs = known
@@ -614,7 +631,7 @@ class Core:
             effects.send[:0] = [(peer, KnownProofs(known)) for peer in self.replica.peers]
 
     def _heartbeat_early(self, intervals: float) -> None:
-        """Send the next heartbeat in this step if it is due within so many intervals."""
+        """Send the next heartbeat in this step if it is due within `intervals` intervals."""
         early_ms = intervals * self.replica.settings.heartbeat_interval_ms
         if self._next_heartbeat - self.replica.now <= early_ms:
             self._heartbeat_now()
@@ -627,7 +644,7 @@ class Core:
     # --- invariants ---
 
     def check_invariants(self) -> None:
-        """O(1); raises InvariantError."""
+        """Check the invariants in constant time. Raises InvariantError."""
         own, broken = self.replica, ""
         log, applied, last, leading = own.log, own.applied, own.log.last_index, own.leading
         if not applied <= own.commit <= last:

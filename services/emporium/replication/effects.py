@@ -1,7 +1,7 @@
-"""What goes into a step and what comes out of it.
+"""The input events and output effects of a step of the consensus core.
 
-A step takes a batch of events, the time and the wall clock, and gives `Effects`. The order of the
-fields of `Effects` is the order in which the driver must apply them.
+A step receives a batch of events, the monotonic time and the wall clock, and returns `Effects`. The
+driver must apply the effects in the order that the fields of `Effects` document.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from emporium.replication.vital_signs import Vitals
 
 @dataclass(frozen=True, slots=True)
 class VotedFor:
-    """The persisted vote: one candidate in each epoch (PROTOCOL 1.3). (0, -1) before the first."""
+    """The persisted vote, at most one per epoch (PROTOCOL 1.3). It is (0, -1) initially."""
 
     epoch: int = 0
     candidate: int = -1
@@ -28,13 +28,13 @@ class VotedFor:
 
 @dataclass(frozen=True, slots=True)
 class Durable:
-    """What the journal holds at the start. A fresh journal: no bootstrap entry, no entry."""
+    """The contents of the journal at startup. A new journal has no entries, and no `bootstrap`."""
 
     incarnation: str
     voted_for: VotedFor = VotedFor()
     bootstrap: Entry | None = None
     snapshot: Snapshot | None = None
-    entries: tuple[Entry, ...] = ()  # those after the snapshot that are kept, in order
+    entries: tuple[Entry, ...] = ()  # all retained entries, in order; some may precede the snapshot
     fence: int = 1  # the feature level of the journal's format
     committed: tuple[int, str] | None = None  # the last `Effects.committed`, or an earlier one
     proofs: tuple[RowProof, ...] = ()  # the last `Effects.proofs`
@@ -42,18 +42,24 @@ class Durable:
 
 @dataclass(slots=True)
 class Persist:
-    """One transaction on stable storage, done in this order: vote, bootstrap entry, truncation
-    (delete every entry ≥ truncate_from), keys (for the index of the rows, long before these), rows
-    (each replaces the one of its number), snapshot with the new ones of its sections (replaces the
-    older one), compaction (delete every entry ≤ compact_to), entries."""
+    """One transaction on stable storage, which is written in this order.
+
+    1. The vote and the bootstrap entry.
+    2. Truncation, which deletes every entry ≥ `truncate_from`.
+    3. Keys for the row index. Their rows may follow in a much later transaction.
+    4. Rows, each of which replaces any row with the same number.
+    5. The snapshot with its new sections, which replaces the previous snapshot.
+    6. Compaction, which deletes every entry ≤ `compact_to`.
+    7. New log entries.
+    """
 
     voted_for: VotedFor | None = None
     bootstrap: Entry | None = None
     truncate_from: int | None = None
     keys: list[tuple[int, int]] = field(default_factory=list)  # (hash of the key, row's number)
     rows: list[Row] = field(default_factory=list)
-    snapshot: Snapshot | None = None  # its head is without the sections
-    sections: dict[str, str] = field(default_factory=dict)  # by name: those that the disk lacks
+    snapshot: Snapshot | None = None  # its text (`head`) excludes the sections
+    sections: dict[str, str] = field(default_factory=dict)  # new snapshot sections, by name
     compact_to: int | None = None
     entries: list[Entry] = field(default_factory=list)
     fence: int | None = None  # raise the journal's format to this feature level
@@ -61,8 +67,8 @@ class Persist:
 
     @property
     def fetched(self) -> bool:
-        """Whether it has only keys and indexed rows, which no snapshot counts yet. They need no
-        sync, because they can be fetched or applied again."""
+        """Whether the transaction has only keys and indexed rows, which no snapshot covers yet.
+        They need no sync, because they can be fetched or applied again."""
         return (
             not self.entries
             and bool(self.keys or self.rows)
@@ -87,7 +93,7 @@ class Received:
 @dataclass(frozen=True, slots=True)
 class Propose:
     """The service proposes `command` (JSON text). An `Answer` with its correlation id follows.
-    `keys`: the copies that it will make old, where the service knows them already."""
+    `keys` are the cache keys that it will invalidate, if the service already knows them."""
 
     correlation_id: object
     command: str
@@ -112,21 +118,21 @@ class Persisted:
 
 @dataclass(frozen=True, slots=True)
 class Connected:
-    """There is a connection to a peer again: what was sent to it before may be lost."""
+    """The connection to a peer was re-established. Earlier messages to it may have been lost."""
 
     replica: int
 
 
 @dataclass(frozen=True, slots=True)
 class Lost:
-    """The connection to a peer was reset or ended: a reason to probe, no proof (PROTOCOL 2.3)."""
+    """The connection to a peer ended. Only a probe can show that it is dead (PROTOCOL 2.3)."""
 
     replica: int
 
 
 @dataclass(frozen=True, slots=True)
 class Probed:
-    """The result of a fresh connect: refused means that the process is dead."""
+    """The result of a new connection attempt. `refused` means that the peer's process is dead."""
 
     replica: int
     refused: bool
@@ -134,20 +140,20 @@ class Probed:
 
 @dataclass(frozen=True, slots=True)
 class FromLeaseHolder:
-    """A holder's message: `Renew`, `Invalidated` or `ReturnLease`."""
+    """A lease holder's message: `Renew`, `Invalidated` or `ReturnLease`."""
 
     message: object
 
 
 @dataclass(frozen=True, slots=True)
 class ShutDown:
-    """SIGTERM: give the leadership to any replica that can take it (PROTOCOL 2.4)."""
+    """The process received SIGTERM. A leader transfers to any eligible replica (PROTOCOL 2.4)."""
 
 
 @dataclass(frozen=True, slots=True)
 class Nominated:
     """A frontend that has observed `epoch` proposes `replica` as the next leader. This is a hint:
-    the mode of the group decides what it is worth."""
+    the group's mode decides whether to use it."""
 
     replica: int
     epoch: int
@@ -175,8 +181,7 @@ class LevelRequest:
 
 @dataclass(frozen=True, slots=True)
 class CallReply:
-    """The answer to a `Call` of the service. `payload` is None when the call can't be answered any
-    more (the connection was lost, the time is over)."""
+    """The response to a `Call`. `payload` is None after a lost connection or a timeout."""
 
     correlation_id: object
     payload: object
@@ -184,7 +189,7 @@ class CallReply:
 
 @dataclass(frozen=True, slots=True)
 class Pushed:
-    """Messages that replica `replica` of another group has sent without waiting for an answer."""
+    """One-way messages from replica `replica` of another group."""
 
     role: str
     replica: int
@@ -206,7 +211,7 @@ class Reported:
     received: float
 
 
-# --- answers of the core to the service ---
+# --- results that the core returns to the service ---
 
 DONE, READY, NOT_LEADER, UNKNOWN, OVERLOADED, UNAVAILABLE, TOO_LARGE = (
     "done",
@@ -221,10 +226,14 @@ DONE, READY, NOT_LEADER, UNKNOWN, OVERLOADED, UNAVAILABLE, TOO_LARGE = (
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """To a proposal: DONE with the fact, NOT_LEADER (surely not appended), OVERLOADED or
-    TOO_LARGE (neither) or UNKNOWN. To a read: READY (look at the state now), NOT_LEADER,
-    UNAVAILABLE.
-    `index` is the applied index to which it belongs: a reply leaves when that is visible."""
+    """The result of a `Propose` or `Read`.
+
+    A proposal gets DONE with the state machine's result in `fact`, or UNKNOWN if it may still be
+    committed. NOT_LEADER, OVERLOADED and TOO_LARGE mean that it was certainly not appended. A read
+    gets READY (the service may read the state now), NOT_LEADER, OVERLOADED or UNAVAILABLE.
+
+    `index` is the applied index of the result. The reply waits until that index is visible.
+    """
 
     correlation_id: object
     status: str
@@ -248,7 +257,7 @@ class Call:
 
 @dataclass(frozen=True, slots=True)
 class Reply:
-    """The answer to a `Request`. `timings` has the ms that each tier behind this one took."""
+    """The response to a `Request`. `timings` has the time spent in each downstream tier, in ms."""
 
     correlation_id: object
     payload: object
@@ -257,7 +266,7 @@ class Reply:
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """A line for the log and a count for the metrics. `name` is one of a documented few."""
+    """An event to log and to count in the metrics. `name` is from a small, documented set."""
 
     name: str
     detail: str = ""
@@ -274,23 +283,24 @@ class EntriesMissed(Event):
 
 @dataclass(slots=True)
 class Effects:
-    """Apply in the order of the fields."""
+    """The output of a step. The driver applies the fields in the numbered order."""
 
-    send_early: list[tuple[int, object]] = field(default_factory=list)  # 1. Append only: may leave
-    #                                          while this replica still syncs (PROTOCOL 1.3)
-    to_holders: list[tuple[str, object]] = field(default_factory=list)  # 2. (holder, message):
-    #                                          none depends on this step's transaction
-    persist: Persist | None = None  #            3. on stable storage; then step(Persisted())
+    # 1. Only `Append` messages, which may be sent before the local write is synced (PROTOCOL 1.3).
+    send_early: list[tuple[int, object]] = field(default_factory=list)
+    # 2. (lease holder, message) pairs. No such message depends on this step's transaction.
+    to_holders: list[tuple[str, object]] = field(default_factory=list)
+    persist: Persist | None = None  # 3. write to stable storage, then step with `Persisted`
     send: list[tuple[int, object]] = field(default_factory=list)  # 4. to replicas of the group
-    probe: list[int] = field(default_factory=list)  # 5. fresh connects to make
-    heartbeat: Heartbeat | None = None  #        6. to every peer and every stream
+    probe: list[int] = field(default_factory=list)  # 5. peers to probe with a new connection
+    heartbeat: Heartbeat | None = None  # 6. to every peer and every stream
     activity: list[object] = field(default_factory=list)  # 7. facts for the activity log
     calls: list[Call] = field(default_factory=list)  # 8. to another group
-    pushes: dict[tuple[str, int], list[object]] = field(default_factory=dict)  # 8. the same,
-    #                                          without an answer, by role and id; they may be lost
+    # 8. One-way messages to another group, by role and id. They may be lost.
+    pushes: dict[tuple[str, int], list[object]] = field(default_factory=dict)
     replies: list[Reply] = field(default_factory=list)  # 9. to requests
     events: list[Event] = field(default_factory=list)  # 10. for the log and the metrics
     vitals: Vitals | None = None  # out of order: before 3, so that a slow disk does not delay them
-    committed: tuple[int, str] | None = None  # after 4: the index and chain hash of the last
-    #                                          applied entry, for the durability marker; no sync
+    # After 4: the index and chain hash of the last applied entry, for the durability marker. They
+    # need no sync.
+    committed: tuple[int, str] | None = None
     proofs: tuple[RowProof, ...] | None = None  # with 3: they replace the stored proofs

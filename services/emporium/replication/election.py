@@ -1,9 +1,8 @@
-"""Pre-vote and vote: how a replica becomes the leader of a new epoch, and lets others become it
-(PROTOCOL 1.3, 2.1).
+"""Leader election with pre-vote, for both the candidate and the voter (PROTOCOL 1.3, 2.1).
 
-A campaign has three steps. In the pre-vote a replica asks whether it could win, which changes
-nothing. In the vote it collects persisted votes of a new epoch from a majority of the voters. Then
-it syncs the most up-to-date log of that majority, where that isn't its own (`log_sync`).
+A campaign has three phases. In the pre-vote, a replica asks whether it could win, which changes no
+epoch or vote. In the vote, it collects persisted votes for a new epoch from a majority of the
+voters. If one of those voters has a more up-to-date log, it then fetches that log (`log_sync`).
 """
 
 from __future__ import annotations
@@ -24,31 +23,30 @@ LogPosition = tuple[int, int]
 
 
 class Election:
-    """The campaigns of a replica, and its answers to those of others."""
+    """Runs this replica's campaigns, and responds to the campaigns of its peers."""
 
     def __init__(
         self, replica: ReplicaState, outbox: Outbox, writer: LogWriter, policy: Policy
     ) -> None:
-        """No campaign is under way."""
         self.replica, self.outbox, self.writer, self.policy = replica, outbox, writer, policy
         self.timer = CampaignTimer(replica, policy)
         self._target: int  # the epoch of the pre-vote or vote
         self._transferring_epoch: int  # of the leader that asked this replica to campaign
-        self._until = math.inf  # when the present step is repeated, or given up
+        self._until = math.inf  # when the current phase is retried or abandoned
         self._pre_votes: dict[int, str] = {}  # id → incarnation
-        self._yielded: bool  # a preferred replica holds a pre-vote, too
+        self._yielded: bool  # this replica granted a preferred replica's concurrent pre-vote
         self._votes: dict[int, tuple[str, LogPosition]] = {}  # id → (incarnation, end of its log)
-        self._delayed: dict[int, m.PreVote] = {}  # they wait for a proof that the leader is dead
+        self._delayed: dict[int, m.PreVote] = {}  # pre-votes that wait for a probe of the leader
 
-    # --- the time of a campaign ---
+    # --- campaign timing ---
 
     def tick(self) -> ev.Happened:
-        """Campaign when it is time; repeat the pre-vote, or give a step up that takes too long."""
+        """Start a campaign that is due, retry the pre-vote, or abandon a phase that timed out."""
         replica = self.replica
         if replica.state is State.FOLLOWER:
             if not replica.voter or replica.now < self.timer.due():
                 return None
-            self._target = 0  # this campaign is reported, whatever the one before was for
+            self._target = 0  # report this campaign even if the last one had the same epoch
             return ev.CampaignDue()
         if replica.now < self._until:
             return None
@@ -58,7 +56,7 @@ class Election:
         return ev.CampaignFailed()
 
     def idle_until(self, horizon: float) -> float:
-        """`horizon` if no campaign can be due before it, and otherwise the present."""
+        """`horizon` if no campaign can be due before it, and otherwise the current time."""
         idle = self.replica.state is State.FOLLOWER and self.timer.delay_start() >= horizon
         return horizon if idle else self.replica.now
 
@@ -69,7 +67,7 @@ class Election:
         return self._until
 
     def extend(self) -> None:
-        """Log sync makes progress: it gets another timeout."""
+        """Extend the campaign by one timeout, because log sync is making progress."""
         self._until = self.replica.now + self.replica.timeout
 
     def on_nominated(self, event: fx.Nominated) -> ev.Happened:
@@ -82,11 +80,11 @@ class Election:
             return None
         self.timer.nominated(event)
         if event.replica != replica.leader_id and self._leader_alive(replica.id):
-            self._probe(replica.leader_id)  # the frontend doesn't reach it: is it dead?
+            self._probe(replica.leader_id)  # the frontend cannot reach it, so it may be dead
         return None
 
     def _refuses(self, event: fx.Nominated) -> str:
-        """Why a nomination counts for nothing; empty when it does."""
+        """The reason to ignore a nomination; empty if it is accepted."""
         replica = self.replica
         if not self.policy.takes_nominations:
             return f"mode {self.policy.name} takes no nominations"
@@ -98,10 +96,10 @@ class Election:
             return "it lacks entries, shuts down, is impaired, or its clock is ahead"
         return ""
 
-    # --- proof of death (PROTOCOL 2.3) ---
+    # --- connection-refused probe (PROTOCOL 2.3) ---
 
     def on_lost(self, event: fx.Lost) -> ev.Happened:
-        """A connection ended: look whether the process is dead, if it was the leader."""
+        """Probe the peer whose connection was lost, if it is the leader."""
         if event.replica == self.replica.leader_id:
             self._probe(event.replica)
         return None
@@ -113,7 +111,10 @@ class Election:
             self.outbox.effects.probe.append(replica)
 
     def on_probed(self, event: fx.Probed) -> ev.Happened:
-        """A fresh connect was refused, so the process is dead; or not, which proves nothing."""
+        """Record a probe's result, and respond to the pre-votes that waited for it.
+
+        A refused connection proves that the process is dead. Any other result proves nothing.
+        """
         replica = self.replica
         peer = replica.peers.get(event.replica)
         if peer is None:
@@ -145,9 +146,11 @@ class Election:
     # --- pre-vote ---
 
     def start_pre_vote(self) -> ev.Happened:
-        """Ask every peer whether it would vote for this replica. That changes nothing, so it is
-        repeated until a replica campaigns or a leader is observed: a peer that couldn't be reached
-        may be reached by now."""
+        """Ask every peer whether it would vote for this replica.
+
+        A pre-vote is harmless, so it is retried until a replica campaigns or a leader is observed:
+        an unreachable peer may have become reachable.
+        """
         replica = self.replica
         target = max(replica.epoch, replica.seen_epoch) + 1
         if target != self._target:
@@ -161,16 +164,19 @@ class Election:
         return self._count_pre_votes()
 
     def _repeats_pre_vote(self) -> bool:
-        """Whether to go on: neither when a leader is observed, nor when it turns out that the
-        others campaign first. They get their head start then."""
+        """Whether to retry the pre-vote. It stops when a leader is observed, or when the other
+        replicas should campaign first and need their head start."""
         replica = self.replica
         if replica.state is not State.PRE_CANDIDATE or self._leader_alive(replica.id):
             return False
         return not self.timer.others_go_first()
 
     def on_pre_vote(self, peer: PeerState, pre_vote: m.PreVote) -> ev.Happened:
-        """A peer asks whether it could win. A learner answers too: the change that makes it a voter
-        may be committed, and known to the peer before it is known here."""
+        """Respond to a pre-vote. A follower whose leader seems alive probes that leader first.
+
+        A learner responds too, because the peer may already know of a committed change that makes
+        the learner a voter.
+        """
         replica = self.replica
         if pre_vote.epoch > replica.epoch and self._leader_alive(peer.id):
             if not replica.leading:
@@ -192,25 +198,30 @@ class Election:
         self.outbox.send(sender, m.PreVoted(pre_vote.epoch, granted, replica.epoch))
 
     def _was_removed(self, sender: int, pre_vote: m.PreVote) -> bool:
-        """Whether a pre-candidate doesn't know that it is no voter any more. Without a refusal it
-        would campaign whenever there is no leader, and delay the others (PROTOCOL 1.5). It isn't
-        refused when its log is ahead of the own one, which may lack the entry that added it."""
+        """Whether the pre-candidate was removed from the voters without knowing it.
+
+        Unless it is rejected, it would campaign whenever there is no leader, and delay the others
+        (PROTOCOL 1.5). It is not rejected if its log is ahead of the local log, which may lack the
+        entry that added it.
+        """
         replica = self.replica
         position = (pre_vote.last_epoch, pre_vote.last_index)
         return not replica.voters.incarnation(sender) and position <= replica.log.last_position
 
     def _log_may_lead(self, request: m.PreVote | m.RequestVote) -> bool:
-        """Whether the mode allows a vote for the log of a candidate.
+        """Whether the candidate's log is up to date enough for a vote in this mode.
 
-        A replica that is no voter by its own log doesn't refuse: replica 0 has appended its own
-        removal, and replica 1 lacks that entry. 0 may not campaign, and 1 needs its vote. The
-        candidate syncs its log before it leads, so no committed entry is lost (PROTOCOL 1.4)."""
+        A replica that is not a voter according to its own log skips the check. For example, replica
+        0 has appended its own removal, and replica 1 lacks that entry. Then 0 may not campaign, and
+        1 needs its vote. The candidate syncs its log before it leads, so no committed entry is lost
+        (PROTOCOL 1.4).
+        """
         gated = self.policy.votes_gated_by_log and self.replica.voter
         position = (request.last_epoch, request.last_index)
         return not gated or position >= self.replica.log.last_position
 
     def on_pre_voted(self, peer: PeerState, answer: m.PreVoted) -> ev.Happened:
-        """A peer has answered the pre-vote."""
+        """Count a peer's response to the pre-vote."""
         replica = self.replica
         replica.seen_epoch = max(replica.seen_epoch, answer.voted_epoch)
         if replica.state is not State.PRE_CANDIDATE or answer.epoch != self._target:
@@ -220,7 +231,7 @@ class Election:
             if not self._yielded and not self._leader_alive(replica.id):
                 return self._count_pre_votes()
         elif answer.voted_epoch >= self._target:
-            return self.start_pre_vote()  # for an epoch without votes
+            return self.start_pre_vote()  # retry with a higher epoch
         return None
 
     def _count_pre_votes(self) -> ev.Happened:
@@ -233,8 +244,8 @@ class Election:
     # --- the candidate's side of the vote ---
 
     def start_campaign(self, transferring_epoch: int = 0) -> None:
-        """Collect votes of a new epoch. `transferring_epoch` > 0: the leader of that epoch has
-        asked for it, and the new epoch is the next one."""
+        """Request votes for a new epoch. If `transferring_epoch` > 0, the leader of that epoch
+        asked for the campaign, and the new epoch directly follows it."""
         replica = self.replica
         epoch = transferring_epoch or max(replica.epoch, replica.seen_epoch)
         self._target, self._transferring_epoch = epoch + 1, transferring_epoch
@@ -257,7 +268,7 @@ class Election:
         return self._count_votes()
 
     def on_vote(self, peer: PeerState, vote: m.Vote) -> ev.Happened:
-        """A peer has answered the request for its vote."""
+        """Count a peer's response to `RequestVote`."""
         replica = self.replica
         replica.seen_epoch = max(replica.seen_epoch, vote.voted_epoch)
         campaigning = replica.state in (State.CANDIDATE, State.SYNCING)
@@ -277,9 +288,11 @@ class Election:
         return ev.LogBehind(source, self._target)
 
     def _best_log(self) -> int:
-        """The voter with the most up-to-date log, in the order (last entry's epoch, last index);
-        this replica when its own log is as good as any. By length alone committed entries would be
-        lost. A learner's log may end in a change of the voters that is on no other disk."""
+        """The voter with the most up-to-date log, by (last epoch, last index).
+
+        This replica wins ties. Comparing only lengths would lose committed entries. Learners are
+        excluded, because a learner's log may end in a membership change that is on no other disk.
+        """
         positions = {
             replica: position
             for replica, (name, position) in self._votes.items()
@@ -290,9 +303,11 @@ class Election:
         return self.replica.id if own >= positions[best] else best
 
     def recount(self) -> ev.Happened:
-        """The log was synced, and its voters may be others: count all votes again when it is on
-        stable storage, with which the own vote counts. Without this replica among them the campaign
-        is over."""
+        """Prepare to count the votes again after log sync, which may have changed the voters.
+
+        This replica's vote counts again once the synced log is on stable storage. The campaign
+        fails if this replica is no longer a voter.
+        """
         if not self.replica.voter:
             return ev.CampaignFailed()
         self.extend()
@@ -302,8 +317,7 @@ class Election:
     # --- the voter's side ---
 
     def on_request_vote(self, peer: PeerState, request: m.RequestVote) -> ev.Happened:
-        """A peer campaigns. A learner votes too: whether its vote counts, the candidate's log
-        says."""
+        """Grant or reject a vote. Learners vote too; the candidate's log decides who counts."""
         replica = self.replica
         granted = self._grants(peer.id, request) and self._log_may_lead(request)
         if granted:
@@ -320,8 +334,8 @@ class Election:
         return None
 
     def _grants(self, candidate: int, request: m.RequestVote) -> bool:
-        """One vote in each epoch, and none against a living leader, unless that leader has asked
-        the candidate to campaign."""
+        """Whether to grant the vote. A replica votes once per epoch, and never against a live
+        leader, unless that leader has asked the candidate to campaign."""
         replica = self.replica
         if request.epoch < replica.epoch:
             return False

@@ -1,4 +1,4 @@
-"""The kinds of log entries, and the keys of those that the core interprets itself.
+"""Validates the kind of a log entry, and the JSON keys of entries that the core interprets.
 
 These are checked when an entry is appended, because membership changes take effect before they
 commit, and an unknown kind might be one. The state machine checks a command when it applies it.

@@ -1,7 +1,7 @@
-"""What happened in a part of the core. A part returns it, and the core acts on it.
+"""Internal events, which the components of the consensus core return to `Core`.
 
-No part knows what follows: `Core` has one method for each of these records, which lists the steps
-in their order.
+A component does not know the consequences of its event. `Core` has one handler for each of these
+records, which performs the consequences in order.
 """
 
 from __future__ import annotations
@@ -18,21 +18,21 @@ class GroupFormed:
     """All configured replicas are empty and agree: the group begins with this entry."""
 
     bootstrap: Entry
-    data: str  # the data set, where it isn't in the entry
+    data: str  # the initial data set, if it is not embedded in the entry
 
 
 @dataclass(frozen=True, slots=True)
 class GroupFound:
-    """A formed group has shown its first entry, and its data set is here."""
+    """An existing group has sent its bootstrap entry, and its data set is available locally."""
 
     bootstrap: Entry
-    data: str  # where it isn't in the entry
+    data: str  # the initial data set, if it is not embedded in the entry
 
 
 @dataclass(frozen=True, slots=True)
 class StateMissing:
-    """`source` has a state that this replica lacks. `bootstrap`: the first entry of its group, for
-    a replica that is in none."""
+    """This replica must fetch the state from `source`. `bootstrap` is the group's first entry if
+    this replica has not joined the group yet."""
 
     source: int
     bootstrap: Entry | None
@@ -40,7 +40,7 @@ class StateMissing:
 
 @dataclass(frozen=True, slots=True)
 class StateFetched:
-    """The state is complete here: its rows, and this head."""
+    """A state transfer is complete: all rows and the snapshot have arrived."""
 
     bootstrap: Entry | None
     snapshot: Snapshot
@@ -68,7 +68,7 @@ class TimeoutNowReceived:
 
 @dataclass(frozen=True, slots=True)
 class CampaignFailed:
-    """The present step of the campaign took too long."""
+    """A phase of the campaign timed out, or log sync showed that this replica is not a voter."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,12 +81,12 @@ class LogBehind:
 
 @dataclass(frozen=True, slots=True)
 class LogPartReceived:
-    """Log sync goes on."""
+    """Log sync has received a batch of entries, and more will follow."""
 
 
 @dataclass(frozen=True, slots=True)
 class LogFetched:
-    """All entries of the source are here."""
+    """Log sync has received all entries from its source."""
 
     entries: tuple[Entry, ...]
 
@@ -99,7 +99,7 @@ class SourceCompacted:
 @dataclass(frozen=True, slots=True)
 class Won:
     """A majority has voted for this replica in `epoch`, and no log of theirs is ahead of its own.
-    `transferring_epoch` > 0: the leader of that epoch gave its leadership away."""
+    `transferring_epoch` > 0: the leader of that epoch asked for this campaign."""
 
     epoch: int
     transferring_epoch: int
@@ -120,7 +120,7 @@ class SteppedDown:
 
 @dataclass(frozen=True, slots=True)
 class TransferDue:
-    """Another replica is to lead, and can. `chosen`: an operator wants it."""
+    """Leadership should move to `target`. `chosen` is set if an operator asked for it."""
 
     target: int
     chosen: bool = False
@@ -128,12 +128,12 @@ class TransferDue:
 
 @dataclass(frozen=True, slots=True)
 class TransferReady:
-    """The target of the transfer has the whole log, and nothing waits here."""
+    """The target of the transfer has the whole log, and no proposal is pending."""
 
 
 @dataclass(frozen=True, slots=True)
 class IndexObserved:
-    """The leader of `epoch` has named its commit index and its visible index."""
+    """The leader of `epoch` has reported its commit index and its visible index."""
 
     epoch: int
     commit: int

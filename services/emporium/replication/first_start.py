@@ -1,15 +1,17 @@
-"""First start: how a group forms, once (PROTOCOL 1.8).
+"""Forms a new group, or joins an existing group, when a replica starts empty (PROTOCOL 1.8).
 
-Each empty replica sends an offer to every configured peer: the digest of what it would write, and
-the empty incarnations that it knows. The group forms when all configured replicas are empty and
-their offers agree. Each writes the same bootstrap entry then, without another message.
+Each empty replica sends an offer to every configured peer, with the digest of the bootstrap entry
+it would write and the incarnations of the empty replicas it knows. The group forms when all
+configured replicas are empty and their offers agree. Each then writes the same bootstrap entry
+independently.
 
-A replica that meets a formed group is shown the bootstrap entry. If the entry names its incarnation
-it is a voter, for it never voted before; otherwise it is a learner. It writes no entry until it has
-the state as well (`state_transfer`), so no replica is ever in a group without a state of it.
+A member of an existing group responds to an offer with its bootstrap entry. If the entry lists the
+empty replica's incarnation, that replica is a voter, which is safe because it has never voted.
+Otherwise it is a learner. It writes the entry only once it also has the state (`state_transfer`),
+so no member of a group is ever without a state.
 
-Only a replica that reaches a majority shows the entry. Otherwise a leftover replica of a replaced
-group could draw an empty one into a group that will never have a leader again.
+Only a replica that reaches a majority sends the entry. Otherwise a leftover replica of a replaced
+group could draw an empty replica into a group that will never have a leader again.
 """
 
 from __future__ import annotations
@@ -32,14 +34,13 @@ from emporium.replication.states import State
 
 
 class FirstStart:
-    """The part of a core that is busy until the replica has a bootstrap entry."""
+    """Exchanges bootstrap offers until the replica has a bootstrap entry."""
 
     def __init__(self, replica: ReplicaState, outbox: Outbox) -> None:
-        """No offer was sent yet."""
         self.replica, self.outbox = replica, outbox
         self._large = is_large(replica.settings)
-        # All that a group is formed with, but for its voters: a replica that would write another
-        # entry must not agree with this one.
+        # The digest covers the whole bootstrap entry except the voters, so that replicas which
+        # would write different entries never agree.
         self._digest = bootstrap_entry(replica.settings, {}).chain
         self._offers: dict[int, m.BootstrapOffer] = {}
         self._next_offer = replica.now
@@ -59,8 +60,8 @@ class FirstStart:
         return self._next_offer if self.replica.state is State.EMPTY else math.inf
 
     def _seen(self) -> tuple[tuple[int, str], ...]:
-        """The empty replicas that are known here, this one among them. A replica that may
-        only join names none, so that no offer agrees with its own."""
+        """The known empty replicas, including this replica. With `join_only` the result is empty,
+        so that no other offer agrees with this replica's."""
         if self.replica.settings.join_only:
             return ()
         seen = {replica: o.incarnation for replica, o in self._offers.items() if o.empty}
@@ -75,7 +76,7 @@ class FirstStart:
             self.outbox.send(peer, offer)
 
     def on_offer(self, peer: PeerState, offer: m.BootstrapOffer) -> ev.Happened:
-        """An empty replica offers to form a group, or is shown the one that there is."""
+        """Record an empty peer's offer, or send it the bootstrap entry if the group exists."""
         replica = self.replica
         if replica.state is not State.EMPTY:
             if offer.empty and replica.bootstrap is not None and replica.reaches_majority:
@@ -99,14 +100,14 @@ class FirstStart:
         )
 
     def _form(self) -> ev.Happened:
-        # The others may wait for just this agreement, and this replica is about to be in a group.
+        # Send a last offer before leaving the empty state: the peers may still need it to agree.
         self._send_offers()
         settings = self.replica.settings
         bootstrap = bootstrap_entry(settings, dict(self._seen()))
         return ev.GroupFormed(bootstrap, settings.data if self._large else "")
 
     def on_bootstrap_entry(self, peer: PeerState, shown: m.ShowBootstrapEntry) -> ev.Happened:
-        """A formed group shows its first entry; with another mode or edition, stay outside."""
+        """Join the group that sent its bootstrap entry, unless its mode or edition differs."""
         entry, data = shown.entry, self.replica.settings.data
         if self.replica.state is not State.EMPTY:
             return None

@@ -1,7 +1,7 @@
 """Estimates how fast each replica would be as the leader, from disks and links (PROTOCOL 2.6).
 
-The two groups must not chase each other, so they use different measures. For example, order-0
-and catalog-0 lead, and the link between them is down:
+The two groups must not keep moving their leaders in reaction to each other, so they use different
+measures. For example, order-0 and catalog-0 lead, and the link between them is down:
 
 - An order replica is measured by its link to the catalog's leader. Order-0 hands over to order-1.
 - A catalog replica is measured by its links to a majority of the order replicas, whichever leads.
@@ -31,7 +31,8 @@ CATALOG, ORDER = "catalog", "order"
 SYNC_SAMPLES: Final = 3
 """A disk is slow only if this many consecutive syncs were, which excludes single stalls."""
 COMMITS_PER_TIMEOUT: Final = 4
-"""A vote or confirmation round can wait for two syncs at each end."""
+"""The failure timeout must cover this many syncs, because a vote or confirmation round can wait for
+two syncs at each end."""
 MAX_STRETCH_TIMEOUTS: Final = 9
 
 
@@ -40,7 +41,6 @@ class Fitness:
     `stretch_ms` of the replica's state."""
 
     def __init__(self, replica: ReplicaState, outbox: Outbox) -> None:
-        """Nothing is measured yet."""
         self.replica, self.outbox = replica, outbox
         self._base_ms = replica.settings.failure_timeout_ms
         self._links = Links((replica.settings.role, replica.id), self._base_ms)

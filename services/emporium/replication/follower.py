@@ -1,6 +1,7 @@
-"""What a follower does with the messages of a leader: a backup, or a learner (PROTOCOL 1.5, 1.9).
+"""Handles the leader's messages at a follower, whether voter or learner (PROTOCOL 1.5, 1.9).
 
-`Core` asks `accepts` first, then follows the leader, then hands the message over."""
+`Core` first calls `accepts`, then becomes the sender's follower, and then passes the message on.
+"""
 
 from __future__ import annotations
 
@@ -14,22 +15,21 @@ from emporium.replication.outbox import Outbox
 from emporium.replication.state import PeerState, ReplicaState
 
 TWO_DISKS = 2
-"""So many replicas have the replacement of a voter, as a follower knows that has it."""
+"""A follower that stores a REPLACE entry knows that it is on its own disk and the leader's."""
 
 
 class Follower:
-    """The part of a core that is busy while another replica leads."""
+    """Appends the leader's entries to the local log, and advances the commit index."""
 
     def __init__(self, replica: ReplicaState, outbox: Outbox, writer: LogWriter) -> None:
-        """The own log was compared with no leader's yet."""
         self.replica, self.outbox, self.writer = replica, outbox, writer
-        self._verified: int  # the own log is that of the leader of `verified_epoch` up to here
-        self._deleted: tuple[int, m.EntriesDeleted] | None = None  # the leader, and what it lacks
-        self._before = replica.replayed  # where the log ended at the start, until a leader sends
+        self._verified: int  # the log matches the leader of `verified_epoch` up to this index
+        self._deleted: tuple[int, m.EntriesDeleted] | None = None  # (leader id, its message)
+        self._before = replica.replayed  # the last index at startup; 0 after the first append
 
     def accepts(self, peer: PeerState, message: m.Append | m.EntriesDeleted) -> bool:
-        """Whether the sender is a leader to follow. A leader of an older epoch gets the newer one
-        in return, and steps down."""
+        """Whether the sender is a current leader. A leader of an older epoch is sent `StaleEpoch`,
+        which makes it step down."""
         replica, epoch = self.replica, message.epoch
         if not self._current(epoch):
             kind = type(message).__name__
@@ -41,25 +41,25 @@ class Follower:
         return True
 
     def _current(self, epoch: int) -> bool:
-        """Whether no newer epoch was seen: a replica never goes back to an older one. A fetched
-        state can be of a later epoch than the last vote."""
+        """Whether `epoch` is not stale. The log's base is checked too, because a fetched snapshot
+        can be from a later epoch than the last vote."""
         return epoch >= self.replica.epoch and epoch >= self.replica.log.base_epoch
 
     def verify_anew(self, epoch: int) -> None:
-        """Another leader: nothing is compared with its log yet."""
+        """Reset the verified index, because the log has not been compared with the new leader's."""
         self.replica.verified_epoch, self._verified = epoch, 0
 
     def on_append(self, peer: PeerState, append: m.Append) -> ev.Happened:
-        """Take the entries if the log fits before them, and answer how far it is the leader's."""
+        """Append the entries if the preceding entry matches, and respond with the match index."""
         self._compare_at_return(peer, append)
         if append.entries and self._obsolete(append):
-            return None  # as if it were lost
+            return None  # treat the message as lost
         if self._fits(append):
             self.writer.take(append.entries)
             match = append.previous_index + len(append.entries)
             commit = self.replica.commit
             if match < commit and append.epoch == self.replica.log.epoch_at(commit):
-                match = commit  # a second leader of this epoch would lack that entry
+                match = commit  # exposes a second leader of this epoch, which would lack that entry
             self._verified = max(self._verified, match)
             self._observe(append.commit, append.visible_index)
             answer = m.Appended(append.epoch, accepted=True, match=match, round=append.round)
@@ -70,8 +70,8 @@ class Follower:
         return None
 
     def _obsolete(self, append: m.Append) -> bool:
-        """Whether the leader has deleted these entries since, and the state that they have led to
-        is on its way. After a pause there are many such messages."""
+        """Whether the leader has since compacted these entries, and a state transfer that covers
+        them is under way. Many such messages are queued after a process pause."""
         if self._deleted is None or not self.replica.gets_state:
             return False
         deleted = self._deleted[1]
@@ -94,7 +94,7 @@ class Follower:
             covered = append.entries[: log.base_index - index]
             if (covered[-1].epoch if covered else append.previous_epoch) > log.base_epoch:
                 raise conflict(f"entry {log.base_index}")
-            return True  # up to the base everything is committed, here and there
+            return True  # entries up to the base are committed, so both logs share them
         if index > log.last_index or log.epoch_at(index) != append.previous_epoch:
             if index <= self.replica.commit:
                 raise conflict(f"entry {index}")
@@ -108,7 +108,7 @@ class Follower:
         log = self.replica.log
         if previous > log.last_index:
             return log.last_index
-        # A whole epoch of the own log is in the way.
+        # Skip back over the whole conflicting epoch of the local log.
         return max(log.first_of_epoch(previous) - 1, self.replica.commit)
 
     def on_check_match(self, peer: PeerState, check: CheckMatch) -> None:
@@ -128,44 +128,43 @@ class Follower:
                 f" {peer.id}",
             )
 
-    # --- what is committed ---
+    # --- the commit index ---
 
     def _observe(self, commit: int, visible_index: int) -> None:
         replica = self.replica
         replica.commit = max(replica.commit, min(commit, self._limit()))
-        # Lease holders have dropped what is older, and that stays true.
+        # The visible index never decreases: lease holders have dropped older data for good.
         replica.visible_index = max(replica.visible_index, visible_index)
 
     def _limit(self) -> int:
-        """Nothing is committed here beyond what was compared with this epoch's log (PROTOCOL
-        1.9)."""
+        """The cap on the commit index: the last entry known to match the leader (PROTOCOL 1.9)."""
         return self._verified
 
     def observe_index(self, observed: ev.IndexObserved) -> None:
-        """A read index also names the commit and the visible index."""
+        """Adopt the commit index and the visible index from a `ReadIndex` response."""
         if observed.epoch == self.replica.verified_epoch:
             self._observe(observed.commit, observed.visible_index)
 
     def commit_replacement(self) -> None:
-        """Commit the replacement of a voter that is on two disks, where two are a majority
-        (PROTOCOL 1.13). Other changes of the voters hold before they are committed.
+        """Commit a stored REPLACE entry if two disks are a majority (PROTOCOL 1.13).
 
-        By the example of replicas 0, 1 and 2: replica 2 has lost its disk, and the leader 0
-        replaces the voter "2, old" by "2, new" with entry 9. It sends entry 9 only when that is on
-        its own disk. Replica 1 gets it and writes it: now two of three disks have it, so it is
-        committed, and 1 knows that without another message. Then 0 dies. If 1 didn't know, neither
-        incarnation of 2 would count for it, it would be alone, and there would be no leader
-        although two voters are healthy.
+        Other membership changes do not need this, because they take effect before they commit.
 
-        Entry 9 must be of the newest epoch that is known here, and from its leader. Otherwise a
-        leader of a later epoch may already have replaced it at other disks (Raft, figure 8)."""
+        For example, replica 2 of the voters 0, 1 and 2 has lost its disk. In entry 9, leader 0
+        replaces "2, old" with "2, new". It sends the entry only after persisting it. Once replica 1
+        has written the entry, two of three disks have it, so 1 knows without another message that
+        it is committed. Then 0 dies. Without that knowledge, 1 would count neither incarnation of
+        2, and there would be no leader although two voters are healthy.
+
+        Entry 9 must be of this replica's current epoch, and come from that epoch's leader.
+        Otherwise a later leader may already have overwritten it on other disks (Raft, figure 8).
+        """
         replica = self.replica
         index = replica.voters.replacing(replica.commit)
         majority = replica.voters.majority
         if not index or index > replica.durable or not replica.voter or majority > TWO_DISKS:
             return
-        # The leader of the epoch is another replica: either its log was verified, or the vote on
-        # the own disk is for it.
+        # Another replica leads the epoch if this replica has followed it or voted for it.
         led = replica.verified_epoch == replica.epoch or replica.voted_for.candidate != replica.id
         if replica.log.epoch_at(index) == replica.epoch and led:
             replica.commit = index
@@ -173,7 +172,7 @@ class Follower:
     # --- entries that the leader no longer keeps ---
 
     def on_deleted(self, peer: PeerState, deleted: m.EntriesDeleted) -> ev.Happened:
-        """Fetch the state, unless what is committed here reaches as far."""
+        """Fetch the state, unless the local commit index already covers the compacted entries."""
         accepted = self.replica.commit >= deleted.index
         match = deleted.index if accepted else self.replica.commit
         answer = m.Appended(deleted.epoch, accepted=accepted, match=match, round=deleted.round)
@@ -182,7 +181,7 @@ class Follower:
         return None if accepted else ev.StateMissing(peer.id, None)
 
     def state_installed(self) -> None:
-        """The own state is a newer one: the leader may go on with the entries after it."""
+        """Tell the leader that a snapshot was installed, so that it resumes sending entries."""
         if self._deleted is not None and self._deleted[1].epoch == self.replica.epoch:
             leader, deleted = self._deleted
             self.on_deleted(self.replica.peers[leader], deleted)

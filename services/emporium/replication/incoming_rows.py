@@ -1,14 +1,14 @@
-"""Rows that come from another replica or from a backup, on their way into the table.
+"""Writes rows from another replica or from a backup to the row table, in batches.
 
-Their keys may be in no order, so that in a large index each one is on a page of its own. Rows are
-therefore collected, and their keys written in the order of the index, many to a page. A row may be
-on the disk only when the index has its key. So a batch is written in this order, a bounded piece
-with each transaction:
+Their keys may be in random order, so that each key would touch a different page of a large index.
+Rows are therefore collected, and their keys are written in index order, many per page. A row may be
+on disk only once the index has its key. So a batch is written in this order, one bounded chunk per
+transaction:
 
     keys 1 … 100,000 in the order of their hashes  →  rows 1 … 100,000
 
-After a crash in the middle the index has keys of rows that aren't there, which means nothing. The
-rows that are there are the first ones, without a gap, and what follows them is fetched again.
+After a crash, the index may have keys without rows, which are ignored. The stored rows form a
+prefix without gaps, and the remaining rows are fetched again.
 """
 
 from __future__ import annotations
@@ -21,21 +21,21 @@ from emporium.replication.effects import Persist
 from emporium.replication.rows import Rows
 
 BATCH_ROWS: Final = 100_000
-"""So many rows are collected: some 40 MB."""
+"""The number of rows per batch, which need about 40 MB of memory."""
 BATCH_CHARACTERS: Final = 16 * 1024 * 1024
 BATCH_KEYS: Final = 2 * BATCH_ROWS
 """A batch of large rows ends at either limit."""
-_PIECES: Final = 64  # even a small batch has about this many
+_PIECES: Final = 64  # even a small batch is split into about this many chunks
 
 
 class IncomingRows:
-    """The rows after row `last` of the table, which follow one another."""
+    """Buffers and writes consecutive rows that continue the table."""
 
     def __init__(self, rows: Rows, last: int, batch_rows: int = BATCH_ROWS) -> None:
-        """Go on after row `last`, which is on the disk; 0: begin."""
+        """Continue after row `last`, which is on disk; 0 starts from the first row."""
         self._rows, self._batch_rows = rows, batch_rows
         self._units = min(max(batch_rows // _PIECES, 1), _pieces.STEP_UNITS)
-        self.last, self.text = last, rows.known_text(last)  # the newest row that was taken
+        self.last, self.text = last, rows.known_text(last)  # the newest accepted row
         self._clear()
 
     def _clear(self) -> None:
@@ -43,15 +43,14 @@ class IncomingRows:
         self._unwritten: Iterator[_pieces.Piece] | None = None
 
     def take(self, texts: Sequence[str]) -> None:
-        """Take the next rows. Raises ValueError, and takes none, if they don't follow."""
+        """Buffer the next rows. Raises ValueError, and adds none, unless they follow row `last`."""
         keys = self._rows.keys_of(self.text, texts)
         self._batch.add(range(self.last + 1, self.last + 1 + len(texts)), keys, texts)
         self.last, self.text = self.last + len(texts), texts[-1]
 
     @property
     def room(self) -> int:
-        """How many more rows are taken before these are to be written. The last ones that come may
-        be more."""
+        """How many more rows fit in the batch. The last `take` may exceed this."""
         batch = self._batch
         if self._unwritten or batch.characters >= BATCH_CHARACTERS or batch.keys >= BATCH_KEYS:
             return 0
@@ -59,11 +58,11 @@ class IncomingRows:
 
     @property
     def waiting(self) -> bool:
-        """Whether something that was taken is in no transaction yet."""
+        """Whether any buffered row has not been added to a transaction yet."""
         return self._batch.rows > 0
 
     def write(self, persist: Persist) -> None:
-        """Add the next piece to a transaction."""
+        """Add the next chunk to a transaction."""
         if not self.waiting:
             return
         if self._unwritten is None:

@@ -1,5 +1,7 @@
-"""How far a replica is behind its group in time: since when it has lacked an entry that others have
-committed. For people and alerts; nothing depends on it."""
+"""Measures replication lag: how long a replica has lacked an entry that its peers have committed.
+
+The value is only for operators and alerts; the protocol does not use it.
+"""
 
 from __future__ import annotations
 
@@ -11,15 +13,14 @@ MOST: Final = 3_600
 
 
 class Lag:
-    """The moments at which commit indexes were observed that this replica hasn't applied yet."""
+    """Records when this replica learned of commit indexes that it has not applied yet."""
 
     def __init__(self) -> None:
-        """Nothing is missing."""
         self._missing: deque[tuple[int, float]] = deque()  # index, when it was observed
 
     def observe(self, now: float, applied: int, committed: int) -> None:
-        """Take the commit index of another replica. One moment a second is kept, an hour of them
-        at most: the oldest one counts."""
+        """Record a peer's commit index. At most one sample per second is kept, up to an hour's
+        worth. Later samples are dropped, because the oldest determines the lag."""
         missing = self._missing
         while missing and missing[0][0] <= applied:
             missing.popleft()
@@ -29,6 +30,6 @@ class Lag:
             missing.append((committed, now))
 
     def seconds(self, now: float, applied: int) -> float:
-        """For how long an entry has been missing; exact to a second."""
+        """How long the oldest unapplied entry has been missing, accurate to one second."""
         since = next((at for index, at in self._missing if index > applied), now)
         return round((now - since) / 1000, 3)

@@ -1,5 +1,7 @@
-"""What a leader decides: what it appends, what is committed, and whether it still leads (PROTOCOL
-1.1, 1.2, 2.1). `Replicator` brings its log to the others, `Membership` changes the voters."""
+"""The leader's decisions: appending, committing and check-quorum (PROTOCOL 1.1, 1.2, 2.1).
+
+`Replicator` sends the log to the followers, and `Membership` changes the voters.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +18,7 @@ from emporium.replication.state import ReplicaState
 from emporium.replication.tracker import MATCH, Progress, Tracker
 
 REPLACED_TIMEOUTS: Final = 2
-"""After so many the others have replaced a leader that stands still."""
+"""After a stall of this many timeouts, a leader assumes that it has been replaced."""
 SELDOM_TIMEOUTS: Final = 10
 NO_MAJORITY: Final = "no majority answered for a timeout"
 NO_PROGRESS: Final = "a majority answers, but accepts no entries"
@@ -24,7 +26,7 @@ _PROGRESS_TIMEOUTS: Final = 3
 
 
 class Leadership:
-    """The part of a core that is busy while this replica leads."""
+    """Appends proposals, advances the commit index, and steps down without a majority."""
 
     def __init__(
         self,
@@ -34,28 +36,28 @@ class Leadership:
         tracker: Tracker,
         rounds: Rounds,
     ) -> None:
-        """This replica doesn't lead."""
         self.replica, self.outbox, self.writer = replica, outbox, writer
         self.tracker, self.rounds = tracker, rounds
         self._reviewed = replica.now
-        self._waiting_at: int | None = None  # the majority's index then, if entries were waiting
+        # The majority's match index at the last review, if entries were waiting for it.
+        self._waiting_at: int | None = None
 
     # --- begin and end ---
 
     def begin(self) -> None:
-        """Append the no-op of the own epoch; nothing is known of the others' logs."""
+        """Append the new epoch's no-op, and reset the followers' progress."""
         self.replica.noop_index = self._first_entry()
         self.tracker.clear()
         self.rounds.begin(self.replica.now)
         self._waiting_at = None
 
     def _first_entry(self) -> int:
-        """The index of the no-op. Every leadership begins with one: older entries can be committed
-        only with an entry of the own epoch (PROTOCOL 1.2)."""
+        """Append the no-op and return its index. Entries of earlier epochs can be committed only
+        together with an entry of the current epoch (PROTOCOL 1.2)."""
         return self.writer.append(m.NOOP).index
 
     def end(self) -> None:
-        """Answer the proposals that aren't committed: the next leader may commit them, or not."""
+        """Report the pending proposals as UNKNOWN: the next leader may or may not commit them."""
         for index, correlation_id in self.replica.proposals.items():
             self.outbox.answer(correlation_id, fx.UNKNOWN, index)
         self.replica.proposals.clear()
@@ -63,7 +65,7 @@ class Leadership:
     # --- proposals ---
 
     def on_propose(self, event: fx.Propose) -> int:
-        """Append a command of the service: its index; 0, answered, when it wasn't appended."""
+        """Append the service's command and return its index, or reject it and return 0."""
         replica, settings, proposals = self.replica, self.replica.settings, self.replica.proposals
         if not replica.accepting:
             self.outbox.answer(event.correlation_id, fx.NOT_LEADER)
@@ -78,7 +80,7 @@ class Leadership:
         return 0
 
     def applied(self, index: int, fact: object) -> None:
-        """The entry at `index` was applied: answer its proposal."""
+        """Report the result of the applied entry at `index` to its proposer."""
         correlation_id = self.replica.proposals.pop(index, None)
         if correlation_id is not None:
             self.outbox.answer(correlation_id, fx.DONE, index, fact)
@@ -92,16 +94,16 @@ class Leadership:
             index = self._majority_index()
             if index <= replica.commit or not self._countable(index):
                 return
-            replica.commit = index  # a new voter counts from here on: look again
+            replica.commit = index  # this may make a new voter count, so check again
 
     def completes_majority(self) -> bool:
-        """Whether more could be committed if the own disk had the whole log."""
+        """Whether more could be committed if the local disk had the whole log."""
         last = self.replica.log.last_index
         return self.tracker.reached(MATCH, last) > self.replica.commit
 
     def _countable(self, index: int) -> bool:
-        """Whether an entry can be committed by counting: only one of the own epoch (Raft, figure
-        8)."""
+        """Whether an entry may be committed by counting replicas, which requires that it is of the
+        current epoch (Raft, figure 8)."""
         return self.replica.log.epoch_at(index) == self.replica.epoch
 
     def _majority_index(self) -> int:
@@ -110,7 +112,7 @@ class Leadership:
     # --- check-quorum ---
 
     def tick(self) -> ev.Happened:
-        """Step down without a majority; keep the rounds going."""
+        """Step down without a working majority, and request the periodic confirmation round."""
         replica, rounds = self.replica, self.rounds
         if not replica.leading:
             return None
@@ -124,8 +126,9 @@ class Leadership:
         return None
 
     def _stuck(self) -> bool:
-        """Whether entries have waited since the last call, while no majority came closer to them.
-        A voter's state transfer counts as progress, because it needs a leader to finish."""
+        """Whether entries have waited since the last call, while the majority's match index did not
+        advance. A voter's state transfer counts as progress, because it needs a leader to
+        finish."""
         replica, before, index = self.replica, self._waiting_at, self._majority_index()
         waiting = index < replica.durable and not any(
             progress.fetches for progress in self._live_voters()
@@ -148,8 +151,8 @@ class Leadership:
         ]
 
     def _stood_still(self) -> bool:
-        """Whether this replica has taken no echo because it stood still itself, as its disk did: a
-        majority then has one more timeout to answer."""
+        """Start a grace period if the leader itself stalled, such as on its disk, and so could not
+        process responses. Returns whether the majority gets one more timeout to respond."""
         replica = self.replica
         overslept_ms = replica.now - self.rounds.next
         return (

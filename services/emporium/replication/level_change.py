@@ -1,4 +1,4 @@
-"""How a leader raises its group's feature level (PROTOCOL 1.15).
+"""Raises a group's feature level at its leader (PROTOCOL 1.15).
 
 The catalog's log decides the level of the store. The order leader copies it from the catalog's
 heartbeats, so an interrupted upgrade completes by itself, and an order group that is rebuilt from
@@ -19,7 +19,6 @@ class LevelChange:
     """The part of the core that appends `SetLevel`."""
 
     def __init__(self, replica: ReplicaState, outbox: Outbox, writer: LogWriter) -> None:
-        """Use the core's shared state."""
         self.replica, self.outbox, self.writer = replica, outbox, writer
         self._appended = (0, levels.BASE)  # (epoch, level)
 

@@ -16,7 +16,7 @@ from emporium.replication.vital_signs import UNREACHABLE, Link, Name, Vitals
 
 SILENT_TIMEOUTS: Final = 2
 SILENT_SYNCS: Final = 2
-"""A replica sends no vitals while it waits for its disk."""
+"""A peer may be silent for this many syncs longer, because it sends no vitals during a sync."""
 FORGOTTEN_TIMEOUTS: Final = 20
 MAX_UNANSWERED: Final = 4
 """A peer that keeps reporting but echoes none of this many vitals does not receive them."""
@@ -84,7 +84,7 @@ class Links:
         )
 
     def round_trip_ms(self, name: Name, now: float) -> float:
-        """UNREACHABLE if either direction is down, and 0 before the first measurement."""
+        """The round-trip time: UNREACHABLE if either direction is down, 0 if not yet measured."""
         peer = self._peers.get(name)
         if peer is None or self._silent(peer, now) or peer.unanswered > MAX_UNANSWERED:
             return UNREACHABLE

@@ -1,8 +1,8 @@
-"""The part of a group's log that a replica keeps in memory: a base, then the entries after it.
+"""The in-memory part of the replicated log: a base, and the entries after it.
 
-The base is (index, epoch, chain) of the last entry that a snapshot stands for; (0, 0, "") at the
-start. Every entry's chain hash covers all entries before it, so that two logs with the same chain
-at an index are the same up to there.
+The base is the (index, epoch, chain hash) of the last compacted entry, initially (0, 0, ""). Each
+entry's chain hash covers all earlier entries, so two logs with the same hash at an index are
+identical up to that index.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from emporium.replication.migrated import COMMAND_PREFIX, MIGRATED_GROUP
 
 
 def chain_hash(previous: str, epoch: int, index: int, kind: str, command: str) -> str:
-    """The chain hash of an entry that follows one whose chain is `previous`; 32 hex digits."""
+    """The chain hash of an entry, given the `previous` entry's hash; 32 hex digits."""
     if str(command).startswith(COMMAND_PREFIX):
         with contextlib.suppress(ValueError):  # a corrupt entry gets another hash
             _, command = json.loads(command)
@@ -29,7 +29,7 @@ def chain_hash(previous: str, epoch: int, index: int, kind: str, command: str) -
 
 
 _ENTRY_BYTES = 96
-"""So many bytes of a message an entry takes beside its command."""
+"""The size of an entry in a message, excluding its command."""
 
 
 def wire_bytes(text: str) -> int:
@@ -40,8 +40,8 @@ def wire_bytes(text: str) -> int:
 
 
 def part_of(text: str, offset: int, most: int) -> str:
-    """The part of a JSON text after `offset` that takes at most `most` bytes of a message, but at
-    least one character where there is one."""
+    """The slice of a JSON text from `offset` that fits in `most` bytes of a message. It has at
+    least one character, unless the text has ended."""
     part = text[offset : offset + most]
     while len(part) > 1 and wire_bytes(part) > most:
         part = part[: max(1, len(part) * most // wire_bytes(part))]
@@ -49,7 +49,7 @@ def part_of(text: str, offset: int, most: int) -> str:
 
 
 class LogBroken(Exception):
-    """Two logs differ where they must agree: memory, disk or network gave back something else."""
+    """Two logs differ where they must agree, for example because of data corruption."""
 
 
 class Log:
@@ -81,11 +81,11 @@ class Log:
         return self.last_epoch, self.last_index
 
     def epoch_at(self, index: int) -> int:
-        """Epoch of the entry at `index`, which is the base's or a later one's."""
+        """The epoch at `index`, which must not precede the base."""
         return self.base_epoch if index == self.base_index else self.entry(index).epoch
 
     def chain_at(self, index: int) -> str:
-        """Chain hash at `index`, which is the base's or a later one's."""
+        """The chain hash at `index`, which must not precede the base."""
         return self.base_chain if index == self.base_index else self.entry(index).chain
 
     def entry(self, index: int) -> Entry:
@@ -104,7 +104,7 @@ class Log:
         return entry
 
     def add(self, entry: Entry) -> None:
-        """Append an entry made elsewhere. Raises LogBroken when its chain doesn't fit."""
+        """Append an existing entry. Raises LogBroken if its chain hash does not follow the log."""
         fits = chain_hash(self.last_chain, entry.epoch, entry.index, entry.kind, entry.command)
         if entry.chain != fits:
             raise LogBroken(f"entry {entry.index} of epoch {entry.epoch} doesn't fit the log")
@@ -123,14 +123,14 @@ class Log:
         self.base_index, self.base_epoch, self.base_chain = index, entry.epoch, entry.chain
 
     def reset(self, index: int, epoch: int, chain: str) -> None:
-        """Forget all entries: the log goes on after this base."""
+        """Discard all entries, and set a new base."""
         self._entries.clear()
         self.base_index, self.base_epoch, self.base_chain = index, epoch, chain
         self.last_index = index
 
     def after(self, index: int, entries: int, size: int) -> tuple[Entry, ...]:
-        """The entries after `index`, at most `entries` and about `size` bytes of a message, at
-        least one where there is one."""
+        """The entries after `index`, limited to `entries` entries and about `size` message bytes.
+        The first entry is included whatever its size."""
         start = index - self.base_index
         chosen = self._entries[start : start + entries]
         for count, entry in enumerate(chosen):
@@ -140,7 +140,7 @@ class Log:
         return tuple(chosen)
 
     def start_of(self, index: int, characters: int) -> int:
-        """The index after which the commands up to `index` have at most so many characters."""
+        """The lowest index after which the commands up to `index` total at most `characters`."""
         for entry in reversed(self._entries[: index - self.base_index]):
             characters -= len(entry.command)
             if characters < 0:
@@ -153,7 +153,7 @@ class Log:
         return self.base_index + 1 + bisect_left(self._entries, epoch, key=lambda e: e.epoch)
 
     def runs(self, most: int) -> tuple[tuple[int, int], ...]:
-        """(first index, epoch) of the newest kept stretches with one epoch each, in log order."""
+        """The (first retained index, epoch) of the log's newest `most` epochs, in log order."""
         found: list[tuple[int, int]] = []
         index = self.last_index
         while index > self.base_index and len(found) < most:

@@ -1,15 +1,14 @@
-"""Log sync: a candidate fetches the most up-to-date log of its vote majority (PROTOCOL 1.4).
+"""Log sync: an elected candidate fetches the most up-to-date log of its voters (PROTOCOL 1.4).
 
-That log holds every committed entry: each was on the disks of a majority, which meets the vote
-majority in at least one voter. The entries are written in one transaction when all are here.
+That log contains every committed entry, because each was stored by a majority, which overlaps the
+electing majority. The entries are written in one transaction once all have arrived.
 
-How a synced log joins the own one, by the example of replicas 0, 1 and 2. Replica 1 has won the
-votes of 2, whose log ends later, and asks it for the entries after its own commit index, 5. But 2
-has compacted its log and keeps entries from 9 on, so its first part begins after 8. Replica 1 may
-hold entries 6, 7 and 8 without knowing that they are committed. Its log goes on with that part only
-if the chain hash of entry 9 follows from its own entry 8: then 6 to 8 are the same in both logs. If
-they aren't, or aren't there, entries are missing that 2 can't send; 1 steps down, and leaves the
-next campaign to 2, which has them.
+The source may have compacted its log. For example, replica 1 wins the vote of replica 2, whose log
+is more up to date, and requests the entries after its own commit index, 5. But 2 only has entries
+from 9 on. Replica 1 may hold entries 6 to 8 without knowing that they are committed. It accepts the
+batch only if the chain hash of entry 9 follows from its own entry 8, which proves that 6 to 8 are
+the same in both logs. Otherwise it lacks entries that 2 cannot send, so it steps down and lets 2
+campaign first.
 """
 
 from __future__ import annotations
@@ -28,7 +27,6 @@ class LogSync:
     """Both sides of log sync: the candidate, and the source that has voted for it."""
 
     def __init__(self, replica: ReplicaState, outbox: Outbox) -> None:
-        """Nothing is fetched."""
         self.replica, self.outbox = replica, outbox
         self._source: int
         self._entries: list[m.Entry] = []
@@ -40,8 +38,8 @@ class LogSync:
         self.outbox.send(source, m.FetchLog(epoch, self.replica.commit))
 
     def on_fetch_log(self, peer: PeerState, fetch: m.FetchLog) -> ev.Happened:
-        """A candidate fetches this log. It gets it only while this replica's newest vote is the one
-        for it: after a newer vote the log may change."""
+        """Send a batch of entries to a candidate, but only while it has this replica's newest vote.
+        After a newer vote, the log may change."""
         replica, settings = self.replica, self.replica.settings
         if replica.voted_for != VotedFor(fetch.epoch, peer.id):
             return None
@@ -52,7 +50,7 @@ class LogSync:
         return None
 
     def on_log_entries(self, peer: PeerState, part: m.LogEntries) -> ev.Happened:
-        """A part of the source's log is here. Raises Halt."""
+        """Collect a batch of the source's entries, and request the next batch. Raises Halt."""
         replica = self.replica
         if replica.state is not State.SYNCING or peer.id != self._source:
             return None
@@ -62,7 +60,7 @@ class LogSync:
         if part.after > expected and not self._joins(part):
             return ev.SourceCompacted()
         if part.after < expected:
-            return None  # a part that came twice
+            return None  # a duplicate
         if not self._entries and part.last_index <= replica.commit:
             # A more up-to-date log would continue the committed entries.
             raise conflict(f"entry {replica.commit}")
@@ -75,8 +73,8 @@ class LogSync:
         return ev.LogFetched(entries)
 
     def _joins(self, part: m.LogEntries) -> bool:
-        """Whether a first part that begins above the own commit index goes on from the own log (see
-        the module)."""
+        """Whether a batch that starts above the commit index continues the local log (see the
+        module docstring)."""
         log = self.replica.log
         if not part.entries or part.after > log.last_index:
             return False

@@ -1,4 +1,4 @@
-"""Changes of the vote and the log: in memory and in the step's transaction, always together."""
+"""Changes the vote and the log, always both in memory and in the step's transaction."""
 
 from __future__ import annotations
 
@@ -23,10 +23,9 @@ def raise_fence(replica: ReplicaState, outbox: Outbox, level: int) -> None:
 
 
 class LogWriter:
-    """The one way to change what a replica has on its disk, but for snapshots."""
+    """The only writer of a replica's vote and log entries. `Applier` handles snapshots."""
 
     def __init__(self, replica: ReplicaState, outbox: Outbox) -> None:
-        """Write to the log in `replica` and to the transaction in `outbox`."""
         self.replica, self.outbox = replica, outbox
 
     def vote(self, epoch: int, candidate: int) -> None:
@@ -52,7 +51,7 @@ class LogWriter:
         self._store(bootstrap)
 
     def append(self, kind: str, command: str = "") -> m.Entry:
-        """Append a new entry of the own epoch, as its leader."""
+        """Append a new entry of the current epoch, as its leader."""
         replica = self.replica
         entry = replica.log.make(replica.epoch, kind, command)
         replica.voters.add(entry)
@@ -60,9 +59,11 @@ class LogWriter:
         return entry
 
     def take(self, entries: Sequence[m.Entry]) -> None:
-        """Append entries of another replica's log. Entries of the own log that conflict with them
-        are truncated. Raises Halt where one of those is committed, and LogBroken where
-        two entries of one epoch and index differ."""
+        """Append another replica's entries, truncating any local entries that conflict with them.
+
+        Raises Halt if a conflicting entry is committed, and LogBroken if two entries with the same
+        epoch and index differ.
+        """
         log = self.replica.log
         for entry in entries:
             if entry.index <= log.base_index:

@@ -1,18 +1,18 @@
-"""How a leader changes the voters of its group (PROTOCOL 1.5, 1.6).
+"""Membership changes: the leader adds, removes and replaces voters (PROTOCOL 1.5, 1.6).
 
-One change at a time, after the no-op of the leadership. Two at a time would be too many, by the
-example of replicas 0 to 4. 0, 1 and 2 are the voters, and leader 0 appends "add 3" and "add 4" at
-once. 0, 3 and 4 are a majority of five and commit; 1 and 2, which have received neither entry, are
-a majority of three and elect another leader, which commits something else at the same index. With
-one change, the majorities have 3 of 4 and 2 of 3 voters, and these meet.
+A leader makes one change at a time, and only after its no-op is committed. Two at once would be
+unsafe. For example, 0, 1 and 2 are the voters, and leader 0 appends both "add 3" and "add 4".
+Replicas 0, 3 and 4 are a majority of five, and commit. Replicas 1 and 2 have received neither
+entry, so they are a majority of three, and elect a leader that commits a different entry at the
+same index. With one change, the majorities have 3 of 4 and 2 of 3 voters, and always overlap.
 
-A leader can remove itself. It counts for nothing from the append on, commits the entry with the
-others, and gives its leadership away (`transfer`). Until then it changes no voters: what a follower
-may conclude from a replacement (`Follower.commit_replacement`) needs a leader that is a voter.
+A leader can remove itself. It stops counting toward majorities when it appends the entry, commits
+the entry with the other voters, and then transfers its leadership (`transfer`). Meanwhile it makes
+no other change, because `Follower.commit_replacement` assumes that the leader is a voter.
 
-An operator's change waits until a majority of the new set has echoed a round that was sent after
-the request. For example, 1 dies and 2 is removed 100 ms later. The leader still believes that 1 is
-alive, but the new set {0, 1} could never commit the change or undo it.
+An operator's change waits until a majority of the new set has echoed a confirmation round that was
+sent after the request. For example, 1 dies and 2 is removed 100 ms later. The leader still believes
+that 1 is alive, but the new set {0, 1} could never commit the change or undo it.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ class _Unconfirmed:
 
 
 class Membership:
-    """The one part that appends changes of the voters."""
+    """The only component that appends membership changes."""
 
     def __init__(
         self,
@@ -52,7 +52,6 @@ class Membership:
         tracker: Tracker,
         rounds: Rounds,
     ) -> None:
-        """No change is under way."""
         self.replica, self.outbox, self.writer = replica, outbox, writer
         self.tracker, self.rounds = tracker, rounds
         self._unconfirmed: _Unconfirmed | None = None
@@ -69,8 +68,8 @@ class Membership:
     # --- voters that lost their disk ---
 
     def tick(self) -> ev.Happened:
-        """Decide an operator's change, and make a learner a voter in place of the incarnation that
-        its id lost."""
+        """Decide an operator's pending change, and promote a caught-up learner to replace the lost
+        incarnation with the same id."""
         if self._unconfirmed is not None:
             self._confirm(self._unconfirmed)
         voters = self.replica.voters
@@ -85,7 +84,7 @@ class Membership:
         return None
 
     def idle_until(self) -> float:
-        """The present while a change is requested, uncommitted or needed; otherwise infinity."""
+        """The current time while a change is requested, uncommitted or needed; else infinity."""
         replica = self.replica
         replaceable = any(
             replica.voters.incarnation(peer.id) not in ("", peer.incarnation)
@@ -94,8 +93,11 @@ class Membership:
         return replica.now if self._unconfirmed or replaceable or self._changing() else math.inf
 
     def _may_join(self, progress: Progress) -> bool:
-        """Whether a learner is within one batch, has all that was committed when it appeared, and a
-        majority has confirmed the leader since (PROTOCOL 1.6)."""
+        """Whether a learner may become a voter (PROTOCOL 1.6).
+
+        It must be within one batch of the leader, and have every entry that was committed when it
+        appeared. A majority must also have confirmed the leader since then.
+        """
         replica = self.replica
         near = progress.match + replica.settings.batch_entries >= replica.log.last_index
         caught_up = near and progress.match >= progress.joined_at
@@ -105,7 +107,7 @@ class Membership:
     # --- an operator's changes ---
 
     def on_request(self, request: fx.Request) -> ev.Happened:
-        """Begin to confirm the change that an operator asks for, or answer why not."""
+        """Start the confirmation round for an operator's change, or reject the change."""
         change, replica = request.payload, self.replica
         assert isinstance(change, m.ChangeVoters)  # noqa: S101 - the node passes on nothing else
         if self._unconfirmed is not None:
@@ -184,7 +186,7 @@ class Membership:
         return known and self._may_join(self.tracker.progress(number))
 
     def _is_alive(self, number: int) -> bool:
-        """Whether a voter, or the one that is to be added, answers and has caught up."""
+        """Whether a current or proposed voter is alive, and has not lost its voting incarnation."""
         replica = self.replica
         if number == replica.id:
             return True

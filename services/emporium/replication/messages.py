@@ -15,7 +15,7 @@ from msgspec import Meta
 from emporium.replication.wire import Int64, Record
 
 KeyHash = Annotated[int, Meta(ge=0, le=2**63 - 1)]
-"""What the index of the rows has for a key (`rows.key_hash`)."""
+"""The hash under which the row index stores a key (`rows.key_hash`)."""
 
 BOOTSTRAP, NOOP, COMMAND = "bootstrap entry", "noop", "command"
 ADD, REMOVE, REPLACE = "add", "remove", "replace"  # of a voter (PROTOCOL 1.5)
@@ -26,27 +26,27 @@ class Entry(Record, frozen=True):
 
     epoch: Int64
     index: Int64
-    kind: str  # one of the words above
+    kind: str  # one of the constants above
     command: str  # JSON text; empty for a no-op
     chain: str
 
 
 class Snapshot(Record, frozen=True):
-    """The state after `index`, in place of the entries up to it: its head, and how many rows of the
-    table belong to it."""
+    """The state after entry `index`, which replaces the log up to that entry. It consists of the
+    text `head` and the first `rows` rows of the row table."""
 
     index: Int64
     epoch: Int64  # epoch of the entry at `index`
     chain: str  # chain hash at `index`
     voters: tuple[tuple[Int64, str], ...]  # sorted (id, incarnation)
-    head: str  # what the state machine's head() gave
+    head: str  # the result of `StateMachine.head`
     rows: Int64
     sections: tuple[str, ...] = ()
-    """The names of the texts at the end of the head that the journal has by themselves."""
+    """The names of the sections that follow `head`, which the journal stores separately."""
 
 
 class Heartbeat(Record, frozen=True):
-    """Liveness and view, from every replica to its group and to every stream (never safety)."""
+    """A replica's liveness and status, sent to all peers and streams. Not used for safety."""
 
     role: str
     replica: Int64
@@ -57,20 +57,20 @@ class Heartbeat(Record, frozen=True):
     voter: bool
     caught_up: bool
     leading: bool
-    transferring: bool  # it gives its leadership away
+    transferring: bool  # it is transferring its leadership
     shutting_down: bool  # its process was asked to stop
     reaches_majority: bool
     clock: Int64  # the sender's wall clock
-    stamp: Int64  # newest stamped time of the state machine; of the leader, the group's time
+    stamp: Int64  # log time (`stamps`): current at the leader, otherwise the newest applied stamp
     group: str  # group id, empty before the group has formed
     runs: tuple[tuple[Int64, Int64], ...] = ()
-    """(first index, epoch) of the newest stretches of the log that one leadership each has made."""
+    """The (first index, epoch) of the newest epochs in the sender's log."""
     chosen: bool = False  # it leads because an operator has chosen it
     revision: str = ""  # of its program and settings; empty: unknown
 
     @property
     def gives_way(self) -> bool:
-        """Whether another replica is to lead soon."""
+        """Whether the sender is transferring its leadership or shutting down."""
         return self.transferring or self.shutting_down
 
 
@@ -81,9 +81,11 @@ class LevelHeartbeat(Heartbeat, frozen=True):
 
 
 class BootstrapOffer(Record, frozen=True):
-    """First start (PROTOCOL 1.8): what an empty replica would form a group with. `digest` stands
-    for mode, edition, data set and lease; `seen` has the empty incarnations that it knows, by id.
-    A group forms only when all offers are the same."""
+    """An empty replica's offer to form a group (PROTOCOL 1.8).
+
+    `digest` covers the mode, edition, data set and lease length. `seen` lists the (id, incarnation)
+    of the empty replicas that the sender knows. A group forms only when all offers agree.
+    """
 
     empty: bool
     incarnation: str
@@ -92,15 +94,17 @@ class BootstrapOffer(Record, frozen=True):
 
 
 class ShowBootstrapEntry(Record, frozen=True):
-    """The first entry of a formed group: the answer to the offer of an empty replica."""
+    """The response of an existing group to a `BootstrapOffer`."""
 
     entry: Entry
 
 
 class FetchState(Record, frozen=True):
-    """A replica that lacks the state of `group`, or entries that nobody keeps, asks for it: for the
-    rows after row `after`, whose text has `digest`. `index` > 0: all rows are here, and the rest of
-    the head at `index` is wanted, from `offset` on."""
+    """Requests the next part of the state of `group`, during a state transfer.
+
+    It asks for the rows after row `after`, whose text has `digest`. If `index` > 0, the sender has
+    all rows, and asks for the text of the snapshot at `index`, from `offset` on.
+    """
 
     group: str
     after: Int64
@@ -110,10 +114,13 @@ class FetchState(Record, frozen=True):
 
 
 class StatePart(Record, frozen=True):
-    """One part of a replica's state: the rows after row `after`. With the last ones comes the head
-    at `index`, which counts `length` rows; `data` parts of it are joined. Index 0: more rows
-    follow, of `length` at this moment. Without rows and head: the receiver's row `after` isn't one
-    of this state."""
+    """The response to `FetchState`, with the rows after row `after`.
+
+    If `index` is 0, more rows follow, and the sender currently has `length` rows. The last rows
+    come with the snapshot at `index`, which covers `length` rows. Its text may span several
+    messages, whose `data` is concatenated. A response with neither rows nor a snapshot means that
+    the sender does not have the receiver's row `after`.
+    """
 
     group: str
     after: Int64
@@ -129,8 +136,11 @@ class StatePart(Record, frozen=True):
 
 
 class CopyRows(Record, frozen=True):
-    """A replica without a journal copies the table of another one up to row `last`: the rows after
-    row `after`, or, after all rows, the index after `key`, which is (hash, number)."""
+    """Requests a part of a peer's row table up to row `last`, for a replica without a journal.
+
+    It asks for the rows after row `after`. Once all rows are copied, it asks for the index entries
+    after `key`, which is (hash, row number).
+    """
 
     last: Int64
     after: Int64
@@ -138,8 +148,8 @@ class CopyRows(Record, frozen=True):
 
 
 class CopiedRows(Record, frozen=True):
-    """A part of the table, as an SQLite database; empty: it can't be read. `last`: the last row of
-    the state that is on the sender's disk."""
+    """The response to `CopyRows`. `part` is an SQLite database, or empty if the table cannot be
+    read. `last` is the last row of the state that is on the sender's disk."""
 
     group: str
     last: Int64
@@ -147,8 +157,8 @@ class CopiedRows(Record, frozen=True):
 
 
 class PreVote(Record, frozen=True):
-    """A question that changes nothing: would the receiver vote for the sender in `epoch`? The
-    sender's log ends at `last_index`, with an entry of `last_epoch` (PROTOCOL 2.1)."""
+    """Asks whether the receiver would vote for the sender in `epoch`, without changing its vote.
+    The sender's log ends at `last_index`, with an entry of `last_epoch` (PROTOCOL 2.1)."""
 
     epoch: Int64
     last_epoch: Int64
@@ -156,11 +166,11 @@ class PreVote(Record, frozen=True):
 
 
 class PreVoted(Record, frozen=True):
-    """The answer to a `PreVote` for `epoch`."""
+    """The response to a `PreVote` for `epoch`."""
 
     epoch: Int64
     granted: bool
-    voted_epoch: Int64  # the newest epoch in which the answering replica has voted
+    voted_epoch: Int64  # the newest epoch in which the sender has voted
 
 
 class RequestVote(Record, frozen=True):
@@ -174,12 +184,11 @@ class RequestVote(Record, frozen=True):
 
 
 class Vote(Record, frozen=True):
-    """The answer to a `RequestVote` for `epoch`: a persisted vote, with the end of the voter's log,
-    or none."""
+    """The response to `RequestVote`, with the end of the voter's log. A granted vote is durable."""
 
     epoch: Int64
     granted: bool
-    voted_epoch: Int64  # the newest epoch in which the answering replica has voted
+    voted_epoch: Int64  # the newest epoch in which the sender has voted
     last_epoch: Int64
     last_index: Int64
 
@@ -193,8 +202,8 @@ class FetchLog(Record, frozen=True):
 
 
 class LogEntries(Record, frozen=True):
-    """A bounded part of the source's log. `after` is above what was asked for where the source no
-    longer keeps those entries."""
+    """The response to `FetchLog`, with one batch of entries. `after` is higher than requested if
+    the source has compacted the entries in between."""
 
     epoch: Int64
     after: Int64
@@ -203,8 +212,8 @@ class LogEntries(Record, frozen=True):
 
 
 class Append(Record, frozen=True):
-    """The leader's entries after `previous_index`. Without entries it carries the commit index, the
-    visible index and the round."""
+    """The leader's entries after `previous_index`, like Raft's AppendEntries. Even without entries,
+    it carries the commit index, the visible index and the confirmation round."""
 
     epoch: Int64
     previous_index: Int64
@@ -212,23 +221,23 @@ class Append(Record, frozen=True):
     entries: tuple[Entry, ...]
     commit: Int64
     visible_index: Int64
-    round: Int64  # confirmation round, echoed in the answer
+    round: Int64  # confirmation round, echoed in the response
     transferring: bool
-    previous_chain: str  # must be equal where (index, epoch) are: anything else is corruption
+    previous_chain: str  # must match if the index and epoch match; otherwise a log is corrupt
 
 
 class Appended(Record, frozen=True):
-    """The answer to an `Append`."""
+    """The response to an `Append`."""
 
     epoch: Int64
     accepted: bool
-    match: Int64  # accepted: durably the leader's log up to here; else: the last index to try
+    match: Int64  # the durable match index if accepted; otherwise the last index that may match
     round: Int64
 
 
 class EntriesDeleted(Record, frozen=True):
-    """The receiver lacks entries up to `index` that the leader no longer keeps: it is to fetch the
-    state. The answer is an `Appended`, accepted when the receiver has what was committed there."""
+    """Tells a follower to fetch the state, because the leader has compacted its log up to `index`.
+    The response is an `Appended`, which is accepted once the follower has committed that index."""
 
     epoch: Int64
     index: Int64
@@ -236,21 +245,20 @@ class EntriesDeleted(Record, frozen=True):
 
 
 class StaleEpoch(Record, frozen=True):
-    """The answer to a message of an older epoch. `epoch` is the newer one: the sender of the
-    message steps down."""
+    """Rejects a message from an epoch older than `epoch`. The receiver steps down."""
 
     epoch: Int64
 
 
 class AskReadIndex(Record, frozen=True):
-    """A backup asks the leader for a confirmed commit index, for its reads up to number `read`."""
+    """A follower's request for a confirmed commit index, for its reads up to number `read`."""
 
     epoch: Int64
     read: Int64
 
 
 class ReadIndex(Record, frozen=True):
-    """The confirmed index for the backup's reads up to `read`."""
+    """The confirmed index for the follower's reads up to `read`."""
 
     epoch: Int64
     read: Int64
@@ -265,11 +273,11 @@ class TimeoutNow(Record, frozen=True):
     epoch: Int64
     visible_index: Int64
     leases: tuple[tuple[str, float], ...]
-    chosen: bool = False  # by an operator
+    chosen: bool = False  # an operator requested the transfer
 
 
 class Envelope(Record, frozen=True):
-    """What travels between two replicas of one group."""
+    """Wraps a message between two replicas of a group with the sender's identity."""
 
     group: str
     sender: Int64
@@ -285,7 +293,7 @@ FOR_STRANGERS = (
     Heartbeat,
     LevelHeartbeat,
 )
-"""Messages that a replica takes from outside its group; each says which group it is about."""
+"""Messages that are accepted from outside the group. Their handlers validate them."""
 
 
 class Nominate(Record, frozen=True):
@@ -299,35 +307,35 @@ class Nominate(Record, frozen=True):
 
 
 class ChangeVoters(Record, frozen=True):
-    """A request to the leader: replica `replica` is to be a voter, or no longer."""
+    """Asks the leader to add `replica` to the voters or, if `voter` is false, to remove it."""
 
     replica: Int64
     voter: bool
 
 
 class VotersChanging(Record, frozen=True):
-    """The change is appended at `index`, and is done when that is committed. 0: there is nothing to
-    change, and the set is committed. `voters` has the ids after the change."""
+    """The change was appended at `index`, and is complete once that is committed. Index 0 means
+    that the committed set needs no change. `voters` has the ids after the change."""
 
     index: Int64
     voters: tuple[Int64, ...]
 
 
 class ChooseLeader(Record, frozen=True):
-    """A request to the leader: replica `replica` is to lead instead, until its leadership ends."""
+    """Asks the leader to transfer to `replica`, and suspends failback while that replica leads."""
 
     replica: Int64
 
 
 class LeaderChosen(Record, frozen=True):
-    """The leader of `epoch` gives its leadership to the chosen replica, or is that itself."""
+    """The leader of `epoch` is transferring to the chosen replica, or already is that replica."""
 
     epoch: Int64
 
 
 class ChangeRefused(Record, frozen=True):
-    """Nothing is changed. `reason` is one of the words below; `leader` is the replica that is known
-    to lead, -1 for none."""
+    """The request was rejected without effect. `reason` is one of the constants below, and `leader`
+    is the known leader, or -1."""
 
     reason: str
     detail: str
@@ -378,8 +386,8 @@ class Renew(Record, frozen=True):
 
 
 class Granted(Record, frozen=True):
-    """A lease of `lease_ms`, or the offer of a session (0). Copies below `minimum_index` are too
-    old."""
+    """Grants a lease of `lease_ms`, or offers a session if `lease_ms` is 0. The holder must reject
+    cache fills that were read below `minimum_index`."""
 
     session: str
     epoch: Int64
@@ -396,7 +404,7 @@ class NotGranted(Record, frozen=True):
 
 
 class Invalidate(Record, frozen=True):
-    """The holder must drop its copies of `keys` that are older than `index`, and answer."""
+    """Tells a holder to drop its entries for `keys` older than `index`, and to acknowledge."""
 
     session: str
     index: Int64
@@ -404,8 +412,7 @@ class Invalidate(Record, frozen=True):
 
 
 class Invalidated(Record, frozen=True):
-    """The holder has dropped what the invalidation of `index` named. This acknowledges no earlier
-    one."""
+    """Acknowledges the invalidation for `index`, but no earlier invalidation."""
 
     holder: str
     session: str
@@ -413,7 +420,7 @@ class Invalidated(Record, frozen=True):
 
 
 class ReturnLease(Record, frozen=True):
-    """The holder has stopped answering from its copies."""
+    """The holder has stopped serving from its cache, and gives up its lease."""
 
     holder: str
     session: str

@@ -1,8 +1,8 @@
-"""Replicas of the group that the settings don't name.
+"""Admits replicas that are missing from this process's configured members.
 
-An operator gave the group more addresses, and this process wasn't started with them yet. A formed
-group takes such a replica as one more learner. It counts for nothing, since the log names the
-voters. A group that isn't formed yet takes none.
+This happens when an operator has added addresses to the group, and this process has not been
+restarted with them yet. An existing group admits such a replica as a learner. That does not affect
+majorities, because the log defines the voters. A group that has not formed yet admits nobody.
 """
 
 from __future__ import annotations
@@ -20,13 +20,14 @@ class Newcomers:
     """Decides which unknown senders become peers."""
 
     def __init__(self, replica: ReplicaState, outbox: Outbox) -> None:
-        """No unknown replica has sent anything."""
         self.replica, self.outbox = replica, outbox
         self._refused: set[int] = set()
 
     def admit(self, envelope: m.Envelope) -> PeerState | None:
-        """The sender as a peer from now on; None when it isn't of this group. A refusal is reported
-        once for each id: such a replica sends several messages a second."""
+        """Add the sender as a peer, or return None if it does not belong to this group.
+
+        A rejection is reported once per id, because a replica sends several messages a second.
+        """
         replica, sender = self.replica, envelope.sender
         own = isinstance(envelope.message, m.BootstrapOffer) or envelope.group == replica.group
         if replica.bootstrap is None or not own or not 0 <= sender < LARGEST_GROUP:

@@ -1,4 +1,4 @@
-"""What the parts of a core add to during one step."""
+"""Collects the output of the consensus core's components during one step."""
 
 from __future__ import annotations
 
@@ -6,15 +6,14 @@ from emporium.replication import effects as fx
 
 
 class Outbox:
-    """The effects of the present step, and the answers to the service."""
+    """The effects of the current step, and the results (`Answer`) for the role's service."""
 
     def __init__(self) -> None:
-        """No step has begun."""
         self.effects = fx.Effects()
         self._answers: list[fx.Answer] = []
 
     def begin(self) -> None:
-        """Begin a step with empty effects. Answers that were not taken stay."""
+        """Begin a step with empty effects. Uncollected results are kept."""
         self.effects = fx.Effects()
 
     def send(self, replica: int, message: object) -> None:
@@ -34,15 +33,15 @@ class Outbox:
     def answer(
         self, correlation_id: object, status: str, index: int = 0, fact: object = None
     ) -> None:
-        """Answer a proposal or read of the service."""
+        """Queue the result of a proposal or read for the service."""
         self._answers.append(fx.Answer(correlation_id, status, index, fact))
 
     @property
     def answering(self) -> bool:
-        """Whether there are answers to take."""
+        """Whether any results are queued."""
         return bool(self._answers)
 
     def take_answers(self) -> list[fx.Answer]:
-        """The answers since the last call."""
+        """Remove and return the queued results."""
         answers, self._answers = self._answers, []
         return answers

@@ -12,7 +12,7 @@ from emporium.replication.vital_signs import SLOW_TIMEOUTS, UNREACHABLE
 
 SLOW_FOR_TIMEOUTS: Final = 3
 UNREACHABLE_FOR_TIMEOUTS: Final = 1
-"""Two reporting intervals, in which the peers report a fault that affects them too."""
+"""Two intervals of vitals, which give the peers time to report a fault that affects them too."""
 
 
 def much_slower(cost_ms: float, other_ms: float, timeout_ms: float) -> bool:

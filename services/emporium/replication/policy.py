@@ -1,8 +1,8 @@
-"""What distinguishes the modes of a group: a small policy over one core (PROTOCOL 2).
+"""The interface of election policies, which distinguish the modes of a group (PROTOCOL 2).
 
 A policy says who campaigns, and when. It never decides who may commit: epochs, persisted votes and
 majorities do that in every mode, and every leadership begins with log sync. A policy is a pure
-function of what it is shown, without a random source; a delay that looks random is a hash of
+function of its arguments, without a random source; a delay that looks random is a hash of
 (incarnation, epoch, attempts).
 """
 
@@ -14,33 +14,33 @@ from typing import Protocol
 
 @dataclass(frozen=True, slots=True)
 class CampaignView:
-    """What a policy sees of its replica. Times in ms."""
+    """The replica state from which a policy decides. Times are in ms."""
 
     replica: int
     incarnation: str
-    epoch: int  # the newest one that this replica has voted in
+    epoch: int  # the newest epoch that this replica has voted in
     attempts: int  # campaigns that failed since it led or started
     timeout_ms: float
     heartbeat_interval_ms: float
-    leader_gone: bool  # proven dead, or none was observed: no timeout was waited for
+    leader_gone: bool  # the leader is dead or none was observed, so the timeout was skipped
     peers: tuple[int, ...]  # ids of all other replicas of the group
-    alive: tuple[int, ...]  # those that are voters and alive
-    ready: tuple[int, ...]  # of these, those that lack at most one batch
-    goes_last: bool  # it lacks much, is impaired, shuts down, or its clock is ahead
+    alive: tuple[int, ...]  # the peers that are live voters
+    ready: tuple[int, ...]  # the live voters that lack at most one batch and are not impaired
+    goes_last: bool  # this replica is far behind, impaired or shutting down, or its clock is ahead
     nominated: bool = False  # a frontend's newest nomination names this replica
-    frontends_ms: float = 0.0  # how long to leave the choice to frontends; 0: none nominates
+    frontends_ms: float = 0.0  # how long to wait for a nomination; 0 if no frontend nominates
 
 
 class Policy(Protocol):
-    """What the core asks the mode of its group."""
+    """Decides which replica should lead, and when a replica campaigns."""
 
     name: str
-    votes_gated_by_log: bool  # votes only for a candidate whose log is as up to date as the own
+    votes_gated_by_log: bool  # vote only for a candidate whose log is at least as up to date
     takes_nominations: bool  # frontends say which replica is to campaign (PROTOCOL 2.5)
 
     def preference(self, replica: int) -> int:
-        """The replica with the smallest number is to lead, and gets the leadership back when it
-        returns; equal numbers: none is preferred."""
+        """A replica's sort key. The replica with the lowest key should lead, and regains the
+        leadership when it returns. Equal keys mean no preference."""
 
     def campaign_delay(self, view: CampaignView) -> float:
         """How long to wait before a campaign, in ms, after the leader was silent for a timeout or
@@ -63,12 +63,12 @@ def delay_by_rank(policy: Policy, view: CampaignView) -> float:
 
 
 def delay_after_failures(view: CampaignView) -> float:
-    """What a campaign waits longer after those that failed, in ms. Ids differ, so two candidates
-    that met once don't meet again."""
+    """The backoff after failed campaigns, in ms. It depends on the replica id, so that two
+    candidates that split a vote do not collide again."""
     return view.timeout_ms / 16 * (view.attempts % 4) * (1 + view.replica)
 
 
 def interval_by_rank(policy: Policy, view: CampaignView) -> float:
-    """A heartbeat, and more for the less preferred, in ms: two replicas whose pre-votes went out in
-    step would campaign in step, too."""
+    """The pre-vote retry interval in ms: one heartbeat interval, and longer for less preferred
+    replicas. Two replicas that retried in lockstep would also campaign in lockstep."""
     return view.heartbeat_interval_ms * (1 + rank(policy, view.replica, view.peers) / 4)

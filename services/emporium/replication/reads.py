@@ -1,15 +1,16 @@
-"""Linearizable reads, by the leader's own lease or by ReadIndex (PROTOCOL 1.9, 1.11; Raft, 6.4).
+"""Serves linearizable reads by the leader's lease or by ReadIndex (PROTOCOL 1.9, 1.11; Raft, 6.4).
 
-While its lease runs, no other leader has shown a write, and the leader answers from its state. Else
-a read waits for a confirmation round that is sent after it arrived, then for the state at the
-commit index of its arrival. Reads that arrive together share a round. A backup asks the leader for
-an index on behalf of all its reads.
+While the leader's lease is valid, no other leader has made a write visible, so the leader reads its
+local state. Otherwise a read waits for a confirmation round that is sent after it arrived, and
+until the commit index at its arrival is applied. Reads that arrive together share a round. A
+follower (`backup` in this module) requests one read index from the leader for all its waiting
+reads.
 
-Why no other leader has shown a write, by the example of replicas 0, 1 and 2. Leader 0 sends a round
-at 100 ms, and 2 echoes it. Then 0 is cut off, and 2 votes for 1: that is after 100 ms, because a
-voter echoes no round of an older epoch. The lease of 400 ms is over at 500 ms. Leader 1 shows
-nothing new before 508 ms, as it waits for the leases of all holders (`leases.manager`). It waits
-2 % longer than the lease, because the clocks of 0 and 1 may differ in speed.
+An example with replicas 0, 1 and 2 shows why the lease is safe. Leader 0 sends a round at 100 ms,
+and 2 echoes it. Then 0 is partitioned, and 2 votes for 1. That vote is later than 100 ms, because a
+voter echoes no round of an older epoch. The lease of 400 ms expires at 500 ms. Leader 1 makes no
+write visible before 508 ms, because it waits for all earlier leases (`leases.manager`). It waits 2%
+longer than the lease, because the clocks of 0 and 1 may run at different speeds.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ class LeaderRead:
 
 @dataclass(slots=True)
 class PeerReads:
-    """The reads of a backup up to a number, for which the leader confirms an index."""
+    """A follower's reads up to `number`, for which the leader is confirming a read index."""
 
     peer: int
     number: int
@@ -49,12 +50,12 @@ class PeerReads:
 
 @dataclass(slots=True)
 class BackupRead:
-    """A read at a backup that waits for the leader's index, and then for the own state."""
+    """A read at a follower, which waits for the leader's read index and until that is applied."""
 
     correlation_id: object
     number: int
     since: float
-    index: float = math.inf  # until the leader has named it
+    index: float = math.inf  # infinite until the leader responds
 
 
 class Reads:
@@ -63,11 +64,10 @@ class Reads:
     def __init__(
         self, replica: ReplicaState, outbox: Outbox, tracker: Tracker, rounds: Rounds
     ) -> None:
-        """No read waits."""
         self.replica, self.outbox, self.tracker, self.rounds = replica, outbox, tracker, rounds
         self._at_leader: deque[LeaderRead | PeerReads] = deque()
         self._at_backup: deque[BackupRead] = deque()
-        # Numbers begin with the time: an answer to a process before this one fits no read of now.
+        # Numbering starts from the time, so a response to an earlier process matches no new read.
         self._number = int(replica.now * 1000)
         self._asked_up_to = 0
         self._ask_again = math.inf
@@ -75,7 +75,7 @@ class Reads:
     # --- reads of the service ---
 
     def on_read(self, event: fx.Read) -> ev.Happened:
-        """A read of the service, at the level that it names."""
+        """Serve, queue or reject a read, according to its consistency level."""
         replica, waiting = self.replica, len(self._at_leader) + len(self._at_backup)
         if event.level == "local":
             status = fx.READY if replica.applied else fx.UNAVAILABLE
@@ -98,18 +98,20 @@ class Reads:
         return None
 
     def _index(self) -> int:
-        """What a read that arrives now must see."""
+        """The log index that a read arriving now must reflect."""
         return max(self.replica.commit, self.replica.noop_index)
 
     def _needs_no_round(self) -> bool:
-        """Whether the state has all that a read must see which arrives now. The answer may leave
-        later: the read is as of this moment."""
+        """Whether the lease is valid and the read index is applied. The response may be sent later,
+        because the read is linearized at this moment."""
         return self._leased() and self._index() <= self.replica.applied
 
     def _leased(self) -> bool:
-        """Whether a majority has confirmed this leader less than a lease ago, counted from when it
-        sent the round. A leader that gives its leadership away has no lease: the next one doesn't
-        wait for it. The no-op counts as the first round."""
+        """Whether a majority has confirmed a round that was sent less than one lease ago.
+
+        The no-op counts as the first round. A transferring leader has no lease, because its
+        successor does not wait for that lease to expire.
+        """
         replica = self.replica
         if not replica.settings.leased_reads or replica.state is not State.LEADER:
             return False
@@ -133,8 +135,8 @@ class Reads:
             self.outbox.answer(read.correlation_id, fx.READY, replica.applied)
 
     def leader_changed(self) -> None:
-        """The leadership that reads waited for is over. At the old leader they are refused, and
-        nothing was done; a backup asks the next leader for them."""
+        """Handle the waiting reads after a leader change. The old and the new leader reject their
+        reads, which had no effect. A follower repeats its request at the next leader."""
         while self._at_leader:
             read = self._at_leader.popleft()
             if isinstance(read, LeaderRead):
@@ -145,10 +147,10 @@ class Reads:
                 self.outbox.answer(self._at_backup.popleft().correlation_id, fx.UNAVAILABLE)
         self._asked_up_to = 0
 
-    # --- between a backup and its leader ---
+    # --- between a follower and its leader ---
 
     def tick(self) -> ev.Happened:
-        """Ask the leader for the new reads of this step; give up reads that wait too long."""
+        """Request a read index for new or unanswered reads, and fail reads that have timed out."""
         replica = self.replica
         if not self._at_backup:
             self._ask_again = math.inf
@@ -167,12 +169,12 @@ class Reads:
         return None
 
     def wake_at(self) -> float:
-        """When to ask again."""
+        """When to repeat the request for a read index."""
         return self._ask_again
 
     def on_ask(self, peer: PeerState, ask: m.AskReadIndex) -> ev.Happened:
-        """A backup asks for an index for its reads up to a number. From now on it gets new commit
-        indexes at once."""
+        """Handle a follower's request for a read index. For the next timeout, that follower is sent
+        new commit indexes immediately."""
         replica = self.replica
         if replica.leading and ask.epoch == replica.epoch:
             self.tracker.progress(peer.id).wants_reads = replica.now
@@ -188,7 +190,7 @@ class Reads:
         return None
 
     def on_read_index(self, _peer: PeerState, answer: m.ReadIndex) -> ev.Happened:
-        """The leader has confirmed an index for the reads up to a number; later ones ask again."""
+        """Assign the confirmed index to the reads it covers. Later reads need their own request."""
         replica = self.replica
         if answer.epoch != replica.epoch:
             return None

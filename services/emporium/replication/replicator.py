@@ -1,6 +1,7 @@
-"""How a leader brings its log to the other replicas (PROTOCOL 1.1, 1.5, 1.9, 1.16).
+"""Sends the leader's log to its followers (PROTOCOL 1.1, 1.5, 1.9, 1.16).
 
-Appends are pipelined: `Progress.next` runs ahead of `match`, and is set back when no answer comes.
+Appends are pipelined: `Progress.next` runs ahead of `match`, and is reset if no response arrives. A
+spare follower, which the majority does not need, may receive its entries in delayed batches.
 """
 
 from __future__ import annotations
@@ -18,16 +19,15 @@ from emporium.replication.states import State
 from emporium.replication.tracker import MATCH, Progress, Tracker
 
 IN_FLIGHT = 8
-"""At most so many unanswered appends with entries per peer."""
+"""The maximum number of unacknowledged, non-empty appends per peer."""
 
 
 class Replicator:
-    """The messages of a leader to its followers, and their answers."""
+    """Sends appends to the followers, and handles their responses."""
 
     def __init__(
         self, replica: ReplicaState, outbox: Outbox, tracker: Tracker, rounds: Rounds
     ) -> None:
-        """`tracker` has what is known of each peer."""
         self.replica, self.outbox, self.tracker, self.rounds = replica, outbox, tracker, rounds
         self._batch_due = self._retry_due = math.inf
         self._resend_ms = 2 * replica.settings.heartbeat_interval_ms
@@ -89,12 +89,15 @@ class Replicator:
             self._send_append(peer, progress, ())
 
     def _sendable(self, peer: int) -> int:
-        """The last entry that may be sent to a peer.
+        """The index of the last entry that may be sent to a peer.
 
-        The replacement of a voter leaves when it is on the own disk, so that a follower that has it
-        knows of two disks that do (`Follower.commit_replacement`). A replica outside the new set
-        gets a change when it is committed. Else, of the voters 0, 1 and 2, the removal of 2 could
-        be at 0 and 2 alone when 0 dies: 1 would take that log, and wait for 0 as one of two."""
+        A REPLACE entry is sent only once it is on the leader's disk, so a follower that stores it
+        knows that two disks have it (`Follower.commit_replacement`).
+
+        A replica outside the new voter set receives a change only once it is committed. Otherwise,
+        with voters 0, 1 and 2, the removal of 2 could be on only 0 and 2 when 0 dies. Replica 1
+        would sync that log, and then need the vote of 0 for a majority of {0, 1}.
+        """
         replica = self.replica
         pending = replica.voters.pending(replica.commit)
         if not pending:
@@ -115,7 +118,7 @@ class Replicator:
         return sent != (replica.commit, replica.visible_index)
 
     def _resend_if_silent(self, progress: Progress) -> bool:
-        """Whether the answer to what was sent is late; entries are then sent again."""
+        """Return whether the peer's response is overdue, and if so rewind to resend the entries."""
         replica = self.replica
         waited = replica.now - progress.sent > self._resend_ms
         if waited and progress.in_flight:
@@ -154,12 +157,12 @@ class Replicator:
         self.outbox.effects.send_early.append((peer, append))
 
     def on_connected(self, event: fx.Connected) -> ev.Happened:
-        """A peer can be reached again: it gets what it lacks now, not with the next round."""
+        """Resend to a reconnected peer immediately, instead of with the next round."""
         if self.replica.state is State.LEADER and event.replica in self.replica.peers:
             self.tracker.progress(event.replica).sent = -math.inf
         return None
 
-    # --- answers ---
+    # --- responses ---
 
     def awaits(self, event: object) -> bool:
         """Whether the event needs a step of its own. At a leader, a lease holder's acknowledgement
@@ -188,7 +191,7 @@ class Replicator:
         )
 
     def on_appended(self, peer: PeerState, answer: m.Appended) -> ev.Happened:
-        """A peer's log matches up to an index, or it names where to try."""
+        """Advance a peer's match index or, after a rejection, rewind to the index it suggests."""
         replica = self.replica
         if answer.epoch != replica.epoch:
             return None
@@ -212,7 +215,7 @@ class Replicator:
                 progress.match = answer.match
             progress.next = max(progress.next, progress.match + 1)
             while progress.in_flight and progress.in_flight[0] <= progress.match:
-                progress.in_flight.popleft()  # an answer to an empty append ends nothing
+                progress.in_flight.popleft()  # only the appends that the match index covers
             progress.refused = progress.fetches = False
         return None
 
@@ -226,7 +229,7 @@ class Replicator:
             self.outbox.send(peer.id, check)
 
     def _report_resync(self, peer: int, progress: Progress) -> None:
-        """This leader brings the log of a replica that was away up to date (seed: resync)."""
+        """Report that a returning replica is being caught up ("resync" in the course designs)."""
         if self.replica.now - progress.resynced > self.replica.timeout:
             self.outbox.report("resync", str(peer))
         progress.resynced = self.replica.now

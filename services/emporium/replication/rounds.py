@@ -1,8 +1,8 @@
-"""Confirmation rounds: a leader knows that it still leads, as of a moment (PROTOCOL 1.9, 1.11).
+"""Confirmation rounds, by which a leader verifies that it still leads (PROTOCOL 1.9, 1.11).
 
-A round is a number that appends carry and answers echo. What waits for a confirmation (a read, the
-renewal of a lease, the check of the quorum) waits for a round that is sent *after* it arrived. An
-echo of an earlier round may be older than what another leader has committed since.
+A round is a number that appends carry and responses echo. A read, lease renewal or quorum check
+waits for a round that is sent *after* it arrived. An earlier round is not enough, because another
+leader may have committed entries since that round was echoed.
 """
 
 from __future__ import annotations
@@ -12,29 +12,28 @@ from collections import deque
 
 
 class Rounds:
-    """The rounds of one leader. Passive: `Replicator` sends them and counts the echoes."""
+    """Tracks a leader's rounds. `Replicator` sends them, and `Tracker` counts the echoes."""
 
     def __init__(self) -> None:
-        """Without a leadership no round is due."""
         self.sent = 0  # the newest round that was sent
         self.confirmed: int  # the newest round that a majority has echoed
-        self.confirmed_sent: float  # when that one was sent, ms
-        self.next: float  # when the next one is due, ms
-        self._excused = -math.inf  # the last excuse, of an earlier leadership too, ms
+        self.confirmed_sent: float  # when that round was sent, ms
+        self.next: float  # when the next round is due, ms
+        self._excused = -math.inf  # start of the last grace period, even in an earlier epoch, ms
         self._unconfirmed: deque[tuple[int, float]] = deque()  # (round, when it was sent)
         self._wanted = False
 
     def begin(self, now: float) -> None:
-        """A leadership begins: its votes confirm it as of now, and the first round is due."""
+        """Start a leadership. The election counts as a confirmation, and the first round is due."""
         self.confirmed, self.confirmed_sent, self.next = self.sent, now, now
 
     def want(self) -> int:
-        """Send a round in this step; its number."""
+        """Request a round in this step, and return its number."""
         self._wanted = True
         return self.sent + 1
 
     def send(self, now: float, interval_ms: float) -> bool:
-        """Begin a round if one is wanted; whether there is a new one."""
+        """Start a round if one was requested. Return whether a round was started."""
         if not self._wanted:
             return False
         self._wanted = False
@@ -55,11 +54,12 @@ class Rounds:
 
     @property
     def unheard_since(self) -> float:
-        """Since when the leader waits for a majority's echo, ms."""
+        """The time from which the check-quorum timeout runs, in ms."""
         return max(self.confirmed_sent, self._excused)
 
     def excuse(self, now: float, seldom_ms: float) -> bool:
-        """Begin to wait for a majority anew, unless that was done within `seldom_ms`."""
+        """Grant a grace period by restarting the check-quorum timeout, at most once per
+        `seldom_ms`. Return whether it was granted."""
         if now - self._excused <= seldom_ms:
             return False
         self._excused = now

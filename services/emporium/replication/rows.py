@@ -1,15 +1,15 @@
-"""The part of a state that grows for ever: numbered rows, which are appended and never change.
+"""The unbounded part of a state machine's state: numbered, append-only rows.
 
-A state machine has its *head* in memory, which is bounded (`StateMachine.head`), and its rows
-in a table on the disk. A row is in memory until it is in the table:
+A state machine keeps its bounded state in memory, where snapshots capture it (`StateMachine.head`),
+and its rows in a table on disk. A row stays in memory until the table has it:
 
     1 … on disk | … taken (being written) | … length
 
-Rows are committed before they are made, and they are the same at every replica of the group. So a
-row may be on the disk before the head that counts it. After a crash the table has rows above the
-head's length; the entries after the head make them once more, and they replace themselves. For the
-same reason a replica that fetches the state writes rows long before their head comes
-(`incoming_rows`), and goes on from the last one after a restart.
+Only committed entries create rows, so rows are identical at every replica of a group. A row may
+therefore reach the disk before the snapshot that covers it. After a crash, the table has rows
+beyond the snapshot, and replaying the log recreates the same rows. For the same reason, a state
+transfer writes rows long before their snapshot arrives (`incoming_rows`), and resumes from the last
+stored row after a restart.
 """
 
 from __future__ import annotations
@@ -24,25 +24,28 @@ from itertools import chain, compress, repeat
 from operator import itemgetter, ne
 from typing import Final, NamedTuple, Protocol
 
-PAGE_ROWS: Final = 256  # are read from the table at once
+PAGE_ROWS: Final = 256  # the number of rows read from the table at once
 PAGE_CHARACTERS: Final = 2 * 1024 * 1024
 """The size limit of a page outside a replica's step, as in a backup."""
 INDEXED: Final = ""
-"""The key of a row that the index has already."""
+"""The placeholder for `Row.key` when the row's keys are already in the index."""
 _ABSENT_KEYS: Final = 10_000
-"""So many keys are known to be in no row of the table."""
+"""The size limit of the cache of keys that are known to be absent from the table."""
 _CACHED_HASHES: Final = 4_096
 """A key's hash is needed for its lookup, and again when its row joins a batch."""
 _IN_NUMBERS: Final = b"0123456789abcdefABCDEFxX_+ \t\n\v\f\r"  # all that `int` accepts
-_hash = hashlib.blake2b(digest_size=8).copy  # several times as fast as a new one
+_hash = hashlib.blake2b(digest_size=8).copy  # copying is several times faster than constructing
 
 
 @lru_cache(_CACHED_HASHES)
 def key_hash(key: str) -> int:
-    """What the index has for a key: 63 bits of a hash, or 42 after 21 of the key's first ten
-    hexadecimal digits. So the UUIDs of version 7 that are made within 256 ms are next to each
-    other, and a new one is on a page that is in memory. Every read of a key reads all rows with its
-    value: with fewer bits of the hash, somebody could make many such keys."""
+    """The 63-bit value under which the index stores a key.
+
+    If the key starts with ten hexadecimal digits, the value is their low 21 bits followed by 42
+    bits of a hash. Otherwise all 63 bits are a hash. Version 7 UUIDs created within the same 256 ms
+    are therefore adjacent, and a new key falls on a cached page. A lookup reads all rows with the
+    key's value, so a shorter hash would let an attacker create many colliding keys.
+    """
     digest, data = _hash(), key.encode("utf-8", "surrogatepass")
     digest.update(data)
     hashed = int.from_bytes(digest.digest(), "big") >> 1
@@ -107,13 +110,13 @@ class RowTable(Protocol):
 
     @property
     def last(self) -> int:
-        """The greatest number; 0 without a row."""
+        """The highest row number; 0 if the table is empty."""
 
     def text(self, number: int) -> str | None:
         """The text of row `number`."""
 
     def find(self, key: str) -> Sequence[tuple[int, str]]:
-        """(number, text) of the rows with this key, and perhaps of a few others."""
+        """The (number, text) of the rows with this key, including any hash collisions."""
 
     def matching(self, key: str, after: int, last: int, *, newest_first: bool) -> Iterable[int]:
         """The numbers above `after` and up to `last` that the index lists for a secondary key."""
@@ -128,11 +131,12 @@ class BulkLookups(ABC):
 
     @abstractmethod
     def absent(self, keys: Sequence[str]) -> Sequence[str]:
-        """Those of the keys that no row has."""
+        """The subset of `keys` that no row has."""
 
     @abstractmethod
     def newest(self, keys: Sequence[str], last: int) -> Sequence[int]:
-        """The last row of each secondary key up to `last`: 0 for none, -1 if `matching` decides."""
+        """The newest row number up to `last` for each secondary key. It is 0 if there is no such
+        row, and -1 if the caller must use `matching`."""
 
 
 class NoTable:
@@ -141,32 +145,32 @@ class NoTable:
     last = 0
 
     def text(self, number: int) -> str | None:  # noqa: ARG002
-        """None: there is no row."""
+        """Return None, because the table is always empty."""
         return None
 
     def find(self, key: str) -> Sequence[tuple[int, str]]:  # noqa: ARG002
-        """Nothing."""
+        """Return no rows."""
         return ()
 
     def matching(self, key: str, after: int, last: int, *, newest_first: bool) -> Iterable[int]:  # noqa: ARG002
-        """Nothing."""
+        """Return no row numbers."""
         return ()
 
     def after(self, number: int, count: int, max_characters: int | None = None) -> Sequence[str]:  # noqa: ARG002
-        """Nothing."""
+        """Return no rows."""
         return ()
 
 
 KeysOf = Callable[[str, Sequence[str]], Sequence[str]]
-"""The keys of the rows with these texts, which follow a row with the first text ("" before row 1).
-Raises ValueError when one can't follow."""
+"""Returns the keys of consecutive rows, given the preceding row's text ("" before row 1) and their
+texts. Raises ValueError if a row is not a valid successor."""
 
 
 class Rows:
     """The rows of one state machine."""
 
     def __init__(self, table: RowTable, keys_of: KeysOf) -> None:
-        """No row of the table belongs to the state yet."""
+        """Start with an empty state, even if the table has rows."""
         self.table, self.keys_of = table, keys_of
         self.appended_characters = 0  # a counter that is never reset
         self.clear()
@@ -176,10 +180,10 @@ class Rows:
         self.resume(0)
 
     def resume(self, length: int) -> None:
-        """The state has the first `length` rows of the table."""
+        """Reset the state to the first `length` rows of the table."""
         self.length = self._taken = self._on_disk = length
-        self.waiting_characters = self.waiting_keys = 0  # the secondary keys
-        # The rows after `_on_disk`, by column: an object for each would cost more than its write.
+        self.waiting_characters = self.waiting_keys = 0  # `waiting_keys` counts secondary keys
+        # The rows after `_on_disk`, by column: an object per row would cost more than writing it.
         self._primary, self._keys, self._texts = list[str](), list[str](), list[str]()
         self._numbers: dict[str, int] = {}
         self._secondary: dict[str, list[int]] = {}  # ascending numbers of recent rows, by key
@@ -198,8 +202,11 @@ class Rows:
         return text
 
     def find(self, key: str) -> list[str]:
-        """The texts of the row with this key, and perhaps of a few others. A new key is asked for
-        when its command comes, and again when that is applied: the table is read once."""
+        """The texts of the row with this key and of any hash collisions.
+
+        A new key is looked up when its command arrives, and again when it is applied. Misses are
+        cached, so that the table is read only once.
+        """
         number = self._numbers.get(key)
         if number is not None:
             return [self.text(number)]
@@ -236,8 +243,8 @@ class Rows:
     def matching_numbers(
         self, key: str, *, after: int = 0, newest_first: bool = False, last: int = 2**62
     ) -> Iterator[int]:
-        """The numbers of the rows above `after` and up to `last` with this secondary key, and
-        perhaps of a few others. They are read on demand; rows appended later are not included."""
+        """The numbers of the rows above `after` and up to `last` with this secondary key, including
+        any hash collisions. They are read on demand; rows appended later are not included."""
         recent = self._secondary.get(key, [])
         recent = recent[bisect_right(recent, after) : bisect_right(recent, last)]
         stored: Iterable[int] = ()
@@ -290,7 +297,7 @@ class Rows:
 
     @property
     def on_disk(self) -> int:
-        """The last row of the state that the table has for sure."""
+        """The last row of the state that is known to be in the table."""
         return self._on_disk
 
     @property
@@ -304,7 +311,7 @@ class Rows:
 
     def take_columns(self) -> tuple[Sequence[int], list[str], list[str]]:
         """The numbers, keys and texts of the waiting rows that the table lacks, for the next batch.
-        After a restart it has nearly all that are made once more."""
+        After a restart, the table already has nearly all rows that the replay recreates."""
         taken, start = self._taken, self._taken - self._on_disk
         numbers = range(taken + 1, self.length + 1)
         keys, texts = self._keys[start:], self._texts[start:]
@@ -315,8 +322,7 @@ class Rows:
         return list(compress(numbers, new)), list(compress(keys, new)), list(compress(texts, new))
 
     def persisted(self, last: int = 2**62) -> None:
-        """The taken rows up to row `last` are on the disk. A row leaves the memory only if the
-        table has it."""
+        """Release the batched rows up to row `last` from memory, if the table has them."""
         last = min(last, self._taken)
         if last <= self._on_disk or self.table.last < last:
             return
@@ -336,11 +342,11 @@ class Rows:
     # --- from a peer ---
 
     def fetched_up_to(self) -> int:
-        """The last row that is here, also if it isn't part of the state yet."""
+        """The number of the last local row, even if it is not part of the state yet."""
         return max(self.length, self.table.last)
 
     def known_text(self, number: int) -> str:
-        """The text of a row that is here; empty for row 0."""
+        """The text of a local row, even beyond the state; empty for row 0 or a missing row."""
         if number <= self.length:
             return self.text(number) if number else ""
         return self.table.text(number) or ""

@@ -1,4 +1,4 @@
-"""The settings of a core. A majority is never computed from them: the voters are in the log."""
+"""Settings of the consensus core. Majorities never depend on them: the log defines the voters."""
 
 from __future__ import annotations
 
@@ -22,32 +22,31 @@ class CoreSettings:
     members: tuple[int, ...]  # ids of the group's configured replicas, this one among them
     mode: str = "primary-backup"  # the group keeps the mode and edition that it was formed with
     edition: str = ""
-    revision: str = ""  # of program and settings, shown to people
+    revision: str = ""  # identifies the program and its settings, for display
     heartbeat_interval_ms: float = 250.0
     failure_timeout_ms: float = 1000.0
-    lease_ms: float = 400.0  # of a group that forms; 0: a group without lease holders
+    lease_ms: float = 400.0  # used when the group forms; 0 for a group without lease holders
     leased_reads: bool = True  # the leader answers linearizable reads by its lease (PROTOCOL 1.11)
-    data: str = ""  # the data set of a group that forms, as JSON text
-    bootstrap_bytes: int = 64 * 1024  # a larger data set is beside the first entry, not in it
-    part_bytes: int = 512 * 1024  # of a snapshot in one message
-    command_bytes: int = 1024 * 1024  # a larger one is refused: each travels in one message
-    batch_entries: int = 256  # at most so many entries in one message
-    batch_bytes: int = 512 * 1024  # and so many bytes of commands
-    apply_entries: int = 64  # in one step, at most, and so many rows: some 5 ms
-    snapshot_entries: int = 1_000  # applied entries between two snapshots, at least
-    snapshot_rows: int = 4_096  # or so many rows: a restart makes them again
-    keep_entries: int = 2_000  # entries kept before a snapshot, for catch-up by suffix
-    keep_characters: int = 16 * 1024 * 1024  # of their commands, in memory: one may be of 16 KB
-    batch_rows: int = BATCH_ROWS  # of a fetched state, in memory before they are written
-    pending_proposals: int = 1_024  # beyond it: overloaded
+    data: str = ""  # the initial data set of a new group, as JSON text
+    bootstrap_bytes: int = 64 * 1024  # a larger data set is not embedded in the bootstrap entry
+    part_bytes: int = 512 * 1024  # maximum size of the snapshot text in one message
+    command_bytes: int = 1024 * 1024  # maximum size of a command, which must fit in one message
+    batch_entries: int = 256  # maximum number of entries per message
+    batch_bytes: int = 512 * 1024  # maximum size of the entries in one message
+    apply_entries: int = 64  # a step stops applying at this many entries or rows: about 5 ms
+    snapshot_entries: int = 1_000  # minimum number of applied entries that makes a snapshot due
+    snapshot_rows: int = 4_096  # the same for new rows, which a restart would recreate
+    keep_entries: int = 2_000  # entries kept before a snapshot, so lagging peers can catch up
+    keep_characters: int = 16 * 1024 * 1024  # memory limit for those entries; each may be 16 KB
+    batch_rows: int = BATCH_ROWS  # rows that a state transfer buffers before writing them
+    pending_proposals: int = 1_024  # further proposals are rejected as overloaded
     pending_reads: int = 4_096
-    steady_ms: float = 2_000.0  # how long a returning replica is steady before a failback
-    join_only: bool = False  # it has lost a journal, and must not form a group from `data`
+    steady_ms: float = 2_000.0  # how long a returning replica must be healthy before a failback
+    join_only: bool = False  # the replica has lost a journal, and must not form a group from `data`
     spare_batch_ms: float = 0.0  # between appends to a follower that the majority does not need
     write_units: int = STEP_UNITS  # the disk work of one step for rows and snapshots (`_pieces`)
 
     def __post_init__(self) -> None:
-        """Refuse settings that can't work."""
         if self.replica not in self.members:
             raise ValueError(f"replica: {self.replica} is not among members {self.members}")
         if len(set(self.members)) != len(self.members) or len(self.members) not in GROUP_SIZES:

@@ -1,20 +1,22 @@
-"""Log time: the time of a group, by which deadlines pass and refusals age (PROTOCOL 3.3).
+"""Log time: the group's clock, by which deadlines and stored rejections expire (PROTOCOL 3.3).
 
-It isn't the wall clock of the leader: wrong clocks must neither make time jump nor stop it. In a
-leader it goes on with the monotonic clock, less the drift that is allowed, from the newest stamp
-that is known, and it is pulled up to what the clocks of a majority of the voters have reached.
+It is not the leader's wall clock, because a wrong clock must not make time jump or stop. A leader
+starts from the newest known timestamp (`stamp`), and advances it with its monotonic clock, minus
+the allowed drift. It also catches up with the time that a majority of the voters' wall clocks has
+reached, but not beyond a ceiling.
 
-A process believes the wall clocks until it has read those of a majority, because only they tell how
-long an outage has lasted. The latest of them becomes its ceiling, which is not behind a right
-clock. From then on the ceiling gains at most the allowed drift on the monotonic clock, so a step is
-slewed. Followers keep a ceiling too, so that a failover does not adopt a step.
+A process trusts the wall clocks until it has read those of a majority, because only they show how
+long an outage has lasted. The latest clock becomes its ceiling, which is therefore not behind a
+correct clock. From then on the ceiling gains at most the allowed drift on the monotonic clock, so a
+jump of the wall clocks is adopted gradually. Followers keep a ceiling too, so that a failover does
+not adopt a jump.
 
-After a clock reset, the wall clocks are read minus the state's `clock_shift`. Log time
-itself does not move, so older stamps and deadlines keep their meaning.
+After a clock reset, the state's `clock_shift` is subtracted from the wall clocks. Log time itself
+does not move, so older stamps and deadlines keep their meaning.
 
 Invariants
-- It never goes back, and never stands still in a leader.
-- It runs no faster than real time, but for catching up with the ceiling or another leader's stamp.
+- Log time never decreases, and never stops at a leader.
+- It runs no faster than real time, except to catch up with the ceiling or another leader's stamp.
 """
 
 from __future__ import annotations
@@ -26,31 +28,30 @@ from emporium.replication.state import ReplicaState
 from emporium.replication.state_machine import StateMachine
 from emporium.replication.voters import reached_by_majority
 
-_AGREEMENT_MS: Final = 5_000  # between clocks, in addition to the age of a heartbeat
+_AGREEMENT_MS: Final = 5_000  # tolerated clock difference, in addition to the age of a heartbeat
 
 
 @runtime_checkable
 class _Shifted(Protocol):
     @property
     def clock_shift(self) -> int:
-        """What right wall clocks are ahead of log time, in ms."""
+        """How far correct wall clocks are ahead of log time, in ms."""
 
 
 class StampedTime:
     """The clock of the group, as this replica knows it."""
 
     def __init__(self, replica: ReplicaState, machine: StateMachine) -> None:
-        """This replica doesn't lead yet."""
         self.replica, self.machine = replica, machine
         self._at = replica.now
         self._value = self._ceiling = 0.0  # ms since 1970, as of `_at`; 0: not known yet
-        self._reached = 0  # by the clocks of a majority; 0: too few are known
+        self._reached = 0  # the time that a majority's clocks have reached; 0: too few are known
         self._shifted = machine if isinstance(machine, _Shifted) else None
         self._shift = 0
-        self._first_epoch = 0  # whose heartbeats count
+        self._first_epoch = 0  # stamps in heartbeats of earlier epochs are ignored
 
     def begin(self) -> None:
-        """A leadership begins, no earlier than any stamp that is known here."""
+        """Start a leadership at a time no earlier than any known stamp."""
         self._adopt_shift()
         self._follow()
 
@@ -83,8 +84,8 @@ class StampedTime:
         return reached if agreeing >= (len(clocks) if unanimous else majority) else 0, clocks
 
     def _adopt_shift(self) -> None:
-        """After a reset, trust the clocks again as at a start. A time far beyond them is that of a
-        former leader, which never reached the log."""
+        """After a clock reset, trust the wall clocks again as at startup. A time far ahead of them
+        is discarded: it came from a former leader, and never reached the log."""
         if self._shifted is None or self._shifted.clock_shift == self._shift:
             return
         self._shift, self._ceiling = self._shifted.clock_shift, 0.0
@@ -99,8 +100,11 @@ class StampedTime:
         self._advance(max([self.machine.stamp, *stamps]))
 
     def _advance(self, stamp: int) -> None:
-        """Go on to the present, and to `stamp`. With at most f wrong clocks of 2f + 1, a right
-        clock has reached what a majority has, however many of the clocks are known here."""
+        """Advance by the elapsed time, and at least to `stamp`, and update the ceiling.
+
+        If at most f of 2f + 1 clocks are wrong, a time that a majority has reached was also reached
+        by a correct clock, however many clocks are known here.
+        """
         replica = self.replica
         passed, self._at = replica.now - self._at, replica.now
         self._value = max(self._value + passed / DRIFT if self._value else 0.0, float(stamp))
@@ -108,7 +112,7 @@ class StampedTime:
         self._reached = reached_by_majority(clocks, replica.voters.majority)
         latest = float(max([replica.clock - self._shift, *clocks]))
         if self._ceiling:
-            if not self._reached:  # the right clocks may be out of reach
+            if not self._reached:  # the correct clocks may be unreachable
                 latest = max(latest, self._ceiling + passed / DRIFT)
             self._ceiling = max(self._value, min(latest, self._ceiling + passed * DRIFT))
         elif self._reached:

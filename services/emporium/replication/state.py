@@ -1,7 +1,7 @@
-"""What a replica knows, as one passive record that all parts of its core share.
+"""The in-memory state of a replica, shared by all components of the consensus core.
 
-The record holds no rule of the protocol: its queries only look at it. The core alone changes
-`state`; each part changes the fields that it is about. Times are in ms of `now`.
+It has no protocol logic, only read-only queries. Only `Core` changes the field `state`, and each
+component changes the fields that it owns. Times are in ms, on the monotonic clock of `now`.
 """
 
 from __future__ import annotations
@@ -24,15 +24,15 @@ LEADING = (State.LEADER, State.TRANSFERRING)
 
 @dataclass(slots=True)
 class PeerState:
-    """What a replica knows of another one of its group."""
+    """A replica's view of a peer in its group."""
 
     id: int
     incarnation: str = ""
     received: float = -math.inf  # when the last message of any kind came
-    steady_since: float = math.inf  # without a silence, and caught up, since
+    steady_since: float = math.inf  # since when it has been continuously healthy and caught up
     heartbeat: Heartbeat | None = None
-    dead: bool = False  # a fresh connect was refused, and no message has come since
-    probing: bool = False  # a fresh connect is under way
+    dead: bool = False  # a probe's connection was refused, and no message has arrived since
+    probing: bool = False  # a probe is under way
 
 
 @dataclass(slots=True)
@@ -50,7 +50,7 @@ class ReplicaState:
     state: State = State.EMPTY
     shutting_down: bool = False  # SIGTERM was received
 
-    # The group, as its log says.
+    # The group's configuration and log.
     bootstrap: Entry | None = None
     group: str = ""
     lease_ms: float = 0.0
@@ -61,22 +61,22 @@ class ReplicaState:
     # Indexes: applied ≤ commit ≤ last, durable ≤ last, visible ≤ applied in a leader.
     commit: int = 0
     applied: int = 0
-    durable: int = 0  # on the own stable storage up to here
+    durable: int = 0  # the last index on local stable storage
     replayed: int = 0  # entries up to here were in the journal at the start
-    visible_index: int = 0  # no copy of a lease holder contradicts the state up to here
-    state_received: float = -math.inf  # when something of a newer one came, or was asked for
-    state_rows: int = 0  # of the newer one that are still to come, as its source has said
+    visible_index: int = 0  # no lease holder's cache contradicts the state up to this index
+    state_received: float = -math.inf  # when the state transfer started or last made progress
+    state_rows: int = 0  # the rows that remain in the state transfer, according to its source
 
     # The newest leader that is known; id -1: none.
     leader_epoch: int = 0
     leader_id: int = -1
     leader_observed: float = 0.0
     leader_transferring: bool = False
-    verified_epoch: int = 0  # the own log was compared with that of this epoch's leader
+    verified_epoch: int = 0  # the local log was compared with that of this epoch's leader
 
-    # The own leadership.
+    # State while this replica leads.
     noop_index: int = 0
-    chosen: bool = False  # by an operator: no failback
+    chosen: bool = False  # an operator chose this leader, which disables failback
     proposals: dict[int, object] = field(default_factory=dict)  # index → correlation id
 
     peers: dict[int, PeerState] = field(default_factory=dict)
@@ -90,10 +90,9 @@ class ReplicaState:
 
     # Feature levels: level ≤ fence.
     level: int = 1  # of the applied state
-    fence: int = 1  # the highest that was ever in the log; older releases are locked out
+    fence: int = 1  # the highest level that was ever in the log; older releases are locked out
 
     def __post_init__(self) -> None:
-        """Copy the id from the settings."""
         self.id = self.settings.replica
 
     @property
@@ -103,29 +102,29 @@ class ReplicaState:
 
     @property
     def timeout(self) -> float:
-        """How long a silence is tolerated, in ms."""
+        """The current failure timeout, in ms."""
         return self.settings.failure_timeout_ms + self.stretch_ms
 
     # --- leading ---
 
     @property
     def leading(self) -> bool:
-        """Whether this replica is the leader of its epoch, also while it transfers that."""
+        """Whether this replica is the leader of its epoch, including during a transfer."""
         return self.state in LEADING
 
     @property
     def transferring(self) -> bool:
-        """Whether this leader gives its leadership away."""
+        """Whether this leader is transferring its leadership."""
         return self.state is State.TRANSFERRING
 
     @property
     def open(self) -> bool:
-        """Whether the leader may answer: its no-op is committed and applied (PROTOCOL 1.2)."""
+        """Whether the leader may serve: its no-op is committed and applied (PROTOCOL 1.2)."""
         return self.state in LEADING and self.applied >= self.noop_index
 
     @property
     def accepting(self) -> bool:
-        """Whether this replica takes new commands: it is open and not transferring."""
+        """Whether this replica accepts new commands: it is open and not transferring."""
         return self.state is State.LEADER and self.applied >= self.noop_index
 
     @property
@@ -141,12 +140,12 @@ class ReplicaState:
 
     @property
     def gets_state(self) -> bool:
-        """Whether a newer state is on its way, and its source isn't silent."""
+        """Whether a state transfer to this replica has made progress within the timeout."""
         return self.now - self.state_received <= self.timeout and not self.leading
 
     @property
     def missing_rows(self) -> int:
-        """How many rows of a newer state are still to come; 0 while none is on its way."""
+        """The number of rows that remain in the state transfer; 0 if none is under way."""
         return self.state_rows if self.gets_state else 0
 
     # --- votes ---
@@ -162,8 +161,8 @@ class ReplicaState:
 
     @property
     def removed(self) -> bool:
-        """Whether the voter set at the end of the own log lacks this replica, and that is
-        committed: a leader gives its leadership away."""
+        """Whether the newest voter set is committed and lacks this replica. A removed leader
+        transfers its leadership."""
         return not self.voters.incarnation(self.id) and not self.voters.changing(self.commit)
 
     @property
@@ -180,16 +179,18 @@ class ReplicaState:
 
     @property
     def reaches_majority(self) -> bool:
-        """Whether messages of a majority of the voters came within the timeout, the own vote
-        included. Voters are counted by incarnation: a replica that lost its disk isn't the voter
-        whose id it has, so learners alone are never a majority."""
+        """Whether a majority of the voters, which may include this replica, is alive.
+
+        Voters are counted by incarnation. A replica that lost its disk no longer counts under its
+        id, so learners alone are never a majority.
+        """
         living = [(peer.id, peer.incarnation) for peer in self.peers.values() if self.alive(peer)]
         living.append((self.id, self.incarnation))
         return sum(self.counts(*one) for one in living) >= self.voters.majority
 
     @property
     def known_commit(self) -> int:
-        """The highest commit index that this replica or another one has reported."""
+        """The highest commit index in the peers' latest heartbeats."""
         return max((p.heartbeat.commit for p in self.peers.values() if p.heartbeat), default=0)
 
     @property
@@ -213,7 +214,7 @@ class ReplicaState:
 
     @property
     def clock_ahead(self) -> bool:
-        """Whether the own wall clock is so far ahead of the others' median that stamps would
+        """Whether the local wall clock is so far ahead of the others' median that stamps would
         jump. Such a replica campaigns last (PROTOCOL 3.3)."""
         clocks = [
             peer.heartbeat.clock
@@ -224,7 +225,7 @@ class ReplicaState:
 
 
 def state_at_start(settings: CoreSettings, durable: Durable, now: float) -> ReplicaState:
-    """What a replica knows before it has read its log: its vote, and whom to expect."""
+    """Build a replica's state before its log is loaded, with its vote and its configured peers."""
     return ReplicaState(
         settings,
         durable.incarnation,

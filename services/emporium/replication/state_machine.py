@@ -1,4 +1,4 @@
-"""What a group replicates: a deterministic state machine."""
+"""The interface of the deterministic state machine that a group replicates."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from typing import Protocol, runtime_checkable
 from emporium.replication.rows import Rows
 
 Section = tuple[str, str]
-"""The name and the text of a part of a head. In one group the same name stands for the same text,
-so that a large table isn't written with each head."""
+"""The name and text of a part of a snapshot. Within a group, a name always identifies the same
+text, so a large table is not rewritten with every snapshot."""
 
 
-@dataclass(slots=True, unsafe_hash=True)  # a frozen one takes four times as long to create
+@dataclass(slots=True, unsafe_hash=True)  # a frozen dataclass takes four times as long to create
 class Outcome:
-    """What `apply` decided: a fact (any record), the cache keys to invalidate, and the facts for
-    the activity log. A rejection is an outcome, never an exception."""
+    """The outcome of `apply`: the command's result (`fact`), the cache keys to invalidate, and the
+    records for the activity log. A rejection is an outcome, never an exception."""
 
     fact: object
     keys: tuple[str, ...] = ()
@@ -26,8 +26,8 @@ class Outcome:
 class StateMachine(Protocol):
     """Deterministic: the same commands in the same order give the same state and outcomes."""
 
-    stamp: int  # newest stamped time, in ms since 1970; 0 where the machine has none
-    rows: Rows  # the part of the state that grows for ever
+    stamp: int  # the newest applied timestamp, in ms since 1970; 0 if the machine has none
+    rows: Rows  # the append-only, unbounded part of the state
 
     def apply(self, index: int, command: str) -> Outcome:
         """Apply one committed command (JSON text). Raises Unsupported for a command that this
@@ -38,14 +38,14 @@ class StateMachine(Protocol):
         activity log."""
 
     def head(self) -> str:
-        """The whole state but for its rows, as text. Its size is bounded."""
+        """Return the snapshot text: the whole state except its rows. Its size is bounded."""
 
     def sections(self, stored: Container[str]) -> tuple[str, Sequence[Section]]:
-        """The same text in parts: the beginning, which is always new, and the sections that follow.
-        Those whose names are in `stored` are without their texts."""
+        """Return the snapshot text as a prefix, which is always rewritten, and the sections after
+        it. The texts of sections named in `stored` are omitted."""
 
     def resume(self, head: str) -> None:
-        """Replace the whole state by one that had this `head`. Its rows are in the table."""
+        """Restore the state from the snapshot text `head`. Its rows must be in the table."""
 
 
 @runtime_checkable

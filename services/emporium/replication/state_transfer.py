@@ -1,21 +1,22 @@
-"""Fetching the state from another replica: by an empty one whose group is formed, and by one that
-was away so long that the leader no longer keeps the entries that it lacks (PROTOCOL 1.14).
+"""State transfer: fetches the rows and a snapshot from another replica (PROTOCOL 1.14).
 
-The replica that lacks the state asks for one part after the other. First come the rows that it
-lacks, page by page; each row must follow the one before. They are written in batches
-(`incoming_rows`). With the last rows comes the head, as it is at that moment. When everything is on
-the disk, the entries after the head come as they do always. To check a page takes as long as to
-read it: so the next one is asked for first, and both replicas work at the same time.
+It is used by an empty replica that joins an existing group, and by a follower that lacks entries
+which the leader has compacted.
 
-By the example of replicas 0 and 2. Replica 0 has 10,000,000 rows, and makes more all the time.
-Replica 2 has 9,000,000. It asks for those after row 9,000,000, and names the digest of that row's
-text, so that 0 sees that both have the same ones up to there. If 2 is restarted after 100 pages, it
-asks for the rows after the last one on its disk. The page that reaches the last row of the moment,
-10,012,345, brings the head that counts so many. A head that came by itself would count rows that 2
-lacks.
+The receiver requests one part at a time. First come the missing rows, page by page. Each row is
+checked against its predecessor, and rows are written in batches (`incoming_rows`). The last page
+comes with a snapshot (`head`) of that moment. Once everything is on disk, normal replication
+continues after the snapshot. Checking a page takes as long as reading it, so the receiver requests
+the next page first, and both replicas work concurrently.
 
-What is committed is the same at every replica. So the state may come from any member of the group,
-and before there is a leader.
+For example, replica 0 has 10,000,000 rows and keeps adding more, while replica 2 has 9,000,000.
+Replica 2 requests the rows after row 9,000,000, and includes that row's digest, so that 0 can
+verify that they share this prefix. If 2 restarts after 100 pages, it resumes after the last row on
+its disk. The page that reaches the newest row, by then 10,012,345, carries a snapshot that covers
+exactly these rows. A snapshot that was requested separately would cover rows that 2 lacks.
+
+Committed state is the same at every replica, so any member of the group can be the source, even
+before there is a leader.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ from emporium.replication.state import PeerState, ReplicaState
 from emporium.replication.states import State
 
 _NO_HEAD = (0, "", 0)
-_MOST_ROWS = 1_024  # of one part: a busy processor needs 25 ms to check them
+_MOST_ROWS = 1_024  # per message; a busy CPU needs 25 ms to check this many
 _MAX_CHARACTERS = 160 * 1024  # of those rows: carts of this size have up to 10,000 keys
 
 
@@ -42,26 +43,29 @@ class StateTransfer:
     """Both sides: the replica that lacks the state, and the one that sends it."""
 
     def __init__(self, replica: ReplicaState, outbox: Outbox, applier: Applier) -> None:
-        """Nothing is fetched yet."""
         self.replica, self.outbox, self.applier = replica, outbox, applier
         self._bootstrap: m.Entry | None = None
         self._source = -1
-        self._covered_rows = 0  # the own rows when the source had compacted beyond them
+        # The local row count when the transfer began. The source has compacted its log beyond these
+        # rows, so it must have them.
+        self._covered_rows = 0
         self._rows: IncomingRows
-        self.waiting: m.StatePart | None = None  # its rows are taken in the next step
-        self._head: tuple[int, str, int]  # (index, chain, total) of the one that is arriving
+        self.waiting: m.StatePart | None = None  # a page whose rows are checked in the next step
+        self._head: tuple[int, str, int]  # (index, chain, total) of the arriving snapshot
         self._parts: list[str]
-        self._arrived: int  # characters
-        self._state: m.Snapshot | None  # complete, but perhaps not all rows are written
-        self.writing = False  # one piece after the other; nothing is asked for meanwhile
-        self._heads: dict[int, m.Snapshot] = {}  # on their way, by receiver
+        self._arrived: int  # characters of snapshot text received
+        self._state: m.Snapshot | None  # the complete snapshot, whose rows may still be unwritten
+        self.writing = False  # a batch is being written; nothing is requested meanwhile
+        self._heads: dict[int, m.Snapshot] = {}  # snapshots being sent, by receiver
 
-    # --- the replica that lacks the state ---
+    # --- the receiver ---
 
     def fetch(self, missing: ev.StateMissing) -> None:
-        """Fetch the state from this source, unless another one sends it already. Named again: ask
-        once more for what didn't come. Committed entries are applied first, so that the source
-        compares their rows with its own."""
+        """Start a transfer from this source, unless another source is already sending.
+
+        A repeated call for the same source retries an unanswered request. Committed entries are
+        applied first, so that the source compares their rows with its own.
+        """
         replica = self.replica
         silent = replica.now - replica.state_received
         if (missing.source, missing.bootstrap) == (self._source, self._bootstrap):
@@ -108,7 +112,7 @@ class StateTransfer:
         self.writing = False
 
     def on_part(self, peer: PeerState, part: m.StatePart) -> ev.Happened:
-        """Take the rows, and collect the head. Ask for the next part, or write what was taken."""
+        """Collect rows and snapshot text, and then request the next part or write the batch."""
         replica, bootstrap = self.replica, self._bootstrap
         empty = replica.state is State.EMPTY
         if peer.id != self._source or self.writing or empty != (bootstrap is not None):
@@ -117,7 +121,7 @@ class StateTransfer:
             return None
         self.take_waiting()
         if part.after != self._rows.last or not self._goes_on(part):
-            return None  # a part that came twice, or late
+            return None  # a duplicate or late part
         replica.state_received = replica.now
         replica.state_rows = max(part.length - part.after - len(part.rows), 0)
         if not part.rows and not part.index:
@@ -138,14 +142,16 @@ class StateTransfer:
         return self.go_on()
 
     def take_waiting(self) -> None:
-        """Take the rows that came with an earlier step."""
+        """Check and buffer the page whose processing was deferred."""
         if self.waiting is not None:
             part, self.waiting = self.waiting, None
             self._take_rows(part)
 
     def go_on(self) -> ev.Happened:
-        """Write the next piece, when the one before it is on the disk. The state is here when
-        everything is. This replica's own rows come first: the state counts them too."""
+        """Write the next chunk once the previous chunk is on disk, or finish the transfer.
+
+        This replica's own unwritten rows come first, because the snapshot covers them too.
+        """
         if not self.writing:
             return None
         if self.applier.drain():
@@ -165,16 +171,20 @@ class StateTransfer:
         return fetched
 
     def _goes_on(self, part: m.StatePart) -> bool:
-        """Whether this is the next part of the head that is arriving, or the first of another."""
+        """Whether the part continues the arriving snapshot text, or starts another snapshot."""
         same = (part.index, part.chain, part.total) == self._head
         return part.offset == (self._arrived if same else 0)
 
     def _differs(self, length: int) -> None:
-        """The source doesn't have the row where this replica goes on. If it has `length` rows,
-        which are fewer, it lags, as after a restart: go on after the last one that both have.
-        Otherwise the rows above the own state are left of another group: begin after that. (So does
-        a replica whose source is an older program, which names 0 rows.) Raises Halt if the source
-        lacks a row of the own state that it must have."""
+        """Handle a source with `length` rows that lacks the row after which this replica resumed.
+
+        If the source has fewer rows, it is lagging, as after a restart, so continue after the last
+        row that both have. Otherwise the rows beyond the local state are left over from another
+        group, so start again after the local state. The same applies to a source of an older
+        release, which reports 0 rows.
+
+        Raises Halt if the source lacks a row of the local state that it must have.
+        """
         rows = self.applier.machine.rows
         own, last = rows.length, self._rows.last
         if last == own > 0 and length and (length >= own or own == self._covered_rows):
@@ -188,7 +198,7 @@ class StateTransfer:
         self._ask()
 
     def _take_rows(self, part: m.StatePart) -> bool:
-        """Take a page of rows, if they follow."""
+        """Buffer a page of rows. If they are not valid successors, abort and return False."""
         try:
             self._rows.take(part.rows)
         except ValueError as error:
@@ -198,7 +208,7 @@ class StateTransfer:
         return True
 
     def _take_head(self, part: m.StatePart) -> None:
-        """Add a part of the head. With the last one there is a state."""
+        """Collect a part of the snapshot text, and assemble the snapshot after the last part."""
         if (part.index, part.chain, part.total) != self._head:
             self._begin_head((part.index, part.chain, part.total))
         self._parts.append(part.data)
@@ -209,10 +219,10 @@ class StateTransfer:
                 part.index, part.entry_epoch, part.chain, part.voters, head, rows
             )
 
-    # --- the replica that has it ---
+    # --- the source ---
 
     def on_fetch(self, peer: PeerState, fetch: m.FetchState) -> ev.Happened:
-        """Send the next part of the own state."""
+        """Send the next part of the local state."""
         replica = self.replica
         if fetch.group != replica.group or not replica.applied:
             return None
@@ -235,7 +245,7 @@ class StateTransfer:
         return None
 
     def _rows_after(self, after: int) -> tuple[str, ...]:
-        """The next rows, as many as one message takes."""
+        """The next rows, as many as fit in one message."""
         rows, size = self.applier.machine.rows, self.replica.settings.part_bytes
         page = rows.after(after, rows.length, _MOST_ROWS, _MAX_CHARACTERS)
         while len(page) > 1 and wire_bytes("".join(page)) > size:

@@ -16,12 +16,12 @@ class State(Enum):
     """What a replica is doing in its group."""
 
     EMPTY = "empty"  # no bootstrap entry yet
-    FOLLOWER = "follower"  # a backup, or a learner where the log names another incarnation
+    FOLLOWER = "follower"  # a voter or a learner
     PRE_CANDIDATE = "pre-candidate"  # asking whether it could win
     CANDIDATE = "candidate"  # collecting votes of a new epoch
     SYNCING = "syncing"  # fetching the most up-to-date log of its vote majority
     LEADER = "leader"
-    TRANSFERRING = "transferring"  # a leader that takes no more proposals and gives way
+    TRANSFERRING = "transferring"  # a leader that is handing over, and accepts no proposals
 
 
 TRANSITIONS: dict[tuple[State, State], str] = {
@@ -39,7 +39,7 @@ TRANSITIONS: dict[tuple[State, State], str] = {
     (State.LEADER, State.TRANSFERRING): "failback, impaired, shutting down, or removed",
     (State.TRANSFERRING, State.FOLLOWER): "newer epoch observed, or no majority for a timeout",
 }
-"""(from, to): why. `Core.become` raises on any other transition."""
+"""The allowed (from, to) transitions with their causes. `Core.become` raises on any other."""
 
 
 def diagram() -> str:

@@ -1,4 +1,4 @@
-"""How a replica describes itself: its heartbeat and its status. Liveness, never safety."""
+"""Builds a replica's heartbeat and status report. Safety never depends on either."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ SHOWN_RUNS: Final = 4
 
 
 def heartbeat(replica: ReplicaState, stamp: int) -> m.Heartbeat:
-    """The heartbeat of this moment. `stamp` is the newest stamped time that is known here."""
+    """Build a heartbeat from the current state. `stamp` is the newest known log time."""
     plain = m.Heartbeat(
         role=replica.settings.role,
         replica=replica.id,
@@ -42,7 +42,7 @@ def heartbeat(replica: ReplicaState, stamp: int) -> m.Heartbeat:
 
 
 def status(replica: ReplicaState) -> dict[str, object]:
-    """What people and scenarios see of a replica."""
+    """Return a replica's status, for operators and test scenarios."""
     return {
         "role": replica.settings.role,
         "id": replica.id,

@@ -1,4 +1,4 @@
-"""What a leader knows of the logs of the other replicas. Passive: it sends and commits nothing."""
+"""Tracks the replication progress of a leader's followers. It sends and commits nothing."""
 
 from __future__ import annotations
 
@@ -19,23 +19,23 @@ _ROUND: Final = attrgetter("round")
 
 @dataclass(slots=True)
 class Progress:
-    """How far one incarnation of a peer is, as the leader knows."""
+    """The leader's view of one incarnation of a peer."""
 
     incarnation: str
     next: int  # the next entry to send
-    match: int = 0  # its log is durably the leader's up to here
+    match: int = 0  # its durable log matches the leader's up to this index
     round: int = 0  # the newest round that it echoed
     in_flight: deque[int] = field(default_factory=deque)  # last index of each unanswered append
-    unanswered: int = 0  # the first entry of what is in flight
-    sent: float = -math.inf  # the last append with entries
+    unanswered: int = 0  # the index of the first entry in flight
+    sent: float = -math.inf  # when the last append with entries was sent
     commit_sent: int = -1
     visible_sent: int = -1
     wants_reads: float = -math.inf  # when it last asked for a read index
     fetches: bool = False  # it was told to fetch the state
     joined_at: int = 0  # the commit index when this incarnation appeared
     joined_round: int = 0  # the first round that was sent after it appeared
-    refused: bool = False  # its last answer was a refusal: one append at a time
-    resynced: float = -math.inf  # when it last lacked entries before those that were sent
+    refused: bool = False  # it rejected the last append, so appends are not pipelined
+    resynced: float = -math.inf  # when it last rejected an append
     spare: bool = False  # a majority had its newest entry before it did
 
 
@@ -43,24 +43,23 @@ class Tracker:
     """The progress of all peers within one leadership."""
 
     def __init__(self, replica: ReplicaState, rounds: Rounds) -> None:
-        """No leadership: no progress."""
         self.replica, self.rounds = replica, rounds
         self._progress: dict[int, Progress] = {}
 
     def clear(self) -> None:
-        """Another leadership begins, which knows nothing yet."""
+        """Forget all progress, at the start of a leadership."""
         self._progress.clear()
 
     def forget(self, replica: int) -> None:
-        """A peer returned as another incarnation: what the old one had doesn't count."""
+        """Forget the progress of a peer that has returned as a new incarnation."""
         self._progress.pop(replica, None)
 
     def progress(self, replica: int) -> Progress:
-        """How far the present incarnation of a peer is."""
+        """The progress of a peer's current incarnation, which is created on first use."""
         found = self._progress.get(replica)
         if found is None:
             own = self.replica
-            # Most peers have the entries before this leadership: they lack its no-op.
+            # Start at the no-op, because most peers already have all earlier entries.
             found = Progress(own.peers[replica].incarnation, own.noop_index)
             found.joined_at, found.joined_round = own.commit, self.rounds.sent + 1
             self._progress[replica] = found

@@ -1,19 +1,19 @@
-"""Leadership transfer: failback, handover, shutting down, and an operator's choice (PROTOCOL 2.4).
+"""Leadership transfer for failback, impairment, shutdown or an operator's request (PROTOCOL 2.4).
 
-Only the leader gives its leadership away. It stops taking proposals and granting leases, waits
-until its target has the whole log, and sends `TimeoutNow`: the target campaigns at once, and the
-others vote for it although they observe a living leader.
+Only the leader starts a transfer. It stops accepting proposals and granting leases, waits until the
+target has the whole log, and sends `TimeoutNow`. The target campaigns at once, and the other
+replicas vote for it although they observe a live leader.
 
-What the request is worth, by the example of replicas 0, 1 and 2. Replica 0 leads epoch 4 and sends
-`TimeoutNow(4)` with a table: one lease holder has 200 ms left. Replica 1 campaigns for epoch 5 and
-gets no vote, so 0 takes the leadership back, in epoch 6, and grants a new lease of 400 ms. Then 0
-dies, and 1 wins epoch 7. If it used the table, it would show new writes after 200 ms, while the
-holder still answers from its old copy. So the table counts for epoch 5 alone, and so does the
-request: a replica that has seen a newer epoch ignores it.
+`TimeoutNow` and its table of leases are valid only for the next epoch. For example, replica 0 leads
+epoch 4, and sends `TimeoutNow(4)` with a table in which one lease has 200 ms left. Replica 1
+campaigns for epoch 5 and gets no vote, so 0 wins epoch 6, and grants a new lease of 400 ms. Then 0
+dies, and 1 wins epoch 7. If it used the table, it would make new writes visible after 200 ms, while
+the holder still serves stale cache entries. A replica that has seen a newer epoch therefore ignores
+the request.
 
-A leader that an operator has chosen keeps its leadership: no failback takes it away. The choice
-ends with the leadership, so that a group whose chosen leader has died follows its mode again. An
-impaired leader hands over even if it was chosen (PROTOCOL 2.6).
+Failback does not apply to a leader that an operator has chosen. The choice ends with that
+leadership, so a group whose chosen leader has died follows its mode again. An impaired leader hands
+over even if it was chosen (PROTOCOL 2.6).
 """
 
 from __future__ import annotations
@@ -48,13 +48,12 @@ class LeadershipTransfer:
     def __init__(
         self, replica: ReplicaState, outbox: Outbox, tracker: Tracker, policy: Policy
     ) -> None:
-        """No transfer is under way."""
         self.replica, self.outbox, self.tracker, self.policy = replica, outbox, tracker, policy
         self._due: ev.TransferDue  # the transfer that is under way
         self._since: float  # when it began
         self._requested = math.inf  # when the target was asked to campaign
-        self._request: m.TimeoutNow | None = None  # of the leader that asked this replica
-        self._lost: dict[int, deque[float]] = {}  # id → when it lost a leadership unwillingly
+        self._request: m.TimeoutNow | None = None  # the request that this replica received
+        self._lost: dict[int, deque[float]] = {}  # id → when it lost leadership without a transfer
         settings = replica.settings
         self._backoff = TransferBackoff(settings.steady_ms, settings.failure_timeout_ms)
         self._leader_since = replica.now
@@ -62,7 +61,7 @@ class LeadershipTransfer:
     # --- the leader's side ---
 
     def tick(self) -> ev.Happened:
-        """Begin a transfer when another replica is to lead, or go on with one."""
+        """Start a transfer if another replica should lead, or continue the current transfer."""
         replica = self.replica
         if replica.accepting:
             target = self._choose()
@@ -70,14 +69,14 @@ class LeadershipTransfer:
         return self.go_on() if replica.transferring else None
 
     def idle_until(self) -> float:
-        """The present while this leader has a reason to hand over; otherwise infinity."""
+        """The current time while this leader has a reason to hand over; otherwise infinity."""
         replica = self.replica
         leaving = replica.transferring or replica.shutting_down or replica.removed
         outranked = replica.id in replica.impaired or self._failback_targets()
         return replica.now if leaving or outranked else math.inf
 
     def wake_at(self) -> float:
-        """When to look again."""
+        """When `tick` is next due."""
         replica = self.replica
         if replica.transferring:
             requested = self._requested < math.inf
@@ -87,7 +86,7 @@ class LeadershipTransfer:
         return math.inf
 
     def _choose(self) -> PeerState | None:
-        """The replica that is to lead now."""
+        """The peer that should take over now, if any."""
         replica = self.replica
         if replica.shutting_down or replica.removed:
             return next(iter(self._able(tuple(replica.peers))), None)
@@ -102,8 +101,8 @@ class LeadershipTransfer:
         return [] if replica.chosen else [peer for peer in replica.peers if preference(peer) < own]
 
     def _faster(self) -> PeerState | None:
-        """The replica that an impaired leader hands over to. A leader that cannot sell at all has
-        nothing to lose, and does not back off."""
+        """The replica that an impaired leader hands over to. A leader that cannot process orders at
+        all has nothing to lose, and skips the backoff."""
         replica, backoff = self.replica, self._backoff
         own_ms, timeout_ms = replica.costs_ms[replica.id], replica.settings.failure_timeout_ms
         max_delay_ms = 0.0 if own_ms >= UNREACHABLE else MAX_HANDOVER_DELAY_MS
@@ -120,7 +119,7 @@ class LeadershipTransfer:
         )
 
     def _able(self, peers: Sequence[int]) -> list[PeerState]:
-        """Those of `peers` that can lead now: the fit ones first, then the most preferred."""
+        """The peers that can lead now, sorted with suspects last, and then by preference."""
         replica = self.replica
         able = [
             peer
@@ -133,8 +132,8 @@ class LeadershipTransfer:
         return sorted(able, key=lambda peer: (peer.id in replica.suspects, preference(peer.id)))
 
     def _steady(self, peer: PeerState) -> bool:
-        """Whether a peer has been healthy for long enough to lead again: twice as long for each
-        leadership that it lost lately, but the first."""
+        """Whether a peer has been healthy for long enough to lead again. The required time doubles
+        with each recently lost leadership after the first."""
         replica = self.replica
         if peer.id in replica.suspects:
             return False
@@ -147,12 +146,12 @@ class LeadershipTransfer:
         return replica.now - peer.steady_since >= min(LONGEST_STEADY_MS, doubled)
 
     def on_shut_down(self, _event: fx.ShutDown) -> None:
-        """The process was asked to stop: a leader gives its leadership away first."""
+        """Mark the replica as shutting down, which makes a leader transfer its leadership."""
         self.replica.shutting_down = True
         self.outbox.report("shutdown_started", "asked to stop")
 
     def on_request(self, request: fx.Request) -> ev.Happened:
-        """Begin the transfer that an operator asks for, or answer why not."""
+        """Start the transfer that an operator requests, or reject the request."""
         wanted, replica = request.payload, self.replica
         assert isinstance(wanted, m.ChooseLeader)  # noqa: S101 - the node passes on nothing else
         refusal = self._refusal(wanted.replica)
@@ -195,14 +194,15 @@ class LeadershipTransfer:
         return f"replica {peer.id} lacks {lag} entries, more than a batch"
 
     def start(self, due: ev.TransferDue) -> None:
-        """This leader has stopped taking proposals, in favour of another replica."""
+        """Record the start of a transfer. The leader has already stopped accepting proposals."""
         self._due, self._requested, self._since = due, math.inf, self.replica.now
         if not due.chosen:
             self._backoff.started(due.target, self.replica.now)
         self.outbox.report("transfer_started", f"to {due.target}")
 
     def go_on(self) -> ev.Happened:
-        """Wait for the queue and for the target, each for a timeout."""
+        """Wait until all proposals are committed and the target has them, and then until the target
+        takes over. Step down if either wait lasts a timeout."""
         replica = self.replica
         if self._requested < math.inf:
             late = replica.now - self._requested >= replica.timeout
@@ -222,7 +222,7 @@ class LeadershipTransfer:
         self.outbox.send(self._due.target, request)
 
     def end(self) -> None:
-        """The leadership is over, and with it an operator's choice."""
+        """Clear the operator's choice when the leadership ends."""
         self.replica.chosen = False
 
     def leader_changed(self, previous: int, *, transferred: bool) -> None:
@@ -242,8 +242,7 @@ class LeadershipTransfer:
     # --- the target's side ---
 
     def on_timeout_now(self, peer: PeerState, request: m.TimeoutNow) -> ev.Happened:
-        """The leader asks this replica to take over, at once. A request of another epoch than the
-        newest one that is known here is too late."""
+        """Campaign at once at the leader's request, unless the request is from another epoch."""
         replica = self.replica
         if request.epoch != replica.epoch or not replica.voter:
             return None
@@ -254,8 +253,8 @@ class LeadershipTransfer:
         return ev.TimeoutNowReceived(request.epoch)
 
     def table_for(self, won: ev.Won) -> m.TimeoutNow | None:
-        """The request with its table of leases, if that holds for the leadership that begins: the
-        one directly after the leadership that was given away. So does an operator's choice."""
+        """Return the `TimeoutNow` with its lease table, and adopt its `chosen` flag, if the new
+        epoch directly follows the transferred epoch. Otherwise return None."""
         request, self._request = self._request, None
         if request is None or not won.transferring_epoch or request.epoch + 1 != won.epoch:
             return None

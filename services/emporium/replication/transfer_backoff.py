@@ -1,4 +1,4 @@
-"""Delays automatic leadership transfers to a replica that did not keep the last one.
+"""Delays automatic leadership transfers to a replica after a failed transfer to it.
 
 A transfer counts as failed from its start until the target has led for some time. A target that
 shuts down or is proven dead is forgiven, because the delay after a restart covers it (PROTOCOL
@@ -13,7 +13,7 @@ from typing import Final
 SUCCESS_TIMEOUTS: Final = 30
 MAX_FAILBACK_DELAY_MS: Final = 600_000.0
 MAX_HANDOVER_DELAY_MS: Final = 30_000.0
-"""Shorter, because an impaired leader slows every order while it waits."""
+"""Shorter than for failback, because an impaired leader slows every order while it waits."""
 MAX_DOUBLINGS: Final = 16
 
 

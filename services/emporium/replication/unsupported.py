@@ -1,7 +1,7 @@
 """Checks and messages for intact data that this release does not understand (PROTOCOL 1.10).
 
 Skipping such data would make replicas diverge, and quarantining it would discard a good journal.
-`Unsupported` is therefore neither a ValueError nor a JournalError: it passes the handlers for bad
+`Unsupported` is therefore neither a ValueError nor a JournalError: it bypasses the handlers for bad
 input and corruption, and stops the process before the current step has any effect.
 """
 

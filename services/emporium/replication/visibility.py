@@ -1,8 +1,8 @@
-"""What the core asks of the manager of leases, which is outside the protocol (PROTOCOL 4.3).
+"""The interface between the consensus core and the lease manager (PROTOCOL 4.3).
 
-Processes outside the group keep copies of its state. The manager makes their copies old, and raises
-`ReplicaState.visible_index` when none of them can contradict the state any more. The core says when
-a leadership begins and ends, what was applied, and when to look.
+Processes outside the group cache its state. The manager invalidates their cache entries, and raises
+`ReplicaState.visible_index` once no cache can contradict the state. The core tells the manager when
+a leadership begins and ends, which entries were applied, and when to advance.
 """
 
 from __future__ import annotations
@@ -17,23 +17,26 @@ from emporium.replication.state import ReplicaState
 
 
 class Visibility(Protocol):
-    """Decides up to which index the state may be shown."""
+    """Decides up to which log index the state may be revealed to clients."""
 
     def begin(self, request: TimeoutNow | None) -> None:
-        """A leadership begins. `request` is how the last one was given away, None if it wasn't."""
+        """Start a leadership. `request` is the previous leader's transfer request, if any."""
 
     def end(self) -> None:
-        """The leadership is over."""
+        """End the leadership."""
 
     def proposed(self, index: int, keys: tuple[str, ...]) -> None:
-        """An entry was appended that makes copies of `keys` old once it is applied, and of no
-        others. It may be refused then, or never be committed. Index 0: none was appended."""
+        """Handle an appended entry that will invalidate at most `keys`.
+
+        The command may still be rejected when it is applied, or never be committed. Index 0 means
+        that nothing was appended.
+        """
 
     def applied(self, index: int, keys: tuple[str, ...]) -> None:
-        """An entry was applied that makes copies of `keys` old."""
+        """Handle an applied entry that invalidates `keys`."""
 
     def on_message(self, message: object) -> None:
-        """A lease holder has sent something."""
+        """Handle a message from a lease holder."""
 
     def advance(self) -> None:
         """Raise the visible index as far as possible."""
@@ -42,8 +45,8 @@ class Visibility(Protocol):
         """Each holder's remaining lease in ms, for a leadership transfer."""
 
     def wake_at(self) -> float:
-        """When to look again."""
+        """When `advance` is next due."""
 
 
 MakeVisibility = Callable[[ReplicaState, Outbox, Rounds], Visibility]
-"""Makes the manager of a replica: it sends through the outbox, and waits for rounds."""
+"""Creates a replica's lease manager, which sends through the outbox and waits for rounds."""

@@ -33,7 +33,10 @@ class Link(Record, frozen=True):
 
 
 class Vitals(Record, frozen=True):
-    """Times are in ms, and `sent` is on the sender's clock. A frontend reports only its links."""
+    """A process's periodic latency report. A frontend reports only its links.
+
+    Times are in ms, and `sent` is on the sender's clock.
+    """
 
     role: str
     replica: Int64
@@ -46,7 +49,7 @@ class Vitals(Record, frozen=True):
     leader_silent_ms: float = 0.0
     sync_ms: float = 0.0
     commit_ms: float = 0.0  # how long a commit would take with the sender as the leader
-    other_group_ms: float = 0.0  # what the other group would add to an order
+    other_group_ms: float = 0.0  # the latency that the other group would add to an order
 
     @property
     def name(self) -> Name:

@@ -1,26 +1,28 @@
-"""The voter set, as the log says (PROTOCOL 1.5, 1.6).
+"""Derives the voter set from the log (PROTOCOL 1.5, 1.6).
 
-A voter is an (id, incarnation): a replica that lost its disk has forgotten its votes, and isn't the
-voter that it was. Three kinds of entries change the set, one voter at a time.
+A voter is an (id, incarnation) pair. A replica that lost its disk has forgotten its votes, so it
+returns as a new incarnation. Three kinds of entries change the set, one voter at a time.
 
-ADD and REMOVE hold from the moment that they are appended, as in Raft: each replica counts by the
-newest set in its log, committed or not. That is safe because any majority before such a change
-meets any majority after it:
+ADD and REMOVE take effect when they are appended, as in Raft: each replica uses the newest set in
+its log, committed or not. That is safe because any majority before such a change overlaps any
+majority after it:
 
     majority(n) + majority(n + 1) > n + 1
 
-REPLACE keeps the size. From its append to its commit neither incarnation counts. The reason, by the
-example of replicas 0, 1 and 2. Replica 2 votes for 1 in epoch 5; the vote is still on its way when
-2 loses its disk. Leader 0 of epoch 4 knows nothing of that, and appends entry 9: "2, old" becomes
-"2, new".
+REPLACE keeps the size. From its append to its commit, neither incarnation counts. For example, with
+voters 0, 1 and 2, replica 2 votes for 1 in epoch 5, and loses its disk while the vote is in
+transit. Leader 0 of epoch 4 does not know of the vote, and appends entry 9, which replaces "2, old"
+with "2, new".
+
 - If "2, new" counted at once, 0 and 2 would be a majority, and commit entries in epoch 4. Then the
   late vote arrives, and 1 leads epoch 5 with its own vote and that of "2, old". The two majorities
-  have only 2 in common, which has forgotten: 1 lacks those entries, and overwrites them.
-- So 0 needs 1 to commit entry 9. If 1 campaigns for epoch 5 already, it refuses, and 0 steps down.
-  If it doesn't yet, it has entry 9 before it campaigns, and the old vote counts for it no more.
+  share only replica 2, which has forgotten its vote. So 1 lacks those entries, and overwrites them.
+- Instead, 0 needs 1 to commit entry 9. If 1 is already campaigning for epoch 5, it rejects the
+  entry, and 0 steps down. Otherwise 1 has entry 9 before it campaigns, and no longer counts a vote
+  of "2, old".
 
-With an even number of voters, the new incarnation counts from the append. Of four, each majority
-has two of the three unchanged voters, so the old and new majorities meet in one of those.
+With an even number of voters, the new incarnation counts from the append. With four, each majority
+has two of the three unchanged voters, so the old and new majorities share an unchanged voter.
 """
 
 from __future__ import annotations
@@ -38,7 +40,7 @@ CHANGES = (ADD, REMOVE, REPLACE)
 
 
 def majority(size: int) -> int:
-    """The smallest number of voters that meets every other such number."""
+    """The smallest quorum size for which any two quorums of `size` voters overlap."""
     return size // 2 + 1
 
 
@@ -70,14 +72,14 @@ class VoterChange:
     index: int
     kind: str
     replica: int
-    incarnation: str  # the new one; empty after a removal
+    incarnation: str  # the new incarnation; empty after a removal
 
 
 class Voters:
     """The voter set at the end of a log, and the changes that may still be truncated."""
 
     ids: tuple[int, ...]  # sorted
-    majority: int  # the number of votes that it takes
+    majority: int  # the quorum size
 
     def __init__(self, base: VoterList = ()) -> None:
         """`base` is the set at the log's base or in its bootstrap entry."""
@@ -93,7 +95,7 @@ class Voters:
         self.ids, self.majority = tuple(sorted(self._newest)), majority(len(self._newest))
 
     def add(self, entry: Entry) -> None:
-        """An entry was appended: keep it if it changes the set. Raises Unsupported."""
+        """Record an appended entry if it changes the set. Raises Unsupported."""
         check_entry(entry)
         if entry.kind in CHANGES:
             command = json.loads(entry.command)
@@ -104,18 +106,18 @@ class Voters:
             self._update()
 
     def truncate_from(self, index: int) -> None:
-        """Entries from `index` on are gone."""
+        """Undo the changes of the entries from `index` on."""
         self._changes = [change for change in self._changes if change.index < index]
         self._update()
 
     def settle(self, index: int) -> None:
-        """The entries up to `index` are committed: their changes become part of the base, but for
-        the newest. Peers may not know yet that it is committed."""
+        """Fold the committed changes up to `index` into the base. The newest change is kept
+        separately, because peers may not know yet that it is committed."""
         while len(self._changes) > 1 and self._changes[0].index <= index:
             _follow(self._base, self._changes.pop(0))
 
     def rebase(self, base: VoterList, entries: Iterable[Entry] = ()) -> None:
-        """Begin anew with the set of a snapshot or bootstrap entry, and the entries after it."""
+        """Reset to the set of a snapshot or bootstrap entry, and add the changes in `entries`."""
         self._base, self._changes = dict(base), []
         self._update()
         for entry in entries:
@@ -164,7 +166,7 @@ class Voters:
 
 
 def _follow(voters: dict[int, str], change: VoterChange) -> None:
-    """Change a set as an entry says."""
+    """Apply a change to a voter set in place."""
     if change.kind == REMOVE:
         voters.pop(change.replica, None)
     else:

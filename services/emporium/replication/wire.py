@@ -1,6 +1,6 @@
-"""Records to JSON and back: `["Name", field, field, ...]`, nested records likewise.
+"""Encodes and decodes records as JSON arrays, `["Name", field, ...]`, which may be nested.
 
-A record that travels or is stored is a subclass of `Record`. msgspec checks names, field counts and
+A record that is sent or stored is a subclass of `Record`. msgspec checks names, field counts and
 field types against the annotations, so that a malformed message is a `WireError` which names the
 field, never a crash later.
 """
@@ -12,18 +12,19 @@ from typing import Annotated, Any, ClassVar
 import msgspec
 
 NEWEST_MESSAGE_VERSION = 12
-"""Raised when records are added. Existing records never change, and a new record is sent only to
-peers that know it. Two processes agree on the newest version that both know (`net/frames.py`)."""
+"""Incremented when records are added. Existing records never change, and a new record is sent only
+to peers that know it. Two processes agree on the newest version that both know
+(`net/frames.py`)."""
 OLDEST_MESSAGE_VERSION = 3
-"""The oldest version that can still be spoken. It follows one release later: while pods are rolled
-to a new version and back, both programs must find one in common."""
+"""The oldest supported version. It is raised one release later, because both releases need a common
+version during a rolling upgrade or rollback."""
 
 Int64 = Annotated[int, msgspec.Meta(ge=-(2**62), le=2**62 - 1)]
-"""A whole number of a record. A journal keeps 64 bits; one bit is left for sums."""
+"""An integer field of a record. The journal stores 64 bits; one bit is reserved for sums."""
 
 
 class WireError(ValueError):
-    """Text that is no valid record: what is wrong, and where, in one line."""
+    """The text is not a valid record. The one-line message says what is wrong, and where."""
 
 
 class Unsupported(Exception):
@@ -34,14 +35,16 @@ _kinds: dict[str, type[Record]] = {}
 
 
 class Record(msgspec.Struct, frozen=True, array_like=True, tag=True, forbid_unknown_fields=True):
-    """A record with a wire form. The name of its class is its name in the text, so that each name
-    exists once: a second class of one name is a ValueError. A field of type `object` holds any
-    record, or None."""
+    """The base class of serializable records.
+
+    The class name is the tag in the encoded text, so defining a second class with the same name
+    raises ValueError. A field of type `object` holds any record, or None.
+    """
 
     min_level: ClassVar[int] = 1
     """The feature level below which this record is rejected as a request."""
     min_version: ClassVar[int] = 0
-    """The first message version that knows a request or group message that needs no new level."""
+    """The first message version with this request or group message, if it needs no new level."""
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
@@ -56,7 +59,7 @@ def to_plain(record: object) -> object:
 
 
 def from_plain(plain: object) -> Record:
-    """The record of which `to_plain` made `plain`. Raises WireError."""
+    """The inverse of `to_plain`. Raises WireError."""
     record = _any_record(object, plain)
     if record is None:
         raise _no_record(plain)
@@ -85,8 +88,8 @@ def _no_record(plain: object) -> WireError:
 
 
 def encode_bytes(record: object) -> bytes:
-    """The record as compact JSON text in UTF-8, the same for equal records. Raises ValueError for
-    what no receiver could read: half a surrogate pair, a number that is NaN or infinite."""
+    """Encode a record as compact, deterministic JSON in UTF-8. Raises ValueError for values that no
+    receiver could decode: a lone surrogate, NaN or infinity."""
     body = msgspec.json.encode(record)
     if b"null" in body:  # msgspec also writes NaN and infinity as null
         decode(body)
@@ -94,7 +97,7 @@ def encode_bytes(record: object) -> bytes:
 
 
 def encode(record: object) -> str:
-    """As `encode_bytes`, for what is stored as text."""
+    """Like `encode_bytes`, but return a string."""
     return encode_bytes(record).decode()
 
 
@@ -105,7 +108,7 @@ every process 50 ms, and more classes may be imported at any time."""
 
 
 def decode(text: str | bytes) -> Record:
-    """The record in JSON text, UTF-8 where it is bytes. Raises WireError."""
+    """Decode a record from a JSON string or UTF-8 bytes. Raises WireError."""
     try:
         record: Record | None = _decoder.decode(text)
     except _DECODE_ERRORS:

@@ -1,4 +1,4 @@
-"""The modes of a group, each a file. A new one is a file here and its line in POLICIES."""
+"""The election policies, one per mode. To add a mode, add a module and list it in POLICIES."""
 
 from __future__ import annotations
 

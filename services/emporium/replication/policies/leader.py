@@ -1,8 +1,8 @@
-"""Mode `leader`: the replica with the greatest id leads, and frontends pick it (seeds 002 to 004).
+"""Mode `leader`: frontends nominate the leader, and the highest id is preferred.
 
-In the seeds the frontend's announcement makes the leader. Here it only nominates: the nominated
-replica campaigns at once, and needs the votes of a majority as in every mode (PROTOCOL 2.5). The
-others leave it the time to do so. Without frontends the replicas help themselves, by rank.
+In course designs 002 to 004, the frontend's announcement appoints the leader. Here it is only a
+nomination: the nominee campaigns at once, and needs a majority as in every mode (PROTOCOL 2.5). The
+other replicas wait so that it can win. Without frontends, the replicas campaign in rank order.
 """
 
 from __future__ import annotations
@@ -15,22 +15,22 @@ from emporium.replication.policy import (
 )
 
 HEAD_START_HEARTBEATS = 2
-"""So long after a proven death the choice is the frontends'."""
+"""The heartbeat intervals to wait for a nomination once the leader is known to be dead."""
 
 
 class PickedLeader:
-    """The greatest id first, or the one that a frontend has nominated."""
+    """Prefers the replica that a frontend has nominated, and otherwise the highest id."""
 
     name = "leader"
     votes_gated_by_log = False  # log sync fetches what the candidate lacks
     takes_nominations = True
 
     def preference(self, replica: int) -> int:
-        """The id, the greatest first."""
+        """Prefer higher ids."""
         return -replica
 
     def campaign_delay(self, view: CampaignView) -> float:
-        """None for the nominated replica; the others wait for the frontends, then by rank."""
+        """The nominee waits only after failures. Others wait for a nomination, and then by rank."""
         if view.nominated:
             return delay_after_failures(view)
         head_start = HEAD_START_HEARTBEATS * view.heartbeat_interval_ms
@@ -38,5 +38,5 @@ class PickedLeader:
         return wait + delay_by_rank(self, view) + delay_after_failures(view)
 
     def pre_vote_interval(self, view: CampaignView) -> float:
-        """By rank."""
+        """Less preferred replicas retry less often."""
         return interval_by_rank(self, view)

@@ -1,7 +1,7 @@
-"""Mode `primary-backup`: the replica with the smallest id leads, and leads again when it returns
-(seeds 000 and 001).
+"""Mode `primary-backup`: the lowest id leads, and regains the leadership when it returns.
 
-Rank is a delay, not a right, so that every voter campaigns in the end (PROTOCOL 2.2).
+This follows course designs 000 and 001. A lower preference only delays a campaign and never forbids
+it, so every voter eventually campaigns (PROTOCOL 2.2).
 """
 
 from __future__ import annotations
@@ -15,20 +15,20 @@ from emporium.replication.policy import (
 
 
 class PrimaryBackup:
-    """The smallest id first."""
+    """Prefers the replica with the lowest id."""
 
     name = "primary-backup"
     votes_gated_by_log = False  # log sync fetches what the candidate lacks
     takes_nominations = False
 
     def preference(self, replica: int) -> int:
-        """The id."""
+        """Prefer lower ids."""
         return replica
 
     def campaign_delay(self, view: CampaignView) -> float:
-        """By rank."""
+        """Wait for each preferred voter, and back off after failed campaigns."""
         return delay_by_rank(self, view) + delay_after_failures(view)
 
     def pre_vote_interval(self, view: CampaignView) -> float:
-        """By rank."""
+        """Less preferred replicas retry less often."""
         return interval_by_rank(self, view)
