@@ -1,1 +1,1 @@
-"""Leases of copies: the rule of a lease holder, and the thread that keeps its lease."""
+"""Cache leases: the manager at the catalog's leader, and the holders that serve cached reads."""

@@ -1,6 +1,6 @@
-"""A lease holder for many threads: a lock, a clock, and the thread that renews its lease.
+"""A thread-safe wrapper of `LeaseHolder`, with a background thread that renews the lease.
 
-Messages of the holder are sent within the lock, in the order of its decisions. Sending never waits.
+The holder's messages are sent under the lock, so they keep their order. Sending never blocks.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ class Streams(Protocol):
     """What the client needs of the connection manager."""
 
     def send(self, role: str, replica: int, message: object) -> bool:
-        """Send a message without an answer."""
+        """Send a one-way message."""
 
     def on_heartbeat(self, callback: Callable[[Heartbeat], None]) -> None:
         """Call `callback` for each heartbeat."""
@@ -38,8 +38,8 @@ class Streams(Protocol):
 
 
 class CacheClient:
-    """Keeps copies for the threads of one process. `on_invalidation` is called for each
-    invalidation, after the copies are dropped."""
+    """The cache that the threads of one process share. `on_invalidation` is called for each
+    invalidation, after the cache entries are dropped."""
 
     def __init__(
         self,
@@ -49,7 +49,7 @@ class CacheClient:
         on_invalidation: Callable[[Invalidate], None] = lambda _: None,
         clock: Clock = SYSTEM,
     ) -> None:
-        """Listens to `streams`; renews nothing before `start`."""
+        """Subscribe to `streams`. No lease is requested before `start`."""
         self._holder = holder
         self._streams = streams
         self._leader = LeaderWatch(CATALOG, failure_timeout_ms)
@@ -63,11 +63,11 @@ class CacheClient:
         streams.on_disconnect(self._on_disconnect)
 
     def start(self) -> None:
-        """Begin to ask for a lease."""
+        """Start requesting and renewing the lease."""
         self.ticker.start()
 
     def close(self) -> None:
-        """Give the lease back; nothing is answered from copies any more."""
+        """Give up the lease, and stop serving from the cache."""
         with self._lock:
             self._send(self._holder.close())
         self.ticker.stop()
@@ -75,7 +75,7 @@ class CacheClient:
     # --- for request threads ---
 
     def get(self, key: str) -> object | None:
-        """A copy that is as good as a linearizable read; None when there is none, or no lease."""
+        """The cached value, which is linearizable; None after a miss or without a lease."""
         with self._lock:
             return self._holder.get(key, self._clock.now_ms())
 
@@ -92,33 +92,33 @@ class CacheClient:
             return read(lambda key: self._holder.get(key, now))
 
     def session(self) -> str:
-        """The session that a fill must name; take it before the read. Empty without a lease."""
+        """The session to pass to `put`; get it before reading the value. Empty without a lease."""
         with self._lock:
             return self._holder.session(self._clock.now_ms())
 
     def put(self, key: str, value: object, index: int, session: str) -> bool:
-        """Keep a copy, read at `index` under `session`; False when it is refused."""
+        """Cache a value read at `index` under `session`. Return False if it is rejected."""
         with self._lock:
             return self._holder.put(key, value, index, session, self._clock.now_ms())
 
     def drop(self, keys: Iterable[str]) -> list[str]:
-        """Forget copies; those that were there."""
+        """Drop cache entries, and return the keys that were cached."""
         with self._lock:
             return self._holder.drop(keys)
 
     def copies(self) -> dict[str, object]:
-        """All copies, to look at."""
+        """All cache entries, for inspection only."""
         with self._lock:
             return self._holder.copies()
 
     def status(self) -> dict[str, object]:
-        """The holder's state and counters, flat."""
+        """The holder's state and counters, as a flat dictionary."""
         with self._lock:
             counters = self._holder.counters
             counts: dict[str, object] = {n: getattr(counters, n) for n in counters.__slots__}
             return {**self._holder.status(self._clock.now_ms()), **counts}
 
-    # --- for the readers' threads ---
+    # --- callbacks from the streams' reader threads ---
 
     def _on_heartbeat(self, heartbeat: Heartbeat) -> None:
         now = self._clock.now_ms()
@@ -142,7 +142,7 @@ class CacheClient:
                 self._holder.disconnected(replica)
             self.ticker.wake()
 
-    # --- the thread ---
+    # --- the renewal thread ---
 
     def _tick(self) -> float:
         with self._lock:

@@ -1,41 +1,45 @@
-"""A lease holder: a process that keeps copies of items and answers from them (PROTOCOL 4).
+"""The lease holder: a cache of items that serves linearizable reads under a lease (PROTOCOL 4).
 
-Pure: time comes in as an argument, messages go out as return values. The cache role has one
-holder; in cache mode `frontend` each frontend has its own. Callers need a lock around it.
+It does no I/O: the time is an argument, and messages are return values. Callers must hold a lock.
+The cache role has one holder; in cache mode `frontend`, each frontend has its own. Cache entries
+are called `copies` in the code.
 
-Theory of operation. The holder has a session with the leader of the catalog, and a lease that it
-renews about three times per lease, counted from its own sending. While it runs, the leader
-invalidates copies before it shows the effect of a write, so a copy that is still here is as good as
-a linearizable read. Without a lease nothing is answered from copies.
+Theory of operation. The holder has a session with the catalog's leader, and renews its lease about
+three times per lease period. It counts the lease from when it sent the renewal. While the lease is
+valid, the leader invalidates cache entries before it makes a write visible, so a cache hit is
+linearizable. Without a lease, nothing is served from the cache.
 
-A session begins in three steps: `Renew` without a session; the offer, a `Granted` without a lease,
-on which every copy is dropped; `Renew` under the offered name, whose `Granted` starts the lease.
+A session begins in three steps:
 
-House rules
-- A holder that asks for a new session, or takes up an offer, gives up the old one: the catalog
-  counts on the new session from then on, so no older copy may answer any more.
-- Only the newest request's offer is taken up, and a lease only for the present session: a late
-  grant revives nothing.
-- A new session (the only way on after a lapse, a new epoch or a lost stream) raises the general
-  minimum index to the commit index in the grant. Minimum indexes never go down, as the indexes of
-  a group don't.
-- With the offer of another leadership the minimum indexes of all keys are dropped: the entry of an
+1. The holder sends `Renew` without a session.
+2. The leader offers a session, in a `Granted` without a lease. The holder empties its cache.
+3. The holder sends `Renew` with the offered session, and the next `Granted` starts the lease.
+
+Rules
+- A cache fill is accepted only under the current session, and only if it was read at or above two
+  minimum indexes: the general minimum, and the key's minimum, which is the index of its last
+  invalidation. The number of per-key minimums is bounded. The least recently updated is evicted
+  first, and raises the general minimum.
+- A holder that requests a new session, or accepts an offer, ends the old session. The catalog
+  tracks only the new session from then on, so no older cache entry may be served.
+- The holder accepts only the offer for its newest request, and a lease only for its current
+  session, so a late grant cannot revive a session.
+- An expired lease, a new epoch or a lost stream requires a new session, which raises the general
+  minimum to the commit index in the grant. Like a group's commit index, minimums never decrease,
+  except in the next two cases.
+- An offer from another epoch clears the per-key minimums, because the log entry behind an
   invalidation may never have been committed. That is safe before a session: a majority confirms the
-  leader after the renewal, so the minimum index that it grants is not below anything that its group
-  has shown before.
-- A session names its group. With an offer of another group (a restored store: its indexes begin
-  anew) the general minimum index is dropped, too, and late messages of the old one set none.
-- A fill is kept if its session is the present one and its index reaches the general minimum index
-  and the key's minimum index, which is the index of the last invalidation of that key. The minimum
-  indexes of keys are few; the one that was untouched longest goes first and raises the general one.
-- An invalidation counts also under a session that isn't known yet: the grant may still be on its
-  way. One of an older leadership drops copies, which is always safe, and sets no minimum index.
-- A lost stream to the leadership ends the session: an invalidation may have been lost with it.
+  leader after the renewal, so the granted minimum covers everything that was visible before.
+- A session's name includes its group. An offer from another group (a restored store, whose indexes
+  restart) also resets the general minimum, and late messages of the old group set no minimum.
+- An invalidation applies even if its session is still unknown, because the grant may be in transit.
+  An invalidation from an older epoch drops entries, which is always safe, but sets no minimum.
+- Losing the stream to the leader ends the session, because an invalidation may have been lost.
 
 Invariants
-- No copy is older than its key's minimum index.
-- Copies are there only within a session.
-- At most `copies` copies and 4 times as many key minimum indexes.
+- No cache entry is older than its key's minimum index.
+- The cache is empty outside a session.
+- There are at most `copies` entries, and four times as many per-key minimum indexes.
 """
 
 from __future__ import annotations
@@ -56,14 +60,14 @@ from emporium.replication.messages import (
 )
 
 RENEWALS_PER_LEASE = 3.25
-"""With the default times, every second renewal then comes just before the leader's heartbeat, which
-shares the steps and frames of its round."""
+"""With the default timings, every second renewal arrives just before the leader's heartbeat is due,
+so the heartbeat shares the steps and network frames of the renewal's confirmation round."""
 MINIMUM_INDEXES_PER_COPY = 4
 NOBODY = -1
 NUMBERS_IN_A_NAME = 3  # at the end of a session's name
 
 Outgoing = list[tuple[int, object]]
-"""Messages with the catalog replica that each is for."""
+"""Messages to send, as (catalog replica id, message) pairs."""
 
 
 @dataclass(slots=True)
@@ -81,12 +85,12 @@ class Counters:
 
 
 def group_of(session: str) -> str:
-    """The group that a session names: GROUP-EPOCH-REPLICA-NUMBER."""
+    """The group in a session name, which has the form GROUP-EPOCH-REPLICA-NUMBER."""
     return session.rsplit("-", 3)[0] if session.count("-") >= NUMBERS_IN_A_NAME else ""
 
 
 def epoch_of(session: str) -> float:
-    """The epoch that a session names. A name of another form is taken for a newer one."""
+    """The epoch in a session name. A name of an unknown form counts as newer than any epoch."""
     number = session.split("-")[-NUMBERS_IN_A_NAME:][0]
     return int(number) if number.isdecimal() else math.inf
 
@@ -103,11 +107,13 @@ class _Copy:
 
 
 class LeaseHolder:
-    """Copies by key, and the right to answer from them. `name` is unique to this run of the
-    process; `lease_ms` is the length of a lease that is assumed before the first grant."""
+    """An LRU cache of up to `copies` entries, and the lease under which it may serve them.
+
+    `name` is unique to this run of the process. `lease_ms` is the lease length that is assumed
+    before the first grant.
+    """
 
     def __init__(self, name: str, *, copies: int, lease_ms: float) -> None:
-        """No session, no copy."""
         self.name = name
         self.counters = Counters()
         self._most_copies = copies
@@ -116,9 +122,9 @@ class LeaseHolder:
         self._key_minimum_indexes: OrderedDict[str, int] = OrderedDict()
         self._minimum_index = 0
         self._session = ""
-        self._offered = ""  # a session that is taken up and has no lease yet
+        self._offered = ""  # an accepted session that has no lease yet
         self._epoch = 0
-        self._group = ""  # whose minimum indexes these are
+        self._group = ""  # the group to which the minimum indexes refer
         self._granter = NOBODY  # the replica that gave or offered the session
         self._primary = NOBODY  # the replica to ask next
         self._until = -math.inf  # end of the lease
@@ -130,7 +136,7 @@ class LeaseHolder:
     # --- reads and fills ---
 
     def get(self, key: str, now: float) -> object | None:
-        """The copy of `key`; None when there is none, or no lease."""
+        """The cached value of `key`; None after a miss or without a lease."""
         if now >= self._until:
             self._lapse()
             self.counters.misses += 1
@@ -144,15 +150,15 @@ class LeaseHolder:
         return copy.value
 
     def has(self, key: str, now: float) -> bool:
-        """Whether `get` would answer; counts nothing."""
+        """Whether `get` would hit. This does not change the counters."""
         return self._lease_runs(now) and key in self._copies
 
     def session(self, now: float) -> str:
-        """The session that a fill must name; take it before the read. Empty without a lease."""
+        """The session to pass to `put`; get it before reading the value. Empty without a lease."""
         return self._session if self._lease_runs(now) else ""
 
     def put(self, key: str, value: object, index: int, session: str, now: float) -> bool:
-        """Keep `value`, read at `index` under `session`. False when it isn't kept."""
+        """Cache a value read at `index` under `session`. Return False if it is rejected."""
         if not self._lease_runs(now) or not self._accepts_fill(key, index, session):
             self.counters.fills_refused += 1
             return False
@@ -166,15 +172,15 @@ class LeaseHolder:
         return True
 
     def drop(self, keys: Iterable[str]) -> list[str]:
-        """The operator's invalidation: forget these copies; those that were there."""
+        """Drop cache entries, as an operator may request. Return the keys that were cached."""
         return [key for key in keys if self._copies.pop(key, None) is not None]
 
     def copies(self) -> dict[str, object]:
-        """All copies, also without a lease, the longest unused first: for display alone."""
+        """All entries, least recently used first. For inspection only: the lease is not checked."""
         return {key: copy.value for key, copy in self._copies.items()}
 
     def _accepts_fill(self, key: str, index: int, session: str) -> bool:
-        """Whether the session is the same, and nothing newer is known of the key (PROTOCOL 4.4)."""
+        """Whether the fill has the current session and meets both minimums (PROTOCOL 4.4)."""
         if session != self._session:
             return False
         return index >= max(self._minimum_index, self._key_minimum_indexes.get(key, 0))
@@ -200,7 +206,7 @@ class LeaseHolder:
         return self._next_renewal
 
     def receive(self, replica: int, message: object, now: float) -> Outgoing:
-        """Take a message of a catalog replica. Returns the messages to send."""
+        """Handle a message from a catalog replica. Returns the messages to send."""
         match message:
             case Invalidate():
                 return self._invalidate(replica, message)
@@ -215,19 +221,19 @@ class LeaseHolder:
         return []
 
     def disconnected(self, replica: int) -> None:
-        """The stream to a catalog replica was lost, perhaps with an invalidation."""
+        """End the session if its stream was lost, because an invalidation may be lost too."""
         if replica == self._granter:
             self._end_session()
 
     def close(self) -> Outgoing:
-        """Stop answering from copies, and return the lease. Returns the messages to send."""
+        """Stop serving from the cache, and give up the lease. Returns the messages to send."""
         session, granter = self._session, self._granter
         self._end_session()
         self._closed = True
         return [(granter, ReturnLease(self.name, session))] if session else []
 
     def status(self, now: float) -> dict[str, object]:
-        """For people and metrics."""
+        """The holder's state, for operators and metrics."""
         return {
             "lease": self._lease_runs(now),
             "session": self._session,
@@ -251,7 +257,7 @@ class LeaseHolder:
         return Renew(self.name, self._session or self._offered, now)
 
     def _take_up(self, replica: int, offer: Granted, now: float) -> Outgoing:
-        """A session without a lease: drop all copies, then ask for the lease."""
+        """Accept an offered session: empty the cache, and then request the lease."""
         if self._closed or offer.sent != self._asked or replica != self._primary:
             return []
         if now >= self._until:
@@ -269,12 +275,13 @@ class LeaseHolder:
         return [(replica, self._renewal(now))]
 
     def _of_another_group(self, offer: Granted) -> bool:
-        """By its name; or because neither epoch nor commit index go back within a group."""
+        """Whether the offer comes from another group: it has another group name, or its (epoch,
+        commit index) went backwards, which cannot happen within a group."""
         back = (offer.epoch, offer.minimum_index) < (self._epoch, self._minimum_index)
         return back or group_of(offer.session) != self._group
 
     def _granted(self, replica: int, grant: Granted, now: float) -> None:
-        until = grant.sent + grant.lease_ms  # counted from the own sending (PROTOCOL 4.2)
+        until = grant.sent + grant.lease_ms  # counted from sending the renewal (PROTOCOL 4.2)
         if now >= self._until:
             self._lapse()
         own = (self._session or self._offered, self._epoch, self._granter)
@@ -290,11 +297,11 @@ class LeaseHolder:
 
     def _not_granted(self, refusal: NotGranted, now: float) -> None:
         if refusal.epoch > self._epoch and self._granter != NOBODY:
-            self._end_session()  # the leader that granted it is over
+            self._end_session()  # the leader that granted it has been superseded
             self._next_renewal = min(self._next_renewal, now)
 
     def _lapse(self) -> None:
-        """The lease has run out: invalidations may have been missed since."""
+        """End the session of an expired lease, because invalidations may have been missed."""
         if self._session:
             self.counters.lapses += 1
             self._end_session()
@@ -328,8 +335,8 @@ class LeaseHolder:
             self._minimum_index = max(self._minimum_index, minimum_index)
 
     def _raise_minimum_index(self, minimum_index: int) -> None:
-        """Refuse fills below `minimum_index`. A session begins, so there is no copy yet, and the
-        minimum indexes of keys up to it are no longer needed."""
+        """Reject fills below `minimum_index`, and drop the per-key minimums that this covers. The
+        cache is empty, because a session is just starting."""
         self._minimum_index = max(self._minimum_index, minimum_index)
         for key in [
             key for key, low in self._key_minimum_indexes.items() if low <= self._minimum_index

@@ -1,15 +1,15 @@
-"""The leases of a group's holders, as its leader grants them (PROTOCOL 4.2 to 4.4).
+"""Grants cache leases and sends invalidations, at a group's leader (PROTOCOL 4.2 to 4.4).
 
-A lease holder keeps copies of the group's state and answers from them while its lease runs. So an
-entry that makes copies old is shown only when every holder has dropped them or its lease has run
-out: the visible index is the highest index for which that holds.
+A lease holder caches the group's state, and serves it while its lease is valid. A log entry
+therefore becomes visible only when every holder has acknowledged its invalidation or lost its
+lease. The visible index is the highest index up to which that is true.
 
-Leases of the leadership before, by the example of replicas 0, 1 and 2. Leader 0 has granted a
-lease of 400 ms to holder h, which has a copy of item 7, and dies. Leader 1 sells item 7. It has no
-session with h and can't invalidate the copy. If it answered at once, a customer would know of the
-sale while h still shows the old stock. So a new leader shows nothing new until every lease that 0
-may have granted is over. Only where 0 gave its leadership away does 1 know better: it has the table
-of leases, and waits for those alone.
+A new leader must respect its predecessor's leases. For example, leader 0 grants a lease of 400 ms
+to holder h, which caches item 7, and then dies. Leader 1 sells item 7, but has no session with h,
+and cannot invalidate its cache. If 1 responded at once, a customer would know of the sale while h
+still serves the old stock. So 1 makes nothing new visible until every lease that 0 may have granted
+has expired. After a leadership transfer, 1 has the table of leases from 0, and waits only for
+those.
 """
 
 from __future__ import annotations
@@ -27,17 +27,17 @@ from emporium.replication.states import InvariantError, State
 
 MOST_HOLDERS = 1024
 GROUP_NAME = 12
-"""So many characters of the group id are in the name of a session: a holder may outlive a group,
-and the sessions of two groups must not have the same name."""
+"""The length of the group id prefix in a session name. A holder may outlive a group, so the
+sessions of two groups must have different names."""
 RIVAL_LEADERSHIP = 1.02
-"""A new leader waits for so many lease lengths: the holder's clock and its own may both drift."""
+"""A new leader waits for this many lease lengths: the holder's clock and its own may both drift."""
 UNKNOWN_HOLDERS = ""
-"""In the table of a transfer: the holders of leases from leaderships whose table isn't known."""
+"""The key in a transfer's lease table that stands for the unknown holders of earlier leaders."""
 
 
 @dataclass(frozen=True, slots=True)
 class Invalidation:
-    """The copies that an entry makes old, and when the holder was first asked to drop them."""
+    """The cache keys that a log entry invalidates, and when the invalidation was first sent."""
 
     keys: tuple[str, ...]
     sent: float
@@ -49,9 +49,9 @@ class Session:
 
     name: str
     holder: str
-    until: float  # when its lease has run out, on the leader's clock
+    until: float  # when its lease expires, on the leader's clock
     minimum_index: int
-    # The invalidations without an answer, by the index of their entry, oldest first.
+    # The unacknowledged invalidations by log index, oldest first.
     unacknowledged: dict[int, Invalidation] = field(default_factory=dict)
     awaited: dict[int, float] = field(default_factory=dict)  # when those entries were applied
 
@@ -66,7 +66,7 @@ class Renewal:
 
 @dataclass(frozen=True, slots=True)
 class Offer:
-    """A session that its holder hasn't taken up yet. `made`: when, in ms."""
+    """A session that was offered at `made` (ms), and that its holder has not accepted yet."""
 
     session: str
     made: float
@@ -76,24 +76,22 @@ class LeaseManager:
     """Implements `replication.visibility.Visibility` for one replica."""
 
     def __init__(self, replica: ReplicaState, outbox: Outbox, rounds: Rounds) -> None:
-        """This replica doesn't lead, and knows no holder."""
         self.replica, self.outbox, self.rounds = replica, outbox, rounds
         self._sessions: dict[str, Session] = {}  # by holder
-        # By holder and session, in the order of their rounds: two renewals wait once.
+        # By (holder, session), in round order. A renewal is ignored while another is waiting.
         self._renewals: dict[tuple[str, str], Renewal] = {}
-        self._blanket_until = -math.inf  # leases of the leadership before may run until then
+        self._blanket_until = -math.inf  # when all unknown leases of earlier leaders have expired
         self._inherited: dict[str, float] = {}  # holder → until, from the transfer's table
-        self._base = 0  # the visible index as long as older leases may run
+        self._base = 0  # caps the visible index while earlier leaders' leases may be valid
         self._count = 0
         self._proposed: dict[int, tuple[str, ...]] = {}  # keys of entries that aren't applied yet
-        self._offered: dict[str, Offer] = {}  # by holder, oldest first; not taken up yet
+        self._offered: dict[str, Offer] = {}  # by holder, oldest first; not accepted yet
         self._slow = SlowHolders(replica.settings.failure_timeout_ms)
 
-    # --- a leadership's begin and end ---
+    # --- start and end of a leadership ---
 
     def begin(self, request: m.TimeoutNow | None) -> None:
-        """A leadership begins. `request` has the table of leases of the one before, where that was
-        given away."""
+        """Start a leadership. After a transfer, `request` has the previous leader's lease table."""
         replica = self.replica
         self.end()
         if request is None:
@@ -106,7 +104,7 @@ class LeaseManager:
         replica.visible_index = self._base
 
     def end(self) -> None:
-        """The leadership is over: the next leader waits for its leases."""
+        """Forget all sessions when the leadership ends. The next leader waits out their leases."""
         self._sessions.clear()
         self._proposed.clear()
         self._renewals.clear()
@@ -125,7 +123,7 @@ class LeaseManager:
     # --- the visible index ---
 
     def advance(self) -> None:
-        """Grant what is confirmed, and show what no running lease can contradict."""
+        """Grant confirmed renewals, expire leases, and advance the visible index."""
         replica = self.replica
         if not replica.leading:
             return
@@ -152,7 +150,7 @@ class LeaseManager:
         return limits
 
     def wake_at(self) -> float:
-        """When a lease that holds something back runs out."""
+        """When the first lease that holds back the visible index expires."""
         replica = self.replica
         if not replica.leading or replica.visible_index >= replica.applied:
             return math.inf
@@ -163,16 +161,18 @@ class LeaseManager:
         return min(times, default=math.inf) + 1.0
 
     def proposed(self, index: int, keys: tuple[str, ...]) -> None:
-        """An entry was appended that will make copies of `keys` old: invalidate them while the
-        group replicates it. A holder takes no copy again that is older than the entry."""
+        """Invalidate `keys` in parallel with the replication of the entry at `index`. The holders
+        then reject fills of these keys that are older than the entry."""
         if index and keys:
             self._proposed[index] = keys
             self._invalidate_everywhere(index, keys)
 
     def applied(self, index: int, keys: tuple[str, ...]) -> None:
-        """An entry was applied that makes copies of `keys` old: invalidate them at every holder,
-        unless that was done when it was proposed. Raises InvariantError for keys beyond those
-        of the proposal: their acknowledgement would count for both."""
+        """Invalidate the keys of an applied entry, unless that was done when it was proposed.
+
+        Raises InvariantError for keys that the proposal did not include. Acknowledgements carry
+        only the index, so a second invalidation could not be told from the first.
+        """
         early = self._proposed.pop(index, None)
         if not keys or not self.replica.leading:
             return
@@ -201,7 +201,7 @@ class LeaseManager:
     # --- messages of holders ---
 
     def on_message(self, message: object) -> None:
-        """A `Renew`, `Invalidated` or `ReturnLease`."""
+        """Handle a `Renew`, `Invalidated` or `ReturnLease`."""
         if isinstance(message, m.Renew):
             self._on_renew(message)
         elif isinstance(message, m.Invalidated):
@@ -212,8 +212,8 @@ class LeaseManager:
                 del self._sessions[message.holder]
 
     def _on_renew(self, renew: m.Renew) -> None:
-        """A lease is granted when a majority has confirmed the leader after the renewal arrived: a
-        leader that was cut off would keep an old cache alive."""
+        """Offer a session, or queue the renewal until a majority confirms a new round. Without that
+        round, a partitioned leader could keep a stale cache alive."""
         replica = self.replica
         if not self._may_grant():
             primary = replica.leader_id if replica.leader_id != replica.id else -1
@@ -233,9 +233,10 @@ class LeaseManager:
         return "" if offer is None else offer.session
 
     def _forget_offers(self) -> None:
-        """Forget offers that weren't taken up within a timeout: a holder that starts anew has
-        another name, and one that still wants a session asks again. The oldest gives way where
-        there are too many."""
+        """Drop offers that were not accepted within a timeout, and the oldest beyond the limit.
+
+        A restarted holder has a new name, and a holder that still wants a session asks again.
+        """
         while self._offered:
             holder, offer = next(iter(self._offered.items()))
             late = self.replica.now - offer.made > self.replica.timeout
@@ -244,8 +245,8 @@ class LeaseManager:
             del self._offered[holder]
 
     def _offer(self, renew: m.Renew) -> None:
-        """Offer a session without a lease. The holder drops its copies and renews under the new
-        name; until then nothing waits for it, and leases that it may have had before count on."""
+        """Offer a session without a lease. The holder empties its cache, and renews under the new
+        name. Until then no write waits for the new session, but any earlier lease still applies."""
         replica = self.replica
         self._count += 1
         name = f"{replica.group[:GROUP_NAME]}-{replica.epoch}-{replica.id}-{self._count}"
@@ -282,8 +283,8 @@ class LeaseManager:
         self._send(renew.holder, m.Granted(session.name, replica.epoch, *lease))
 
     def _begin_session(self, renew: m.Renew) -> None:
-        """The holder took the offer up, so it has dropped all older copies: invalidations go to
-        it from here on, and its minimum index is what is committed now."""
+        """Open an accepted session, whose holder has emptied its cache. It receives invalidations
+        from now on, and its minimum index is the current commit index."""
         replica = self.replica
         if len(self._sessions) >= MOST_HOLDERS and renew.holder not in self._sessions:
             return
@@ -305,7 +306,7 @@ class LeaseManager:
         session = self._sessions.get(message.holder)
         if session is None or session.name != message.session:
             return
-        # Each by itself: of two invalidations the first may be lost and the second arrive.
+        # Acknowledgements are not cumulative: an earlier invalidation may have been lost.
         if session.unacknowledged.pop(message.index, None) is not None:
             self._waited(session.holder, session.awaited.pop(message.index, self.replica.now))
 

@@ -22,7 +22,7 @@ MAX_HOLDERS: Final = 1_024
 @dataclass(slots=True)
 class _Record:
     delays: int = 0  # consecutive
-    since: float = 0.0  # the first of them
+    since: float = 0.0  # the time of the first of these delays
     suspension_ms: float = 0.0
     until: float = -math.inf
 
@@ -60,6 +60,6 @@ class SlowHolders:
         return True
 
     def suspended(self, holder: str, now: float) -> bool:
-        """Whether the holder gets no lease now."""
+        """Whether the holder is currently denied a lease."""
         record = self._records.get(holder)
         return record is not None and now < record.until
