@@ -17,7 +17,7 @@ from emporium.ops.deprecated_names import status_with_aliases
 
 @dataclass(frozen=True, slots=True)
 class CacheDependencies:
-    """What the routes are made of."""
+    """The objects that the cache's routes use."""
 
     service: CacheService
     cache_client: CacheClient
@@ -26,13 +26,13 @@ class CacheDependencies:
 
 
 def create_app(dependencies: CacheDependencies, edition: Edition) -> Flask:
-    """The app over built dependencies."""
+    """Create the cache's Flask app."""
     app = make_app(__name__, dependencies.limits, dependencies.metrics)
     add_edition(app, edition, "cache", dependencies)
 
     @app.get("/v1/status")
     def show_status() -> Response:
-        """Lease, minimum index, counters."""
+        """Return the lease state, the minimum index and the counters."""
         web.parameters()
         status = {"role": "cache", **dependencies.cache_client.status()}
         return web.answer(status_with_aliases(status), 200, {"Cache-Control": "no-store"})

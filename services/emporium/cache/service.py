@@ -1,5 +1,4 @@
-"""The rule of the cache role: it answers what frontends ask from the copies, and logs each request
-as a fact."""
+"""Handles the frontends' cache requests, and records them in the activity log."""
 
 from __future__ import annotations
 
@@ -28,15 +27,15 @@ from emporium.replication.messages import Invalidate
 
 
 class CacheService:
-    """Answers `LookupCache`, `SearchCache`, `ReadOffers`, `PutCache` and `DropCopies`.
-    `log_activity` takes the facts of `contracts.activity`."""
+    """Handles `LookupCache`, `SearchCache`, `ReadOffers`, `PutCache` and `DropCopies`.
+    `log_activity` receives the records of `contracts.activity`."""
 
     def __init__(self, copies: LeasedCopies, log_activity: Callable[[object], None]) -> None:
         self._copies = copies
         self._log_activity = log_activity
 
     def answer(self, payload: object) -> object:
-        """Return the answer to a request; Malformed for an unknown one."""
+        """Return the response to a request, or Malformed for an unknown request type."""
         match payload:
             case LookupCache(item=item):
                 self._log_activity(payload)
@@ -56,7 +55,7 @@ class CacheService:
                 )
 
     def put(self, fill: PutCache) -> Stored | Malformed:
-        """Store a fill whose key is that of its value, unless the lease holder refuses it."""
+        """Store a cache fill if its key matches its value and the lease holder accepts it."""
         match fill.value:
             case Offers():
                 results = [self.put(PutCache(*each, fill.session)) for each in fill.value.entries()]
@@ -71,14 +70,14 @@ class CacheService:
         return Stored(self._copies.put(fill.key, fill.value, index, fill.session))
 
     def invalidated(self, message: Invalidate) -> None:
-        """Log each item that an invalidation of the catalog names."""
+        """Log each item in an invalidation from the catalog."""
         for key in message.keys:
             kind, _, name = key.partition(":")
             if kind == "item":
                 self._log_activity(CopyInvalidated(name))
 
     def drop(self, item: str) -> list[str]:
-        """Drop every copy that shows the item and return the keys that had one."""
+        """Drop every cache entry that contains the item, and return the dropped keys."""
         self._log_activity(CopyInvalidated(item))
         return self._copies.drop(keys_showing(item, self._copies.copies()))
 

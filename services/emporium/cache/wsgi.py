@@ -1,4 +1,4 @@
-"""A cache as a process: its parts, made from settings in the worker."""
+"""Builds and starts the components of a cache process, in the WSGI worker."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from emporium.replication.messages import Invalidate
 
 
 def build(settings: CacheSettings, edition: Edition) -> Flask:
-    """The running cache behind its app. Raises SettingsError, FatalError."""
+    """Start the cache, and return its Flask app. Raises SettingsError, FatalError."""
     activity = open_log(settings.output_dir, settings.role, settings.replica, edition.activity_line)
     faults = FaultTable(settings.name)
     connections = build_connections(settings, faults)
@@ -57,7 +57,7 @@ def build(settings: CacheSettings, edition: Edition) -> Flask:
 
 
 def _server(settings: CacheSettings, service: CacheService, faults: FaultTable) -> InternalServer:
-    """The server for frontends. Answers come from memory, in the thread of the stream."""
+    """Build the internal server for frontends. It responds from memory, in each stream's thread."""
     answer_to = _answering(service)
 
     def on_record(stream: Stream, record: object) -> None:
@@ -78,7 +78,7 @@ def _server(settings: CacheSettings, service: CacheService, faults: FaultTable) 
 
 
 def _answering(service: CacheService) -> Callable[[Ask], object]:
-    """Answers a request, within a span where it is traced."""
+    """Return a request handler that records a span for each traced request."""
     tracer = tracing.tracer()
 
     def answer(ask: Ask) -> object:
