@@ -1,1 +1,1 @@
-"""The orders: exactly one for each sale of the ledger."""
+"""The order role, which submits purchases to the catalog and records one order for each sale."""

@@ -1,4 +1,4 @@
-"""The messages of a plain purchase at the order leader, which predate carts (PROTOCOL 3.1).
+"""Builds the order leader's messages for plain purchases, which predate carts (PROTOCOL 3.1).
 
 A successful purchase gets no reply of its own, and its ledger row does not say which request made
 it. But a row that is older than a request cannot be its result.
@@ -19,7 +19,7 @@ from emporium.replication.settings import DRIFT
 
 
 def attempt(number: int, purchase: Purchase, group: str, epoch: int, until: int) -> RequestTake:
-    """The purchase's form of SubmitOrder."""
+    """Build one attempt to deduct stock, the plain purchase's equivalent of `SubmitOrder`."""
     take = TakeStock(
         purchase.item, purchase.quantity, purchase.side, purchase.request_id, group, epoch, until
     )
@@ -38,19 +38,19 @@ def response(
 
 
 class CatalogTime:
-    """A lower bound of log time. It continues the newest stamp of the catalog's leader while
-    that leader is silent."""
+    """A lower bound of the catalog's log time. It extrapolates from the newest timestamp of the
+    catalog's leader while that leader is silent."""
 
     def __init__(self, watch: CatalogWatch) -> None:
         self._watch = watch
-        self._leader = 0  # as the watch numbers them
+        self._leader = 0  # the leader's `CatalogWatch.number`
         self._stamp, self._seen_at = 0, 0.0  # of that leader's newest heartbeat
         # The watch's stamp when that leader appeared. It may be ahead of the leader, because a
         # restarted catalog resumes from the last stamp in its log.
         self._inherited = 0
 
     def observe(self, heartbeat: Heartbeat, now: float) -> None:
-        """Take in a heartbeat that the watch has seen."""
+        """Record a heartbeat, after the watch has observed it."""
         watch = self._watch
         if heartbeat.leading and (heartbeat.group, heartbeat.epoch) == (watch.group, watch.epoch):
             if self._leader != watch.number:

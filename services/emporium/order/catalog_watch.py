@@ -1,6 +1,7 @@
-"""What the order group knows of the catalog: its leader and its stamped time.
+"""Tracks the catalog's leader and log time for the order group.
 
-It comes from heartbeats, hints and answers. When it is wrong, that costs a retry, never safety.
+The sources are heartbeats, leader hints and responses. Stale information costs a retry, but never
+affects safety.
 """
 
 from __future__ import annotations
@@ -9,7 +10,7 @@ import math
 
 from emporium.replication.messages import Heartbeat
 
-SILENCE_MS = 3_000.0  # without a heartbeat, before another group replaces a group
+SILENCE_MS = 3_000.0  # how long the known catalog group must be silent before another replaces it
 
 
 class CatalogWatch:
@@ -24,7 +25,7 @@ class CatalogWatch:
         self._observed_at = -math.inf  # of the last heartbeat of this group's leader
 
     def observe(self, heartbeat: Heartbeat, now: float) -> bool:
-        """Take a heartbeat in. Return whether it is of a newer leader."""
+        """Record a heartbeat. Return whether it comes from a newer leader."""
         if heartbeat.role != "catalog" or not heartbeat.leading or not heartbeat.group:
             return False
         went_back = (heartbeat.epoch, heartbeat.commit) < (self.epoch, self._commit)
@@ -39,11 +40,11 @@ class CatalogWatch:
         return newer
 
     def observe_stamp(self, stamp: int) -> None:
-        """Take a stamp of the catalog in."""
+        """Record a timestamp from the catalog."""
         self.stamp = max(self.stamp, stamp)
 
     def hint(self, leader: int, epoch: int) -> bool:
-        """Take in who leads, as another replica says. Return whether it is a newer leader."""
+        """Record a catalog replica's leader hint. Return whether it names a newer leader."""
         if leader < 0 or epoch <= self.epoch:
             return False
         self.leader, self.epoch, self._commit = leader, epoch, 0
@@ -51,9 +52,11 @@ class CatalogWatch:
         return True
 
     def _change_group(self, group: str, now: float) -> bool:
-        """Follow another group, unless this one still sends heartbeats. A restored catalog is a new
-        group, whose epochs start again; a late heartbeat of the old one must not replace it. A
-        catalog whose disks were rolled back counts as another group."""
+        """Switch to another group, unless the current group still sends heartbeats.
+
+        A restored catalog is a new group whose epochs restart, and a late heartbeat from the old
+        group must not replace it. A catalog whose disks were rolled back counts as another group.
+        """
         if now - self._observed_at < SILENCE_MS:
             return False
         self.group, self.epoch, self.stamp = group, 0, 0

@@ -1,8 +1,8 @@
-"""What a replica that doesn't lead does with a purchase, or with a read that only the leader can
-answer: it forwards it, once (PROTOCOL 3.5).
+"""Forwards writes and leader-only reads from a follower to the order leader (PROTOCOL 3.5).
 
-While no leader is known (a leadership transfer, a fail-over) requests wait here for a moment: most
-leaderships begin within it, and a reply "not here, and no leader is known" helps no client.
+A request is forwarded at most once. While no leader is known, as during a transfer or failover,
+requests wait here briefly. Most elections finish within that time, and a rejection that names no
+leader does not help the client.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from emporium.node.pending_requests import (
     not_leader,
 )
 
-BUFFER_MS = 1_000.0  # as long as a leadership transfer may queue (PROTOCOL 2.4)
+BUFFER_MS = 1_000.0  # how long a leadership transfer may delay requests (PROTOCOL 2.4)
 BUFFER_LIMIT = 1_024
 
 Forwardable = (

@@ -1,7 +1,8 @@
-"""The orders that a replica may show.
+"""Looks up the orders that a replica may return to clients.
 
-An order's lines never change, so any replica may show them (PROTOCOL 3.2). With `sold`, the leader
-knows the newest rows of the ledger before its group has recorded them.
+An order's lines never change, so any replica may return them (PROTOCOL 3.2). With the setting
+`order.acknowledge: sold`, the leader also returns ledger rows that the catalog has committed but
+the order group has not recorded yet.
 """
 
 from __future__ import annotations
@@ -17,12 +18,12 @@ from emporium.order.state_machine import OrderState
 
 
 def answers_when_sold(acknowledge: str, mode: str) -> bool:
-    """Whether a purchase is answered before the order group has recorded it: never in mode raft."""
+    """Whether a purchase is acknowledged before the order group records it. Never in mode raft."""
     return acknowledge == "sold" and mode != "raft"
 
 
 class KnownOrders:
-    """The recorded orders and, with `sold`, the sales that follow them."""
+    """The recorded orders and, if `sold` is set, the verified sales that are not recorded yet."""
 
     def __init__(self, state: OrderState, sequencer: SaleSequencer, *, sold: bool) -> None:
         self.sold = sold
@@ -49,7 +50,7 @@ class KnownOrders:
         return self._state.orders.shifts.at(row)
 
     def find(self, request_id: str) -> LedgerRecord | None:
-        """The row under this request id."""
+        """The row with this idempotency key."""
         sale = self._state.orders.find(request_id)
         if sale is not None or not self.sold:
             return sale

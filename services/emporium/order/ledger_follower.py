@@ -1,13 +1,13 @@
-"""Follows the catalog's ledger for the leader of the order group.
+"""Subscribes the order group's leader to the catalog's ledger.
 
-A new leader registers at the catalog (`RegisterOrders`); a group that is behind rebuilds itself
-from the ledger first. Then the catalog sends the sales as they become visible, also those whose
-takes nobody waits for any more, so that each sale gets its order (PROTOCOL 3.2). The leader renews
-that wish, and repeats it at once when a part of the ledger is missing. While the orders aren't in
-the catalog's ledger, `mismatch` says why, and only the registration is repeated (PROTOCOL 3.4).
+A new leader registers with the catalog (`RegisterOrders`); a group that is behind first rebuilds
+itself from the ledger. The catalog then streams the sales as they become visible, even if no
+request waits for them any more, so that each sale gets its order (PROTOCOL 3.2). The leader renews
+the subscription periodically, and early when it notices a gap. While the order and catalog
+histories disagree, `mismatch` says why, and only the registration is retried (PROTOCOL 3.4).
 
 The registration is also repeated at each new catalog leader, whose ledger may have diverged.
-Purchases do not wait for that check, because each sale is checked against the chain anyway.
+Purchases do not wait for that check, because each sale is checked against the hash chain anyway.
 """
 
 from __future__ import annotations
@@ -43,13 +43,15 @@ from emporium.order.state_machine import OrderState
 REGISTER_TIMEOUT_MS = 2_000.0
 RETRY_MS = 50.0
 MISMATCH_RETRY_MS = 1_000.0
-RENEW_MS = 500.0  # between two wishes for the ledger, of which the catalog keeps each for longer
+RENEW_MS = 500.0  # the renewal interval of the subscription, which the catalog keeps for longer
 
 
 class LedgerFollower:
-    """The registration and the ledger feed of one leadership. It calls `registered_now` when the
-    catalog has registered this leader, and gives the sales to `sales_observed`, with `with_text` as
-    ReceivedRow."""
+    """The registration and ledger subscription of one leadership.
+
+    It calls `registered_now` when the catalog has registered this leader, and passes the sales to
+    `sales_observed`. If `with_text` is set, each sale is passed as a `ReceivedRow`.
+    """
 
     def __init__(
         self,
@@ -73,15 +75,15 @@ class LedgerFollower:
 
     def _begin(self, now: float) -> None:
         self.registered = False
-        self.mismatch = ""  # why the orders fit no ledger; empty when they do
+        self.mismatch = ""  # why the orders do not match the ledger; empty if they match
         self._conflict: LedgerRecord | None = None  # the sale that caused the mismatch
         self._unchecked = False  # the catalog's leader has changed since the registration
-        self._behind = 0  # the watermark without which registering is in vain
-        self._group = ""  # that of the catalog which has registered this leader
+        self._behind = 0  # the number of rows to record before a registration can succeed
+        self._group = ""  # the id of the catalog group that registered this leader
         self._call: object = None  # the registration under way
         self._register_at = self._follow_at = now
         self._asked_at = now  # when the ledger was last asked for
-        self._after = 0  # and after which sale
+        self._after = 0  # the row after which that request started
         self._received_bytes = 0  # since then
 
     def start(self, context: Context) -> None:
@@ -101,18 +103,18 @@ class LedgerFollower:
         return self._running and not self.registered and self._behind > 0
 
     def register_again(self) -> None:
-        """Register once more: the catalog has fenced a take for its group."""
+        """Register again, because the catalog has fenced a write from this order group."""
         self.registered = False
 
     def contradicted(self, context: Context, sale: LedgerRecord) -> None:
-        """Raise the mismatch for a sale that contradicts the orders' hash chain."""
+        """Report a mismatch for a sale that contradicts the orders' hash chain."""
         self._conflict, self._call = sale, None
         reason = f"the catalog's sale {sale.number} contradicts the orders"
         self._refuse(context, f"{reason}: catalog and order histories have diverged")
 
     def look_again(self, context: Context) -> None:
-        """The catalog has a newer leader: ask it at once. Another group, a restored catalog, has
-        registered nobody yet."""
+        """Contact a new catalog leader at once. If it belongs to another group, such as a restored
+        catalog, the old registration is void."""
         if self._watch.group != self._group:
             self.registered = False
         self._unchecked = self._recorder.sequencer.reach > 0
@@ -121,7 +123,7 @@ class LedgerFollower:
         self._follow_at = min(self._follow_at, context.now)
 
     def tick(self, context: Context) -> None:
-        """Register, and ask for the ledger, when it is time."""
+        """Register and renew the subscription when they are due."""
         if not self._running or self._watch.leader < 0:
             return
         if self._may_register() and context.now >= self._register_at:
@@ -174,7 +176,7 @@ class LedgerFollower:
         self._call = call = object()
         answer = yield CallReplica("catalog", self._watch.leader, register)
         if self._call is not call:
-            return  # given up, or of an earlier leadership
+            return  # the call was abandoned, or belongs to an earlier leadership
         self._call = None
         match answer:
             case OrdersRegistered(stamp=stamp):
@@ -192,7 +194,7 @@ class LedgerFollower:
             case TakeFenced():
                 self._fenced(context, answer)
             case NotLeader(leader=leader, epoch=epoch) if self._watch.hint(leader, epoch):
-                pass  # ask that one at once
+                pass  # retry at the hinted leader at once
             case _:  # lost, unknown, overloaded: ask again
                 self._register_at = context.now + RETRY_MS
 
@@ -206,7 +208,7 @@ class LedgerFollower:
             self._refuse(context, "the catalog has registered another order group")
 
     def _refuse(self, context: Context, reason: str) -> None:
-        """Refuse purchases until the orders are in the catalog's ledger again."""
+        """Reject purchases until the orders match the catalog's ledger again."""
         if reason != self.mismatch:
             context.report("ledger_mismatch", reason)
         self.mismatch = reason
@@ -215,7 +217,7 @@ class LedgerFollower:
         self._register_at = context.now + MISMATCH_RETRY_MS
 
     def _matched(self, context: Context) -> None:
-        """The orders are in the ledger, so its sales may follow them."""
+        """Clear the mismatch and resume the subscription, because the orders match the ledger."""
         if self.mismatch:
             context.report("ledger_found", "the orders are in the catalog's ledger again")
         self.mismatch = ""
@@ -235,8 +237,8 @@ class LedgerFollower:
         self._follow_at = min(self._follow_at, max(self._asked_at + RETRY_MS, context.now))
 
     def observe(self, context: Context, part: LedgerRows | LedgerPart) -> None:
-        """Take a part of the ledger in. Ask anew where one before it is missing, and when half of
-        what was asked for is here."""
+        """Process a batch of ledger rows. Renew the subscription early after a gap, or when half of
+        the requested rows or bytes have arrived."""
         if not self._running:
             return
         self._watch.observe_stamp(part.stamp)
@@ -244,7 +246,7 @@ class LedgerFollower:
         missing = part.after > sequencer.reach
         rows = rows_in(part)
         new = rows[max(sequencer.reach - part.after, 0) :]
-        if isinstance(part, LedgerRows):  # as the sender counts them
+        if isinstance(part, LedgerRows):  # count bytes in the same way as the sender
             self._received_bytes += sum([len(text) for _, text in new])
         else:
             self._received_bytes += sum([payload_bytes(sale) for sale, _ in new])

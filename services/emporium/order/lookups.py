@@ -1,10 +1,10 @@
-"""Reads of orders, and the question what became of a request id.
+"""Serves reads of orders, and looks up the outcome of an idempotency key.
 
-An order that a replica has may be shown by it at once. That there is none, a list and a count come
-from the leader, once it has every sale that anybody may have been told of (PROTOCOL 3.2). Example:
-with `sold` a customer is told of order 7 by the leader, 0, whose group has recorded 6 orders. Then
-0 dies. A backup that denied order 7, or a new leader that hasn't read the ledger yet, would take
-the order back.
+Any replica that has an order may return it at once. Lists, counts and "not found" come from the
+leader, once it has every sale that a client may know of (PROTOCOL 3.2). For example, with
+`order.acknowledge: sold`, leader 0 acknowledges order 7 when its group has recorded 6 orders, and
+then dies. If a follower, or a new leader that has not read the ledger yet, reported order 7 as
+missing, an acknowledged order would seem to be lost.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ from emporium.replication.effects import READY, Answer, Request
 RECORDED, REFUSED, UNKNOWN = "recorded", "refused", "unknown"
 PAGE_ORDERS = 256
 WAITING_LIMIT = 1_024  # requests that wait for the ledger or for the order of a sale
-RETRY_MS = 50.0  # before the catalog is asked once more
+RETRY_MS = 50.0  # the pause before retrying a request to the catalog
 
 Waiting = Generator[Need, Any, bool]
 
@@ -67,8 +67,8 @@ class Registration(Protocol):
 
 
 class OrderLookups:
-    """Answers ReadOrder, OrdersSince and FindPurchase. `sale_observed` takes the sales that the
-    catalog names, with `with_text` as ReceivedRow."""
+    """Handles ReadOrder, OrdersSince and FindPurchase. `sale_observed` receives each sale that the
+    catalog returns, as a `ReceivedRow` if `with_text` is set."""
 
     def __init__(
         self,
@@ -109,14 +109,14 @@ class OrderLookups:
         return OrderMissing(query.number) if sale is None else OrderFound(sale)
 
     def _read_here(self, context: Context, query: ReadOrder | OrdersSince) -> Steps:
-        """Reply with what this replica has, which may be old."""
+        """Reply from the local state, which may be stale."""
         answer: Answer = yield ReadState(LOCAL)
         if answer.status != READY:
             return unread(context, answer)
         return HeldReply(self._found(query))
 
     def _read_all(self, context: Context, request: Request) -> Steps:
-        """Reply when this leader has every sale that anybody may have been told of."""
+        """Reply once the leader has every sale that a client may know of."""
         reply = yield from self.catch_up(context, request)
         return reply or HeldReply(self._found(request.payload))
 
@@ -137,8 +137,8 @@ class OrderLookups:
     # --- the ledger ---
 
     def _reach_ledger(self, context: Context, deadline: float) -> Waiting:
-        """Whether this leader has registered, has then asked for the ledger's length and reached
-        it."""
+        """Wait for the registration, request the ledger's length, and wait for that many rows.
+        Return whether this leader has caught up."""
         orders, registration = self._orders, self._registration
 
         def registered() -> bool:
@@ -154,7 +154,7 @@ class OrderLookups:
         return context.leading and orders.newest >= length
 
     def _ledger_length(self, context: Context, deadline: float) -> Generator[Need, Any, float]:
-        """The number of sales, counted after this moment; infinity: no answer in time."""
+        """Request the ledger's current length. Return infinity without a response in time."""
         while context.leading and context.now < deadline:
             answer = yield CallReplica("catalog", self._watch.leader, AskLedgerLength())
             if isinstance(answer, LedgerLength):
@@ -168,7 +168,7 @@ class OrderLookups:
     def wait(
         self, context: Context, condition: Callable[[], bool], deadline: float
     ) -> Generator[Need, Any, None]:
-        """Wait for a condition until the deadline, or not at all where too many wait."""
+        """Wait for a condition until the deadline, unless too many requests are waiting."""
         if self._waiting < WAITING_LIMIT:
             self._waiting += 1
             while not condition() and context.now < deadline:
@@ -182,10 +182,10 @@ class OrderLookups:
         reason = self._registration.mismatch or "the catalog's ledger can't be read now"
         return HeldReply(Unavailable(reason))
 
-    # --- request ids ---
+    # --- idempotency keys ---
 
     def find(self, context: Context, request: Request) -> HeldReply | Steps:
-        """Reply to FindPurchase: by the orders, and where they lack the id, by the catalog."""
+        """Reply to FindPurchase from the local orders, or ask the catalog if they lack the key."""
         query: FindPurchase = request.payload
         problem = text_problem("request_id", query.request_id)
         if problem is not None:
@@ -208,7 +208,7 @@ class OrderLookups:
                 return HeldReply(PurchaseFound(UNKNOWN, 0, ""))
             case StockTaken():
                 return (yield from self._order_of(context, rows_in(outcome)[0], request.deadline))
-        # Nothing is "unknown" because a question had no answer: the order may have been shown.
+        # Without the catalog's response, never report "unknown": a client may have seen the order.
         return _recorded(sale) if sale else HeldReply(Unavailable("the catalog can't be asked now"))
 
     def _order_of(self, context: Context, row: ReceivedRow, deadline: float) -> Steps:

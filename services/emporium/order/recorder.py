@@ -1,7 +1,7 @@
-"""From a sale to its order: proposes the sales in their order, and again what fails.
+"""Proposes the catalog's sales to the order group's log in sequence, and retries failed proposals.
 
-One entry of the group's log records all sales that are ready. Where nobody waits for the group
-(`order.acknowledge: sold`), it lets a few more come first.
+One log entry records a batch of sales. If no client waits for the order group's commit
+(`order.acknowledge: sold`), the recorder pauses briefly to collect a larger batch.
 """
 
 from __future__ import annotations
@@ -23,14 +23,14 @@ AGAIN_MS = 50.0  # pause after a proposal that failed
 BATCH_SALES = 128  # in one entry
 
 Recorded = Callable[[Context, LedgerRecord, int], None]
-"""The order of a sale is in the state, at this index."""
+"""Called when a sale's order has been applied, with the log index."""
 Interrupted = Callable[[Context, LedgerRecord], None]
-"""The leadership ended before the answer to the proposal."""
+"""Called when the leadership ended before a sale's proposal succeeded."""
 
 
 class SaleRecorder:
-    """Records the sales of one leadership. It calls `recorded` for each new order, also for one
-    that is committed while the leadership is transferred, and `interrupted` for one that isn't."""
+    """Records the sales of one leadership. It calls `recorded` for each committed sale, even during
+    a leadership transfer, and `interrupted` if the leadership ends before the commit is known."""
 
     def __init__(
         self,
@@ -58,12 +58,12 @@ class SaleRecorder:
         self.sequencer.restart(self._state.watermark, self._state.chain)
 
     def stop(self) -> None:
-        """End the leadership: propose nothing more, and only wait for the answers."""
+        """End the leadership: stop proposing, but still handle the results of pending proposals."""
         self._stopped = True
         self._again_at = self._propose_at = inf
 
     def flush(self, context: Context) -> None:
-        """Propose the sales that are next, or let them wait for others."""
+        """Propose the sales that are ready, or start the batching pause."""
         sequencer = self.sequencer
         sequencer.record(self._state.watermark, self._state.chain)
         ready = sequencer.reach - sequencer.proposed
@@ -80,7 +80,7 @@ class SaleRecorder:
             self._propose_at = context.now
 
     def tick(self, context: Context) -> None:
-        """Propose when the pause is over: that for others, or that after a failure."""
+        """Propose when the batching or retry pause is over, or the feature level has risen."""
         if self._level < self._state.level:
             self._level = self._state.level
             if not self._stopped:
@@ -100,11 +100,11 @@ class SaleRecorder:
     def _forget(self) -> None:
         self._failed = False
         self._again_at = self._propose_at = inf
-        self.proposed: set[str] = set()  # request ids whose order is proposed and not answered
+        self.proposed: set[str] = set()  # the idempotency keys of the sales in pending proposals
 
     def _propose(self, context: Context) -> None:
-        """After a failure, wait until all answers are here: else later sales would be refused again
-        and again, because an earlier one is missing."""
+        """Propose the ready sales. After a failure, all pending proposals must finish first.
+        Otherwise later sales would keep being rejected, because an earlier sale is missing."""
         self._propose_at = inf
         while not self._failed and (sales := self.sequencer.ready(BATCH_SALES, level=self._level)):
             self.proposed.update([sale.request_id for sale in sales])

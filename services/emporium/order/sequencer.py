@@ -1,10 +1,9 @@
-"""Puts sales into the order of their numbers. They come from takes and from the ledger feed, in any
-order.
+"""A reorder buffer for sales, which arrive in any order from responses and the ledger stream.
 
-The orders of all sales up to `recorded` are in the state; the sales up to `proposed` are proposed;
-up to `reach` the sales are here without a gap. Sales above a gap wait in the buffer. The ledger is
-followed after `reach`, that is from the first gap on. Followed after the highest number, it would
-never bring sale 7 when sale 8 came first.
+Sales up to `recorded` are in the state machine, sales up to `proposed` have been proposed, and
+sales up to `reach` have arrived without a gap. Sales above a gap wait in the buffer. The ledger
+subscription continues after `reach`. If it continued after the highest number received, it would
+never deliver sale 7 when sale 8 arrived first.
 
 Invariant: recorded <= proposed <= reach. The buffer has all sales from recorded + 1 to reach, and
 never more than BUFFER_LIMIT.
@@ -25,34 +24,34 @@ from emporium.replication import levels
 
 BUFFER_LIMIT = 1_024
 IN_FLIGHT_LIMIT = 256  # sales proposed and not yet recorded
-BATCH_BYTES = 64 * 1024  # of rows, after which an entry is full
+BATCH_BYTES = 64 * 1024  # a log entry is full once its rows reach this size
 
 
 class SaleSequencer:
-    """Gives out the sales of one leadership, without gap or duplicate."""
+    """Releases the sales of one leadership in sequence, without gaps or duplicates."""
 
     def __init__(self, watermark: int = 0, chain: str = "") -> None:
         self.restart(watermark, chain)
 
     def restart(self, watermark: int, chain: str) -> None:
-        """Empty the buffer and go on after sale `watermark`, whose chain hash is `chain`."""
+        """Empty the buffer and continue after sale `watermark`, whose chain hash is `chain`."""
         self._buffer: dict[int, LedgerRecord] = {}
         self.texts: dict[int, str] = {}
-        self._numbers: dict[str, int] = {}  # those of the buffer, by request id
+        self._numbers: dict[str, int] = {}  # the numbers of buffered sales, by idempotency key
         self.recorded = self.proposed = self.reach = watermark
         self.reach_chain = chain
-        self.clock_shifts: list[tuple[int, int]] = []  # the row and shift of resets, newest first
+        self.clock_shifts: list[tuple[int, int]] = []  # (row, shift) of clock resets, newest first
         self._conflict: LedgerRecord | None = None
 
     def add(self, sale: LedgerRecord, text: str = "") -> bool:
-        """Add a sale, with its row if that was received. False: it is known, of another ledger, or
-        the buffer has no room."""
+        """Add a sale, with its row text if available. Return False if the sale is already known,
+        belongs to another ledger, or does not fit in the buffer."""
         is_new = sale.number not in self._buffer
         self.extend([(sale, text or row_of(0, sale))])
         return is_new and sale.number in self._buffer
 
     def extend(self, rows: Iterable[ReceivedRow]) -> None:
-        """Add the new ones among these rows, and verify those that continue the chain."""
+        """Buffer the rows that are new, and verify their hash chain up to the first gap."""
         for sale, text in rows:
             known = self._buffer.get(self._numbers.get(sale.request_id, sale.number))
             if known is None and sale.number > self.reach:
@@ -71,18 +70,18 @@ class SaleSequencer:
 
     def take_conflict(self) -> LedgerRecord | None:
         """The first sale rejected since the last call. After a conflict, the sales beyond the gap
-        are dropped, because they may come from the same ledger."""
+        are dropped, because they may come from the same diverged ledger."""
         conflict, self._conflict = self._conflict, None
         if conflict is not None:
             self._drop([number for number in self._buffer if number > self.reach])
         return conflict
 
     def sale(self, number: int) -> LedgerRecord | None:
-        """The sale of this number, if it follows the recorded ones without a gap."""
+        """The buffered sale with this number, unless it is above a gap."""
         return self._buffer.get(number) if number <= self.reach else None
 
     def find(self, request_id: str) -> LedgerRecord | None:
-        """The sale under this request id, if it follows the recorded ones without a gap."""
+        """The buffered sale with this idempotency key, unless it is above a gap."""
         return self.sale(self._numbers[request_id]) if request_id in self._numbers else None
 
     def placement(self, order: int, after: int) -> LedgerRecord | None:
@@ -127,12 +126,12 @@ class SaleSequencer:
             self._extend_reach()
 
     def rewind(self) -> None:
-        """Give out again what is proposed and not recorded, because it has failed."""
+        """Make `ready` return the unrecorded sales again, after their proposal has failed."""
         self.proposed = self.recorded
 
     @property
     def has_room(self) -> bool:
-        """Whether a page of the ledger fits; sales above a gap make room for it."""
+        """Whether another page of the ledger fits. Sales above a gap can be evicted for it."""
         return self.reach - self.recorded < BUFFER_LIMIT // 2
 
     def _extend_reach(self) -> None:
@@ -154,7 +153,7 @@ class SaleSequencer:
                 self._numbers.pop(sale.request_id, None)
 
     def _fits(self, sale: LedgerRecord) -> bool:
-        """Whether `sale` follows `reach` in the same ledger. Sale 1 fits any base."""
+        """Whether `sale` continues the hash chain at `reach`. Sale 1 may start any chain."""
         if not self.reach_chain:
             return bool(sale.chain)
         return sale.chain == chain_of(self.reach_chain, self.texts[sale.number])

@@ -63,7 +63,7 @@ from emporium.replication.effects import (
 )
 
 OPEN_LIMIT = 4_096  # requests that wait for the log, the state or another replica
-RECORD_PAUSE_MS = 50.0  # for which a sale waits for others, where nobody waits for its record
+RECORD_PAUSE_MS = 50.0  # the batching pause when no client waits for the order group's commit
 
 
 class OrderService(Prefetching):
@@ -72,8 +72,11 @@ class OrderService(Prefetching):
     def __init__(
         self, state: OrderState, *, sides: Sequence[str] = SIDES, sold: bool = False
     ) -> None:
-        """`sides`: what the edition's customers may do. `sold`: a purchase is answered when it is
-        sold; else when a majority of this group has recorded it, too."""
+        """`sides` lists the trade directions (buy, sell) that the edition allows.
+
+        If `sold` is set, a purchase is acknowledged once the catalog has committed the sale.
+        Otherwise a majority of the order group must also have recorded it.
+        """
         self.state = state
         self._sides = sides
         self.watch = CatalogWatch()
@@ -82,7 +85,7 @@ class OrderService(Prefetching):
         writes = (Purchase, shop.PlaceOrder, shop.SettleOrder)
         self._pending = PendingRequests(OPEN_LIMIT, self._shares, writes)
         self._large_keys: Counter[str] = Counter()
-        self._watermark = 0  # at the last step
+        self._watermark = 0  # the number of recorded rows at the last step
         self._attempts = 0  # by this process
         self._epoch = 0  # of the newest leadership
         self._leadership: tuple[str, int] | None = None  # (group, epoch) while leading
@@ -103,7 +106,7 @@ class OrderService(Prefetching):
             self._sales_observed,
             with_text=True,
         )
-        self._missed_entries = (1, 0)  # the first and the last one, when this replica returned
+        self._missed_entries = (1, 0)  # first and last index that were missed while down
         self._forwarding = Forwarding()
         self._lookups = OrderLookups(
             *(self._orders, self.watch, self._follower, self._forwarding, self._sales_observed),
@@ -151,12 +154,12 @@ class OrderService(Prefetching):
         self._submissions.tick(context)
 
     def called(self, context: Context, reply: CallReply) -> None:
-        """Go on with what waits for the catalog, or for the leader of this group."""
+        """Continue the request that waits for this reply from the catalog or the order leader."""
         self._notice_leadership(context)
         self._pending.resume(context, reply.correlation_id, reply.payload)
 
     def pushed(self, context: Context, pushed: Pushed) -> None:
-        """Take sales of the catalog's ledger in, and what else came of takes."""
+        """Handle the ledger rows and write outcomes that the catalog has pushed."""
         self._notice_leadership(context)
         for message in pushed.messages if self._leadership is not None else ():
             if not isinstance(message, TakeDecided):
@@ -168,7 +171,7 @@ class OrderService(Prefetching):
                 self._submissions.decided(context, message)
 
     def seen(self, context: Context, seen: Seen) -> None:
-        """Take a heartbeat of the catalog in: perhaps a newer leader, always a newer stamp."""
+        """Update the catalog's leader and log time from a heartbeat."""
         self._notice_leadership(context)
         is_newer = self.watch.observe(seen.heartbeat, context.now)
         self._catalog_time.observe(seen.heartbeat, context.now)
@@ -188,15 +191,18 @@ class OrderService(Prefetching):
             self._follower.tick(context)
 
     def reported(self, context: Context, report: Event) -> None:
-        """Log that this replica gets from the leader what it missed while it was away."""
+        """Log that this replica is catching up on entries that it missed while it was down."""
         if isinstance(report, EntriesMissed):
             self._missed_entries = report.first, report.last
             context.log_activity(ReplicaResynced(str(report.leader)))
 
     def status(self) -> dict[str, object]:
-        """Return how many orders there are, how many more are sold and not recorded yet, when a
-        purchase is answered, how many orders this replica missed before its last return, and
-        whether purchases are refused because the orders aren't in the catalog's ledger."""
+        """Return the order counts, the acknowledgement mode and the state of the catalog link.
+
+        `missed_orders` counts the orders that this replica missed before its last restart.
+        `ledger_mismatch` means that purchases are rejected, because the orders do not match the
+        catalog's ledger.
+        """
         first, last = self._missed_entries
         orders = self.state.orders
         return {
@@ -223,7 +229,7 @@ class OrderService(Prefetching):
     # --- leaderships ---
 
     def _notice_leadership(self, context: Context) -> None:
-        """Begin and end with the leadership of this replica, before anything else in a step."""
+        """Start or stop the leader's components if the leadership has changed. Call this first."""
         leadership = (context.group, context.epoch) if context.leading else None
         if leadership == self._leadership:
             return
@@ -241,7 +247,7 @@ class OrderService(Prefetching):
         self._submissions.tick(context)
 
     def _look_again(self, context: Context) -> None:
-        """The catalog has a newer leader: repeat there at once what is under way at the old one."""
+        """Resend all requests in flight to the catalog's new leader at once."""
         self._follower.look_again(context)
         self._submissions.retry_all(context)
 
@@ -278,7 +284,8 @@ class OrderService(Prefetching):
         return reply
 
     def _in_turn(self, context: Context, key: str, lines: int, steps: Callable[[], Steps]) -> Steps:
-        """A large write. Its rejection is not definite while another request has its key."""
+        """Queue and run a large write. An overload rejection is reported as an unknown outcome
+        while another request has the same idempotency key."""
         self._large_keys[key] += 1
         try:
             reply = yield from self._shares.in_turn(context, lines, steps)
@@ -302,7 +309,7 @@ class OrderService(Prefetching):
 
     def _next_number(self, _context: Context) -> int:
         self._attempts += 1
-        return (self._epoch << 32) + self._attempts  # no earlier leadership had it
+        return (self._epoch << 32) + self._attempts  # unique across leaderships
 
     # --- the ledger ---
 
@@ -326,7 +333,7 @@ class OrderService(Prefetching):
             self._follower.fetch_missing(context)
 
     def _consistent_with_orders(self, sales: Sequence[LedgerRecord]) -> int:
-        """The number of sales before the first whose number or key has another recorded order."""
+        """Count the sales before the first whose number or key conflicts with a recorded row."""
         orders, recorded = self.state.orders, self.state.watermark
         self.state.rows.prefetch([sale.request_id for sale in sales])
         for count, sale in enumerate(sales):
@@ -336,7 +343,7 @@ class OrderService(Prefetching):
         return len(sales)
 
     def _interrupted(self, context: Context, sale: LedgerRecord) -> None:
-        if sale.number == self._recorder.sequencer.proposed:  # the last one
+        if sale.number == self._recorder.sequencer.proposed:  # the last proposed sale
             self._submissions.retry_all(context)
 
     def _committing(self, row: int) -> bool:

@@ -1,9 +1,8 @@
-"""The rule of the order group: its orders are the catalog's sales, in the same order (PROTOCOL
-3.2).
+"""The order group's state machine, which records the catalog's sales in sequence (PROTOCOL 3.2).
 
-`apply` accepts only number watermark + 1 with the chain hash that fits, under a new request id. So
-order numbers have neither gap nor duplicate whatever is proposed, and the orders can be rebuilt
-from the ledger with the same numbers.
+`apply` accepts only the next row (`watermark` + 1), with a matching chain hash and a new
+idempotency key. So order numbers have no gaps or duplicates, whatever is proposed, and the orders
+can be rebuilt from the ledger with the same numbers.
 """
 
 from __future__ import annotations
@@ -44,8 +43,8 @@ def _check_layout(plain: dict[str, Any]) -> None:
 
 
 class OrderState:
-    """The replicated state of the order group: all orders, by number and by request id. They are
-    its rows; its head counts their pieces by item."""
+    """The replicated state of the order group. Its rows hold all orders, by number and idempotency
+    key, and its snapshot (`head`) holds the total units of each item."""
 
     stamp: int  # of the newest order, in the catalog's time, ms since 1970
     level: int  # the feature level
@@ -87,7 +86,7 @@ class OrderState:
         return ()
 
     def apply(self, index: int, command: str) -> Outcome:
-        """Record the orders of sales, or return why it can't be. Raises Unsupported."""
+        """Record a batch of sales as orders, or return a rejection. Raises Unsupported."""
         self.checkpoints.before_apply(index)
         try:
             return self._apply(index, unsupported.decode(command))
@@ -99,7 +98,8 @@ class OrderState:
             record = commands.decode(record)
         if isinstance(record, SetLevel):
             if self.level < EVENTS_LEVEL <= levels.checked(record.level):
-                # Snapshots now list items by first sale, an order that earlier snapshots have lost.
+                # From this level on, snapshots list items by first sale. Earlier snapshots did not
+                # keep that sequence, so all replicas start with the items sorted by id.
                 self.totals = Totals(self.totals.by_id())
             self.level = max(self.level, levels.checked(record.level))
             return Outcome(record)
@@ -129,12 +129,12 @@ class OrderState:
                 raise unsupported.unknown(f"record at feature level {self.level}:", sale)
 
     def head(self) -> str:
-        """The state but for its orders as JSON text, the same for equal states."""
+        """Return the snapshot: the state without its orders, as deterministic JSON text."""
         head, sections = self.sections(())
         return head + "".join([text for _, text in sections])
 
     def sections(self, stored: Container[str]) -> tuple[str, Sequence[Section]]:
-        """The same text in parts. From feature level 3 on, the totals are in pages."""
+        """Return the snapshot in sections. From feature level 3 on, the totals are in pages."""
         plain = {
             **levels.key_for(self.level),
             "version": _VERSION,
@@ -153,7 +153,7 @@ class OrderState:
             yield from self.totals.columns.changed_sections(stored)
 
     def resume(self, head: str) -> None:
-        """Replace the whole state by one that had this `head`, whose orders are in the table.
+        """Restore the state from the snapshot text `head`, whose orders must be in the table.
         Raises BadState, Unsupported."""
         try:
             self._load(load_object(head))
@@ -172,7 +172,7 @@ class OrderState:
         return hashlib.sha256(text.encode()).hexdigest()[:32]
 
     def pieces_text(self) -> str:
-        """Pieces by item as JSON text: {item: {"bought": pieces, "sold_back": pieces}}."""
+        """The units by item as JSON text: {item: {"bought": units, "sold_back": units}}."""
         items = self.totals.by_id()
         return dump({item: {"bought": row[0], "sold_back": row[1]} for item, *row in items})
 

@@ -45,7 +45,7 @@ from emporium.order.state_machine import OrderState
 from emporium.replication.effects import READY, Answer, Request
 
 MAX_WAIT_MS: Final = 60_000
-_COUNT_MS: Final = 400.0  # then a sales report says how far the count has got
+_COUNT_MS: Final = 400.0  # after this time, a sales report returns a partial count
 _SCAN_MS: Final = 200.0
 _SCAN_STEPS: Final = 256
 """A selection of orders returns a short page at either limit."""
@@ -76,8 +76,8 @@ class StateReads:
         return reply or HeldReply(self._found(request.payload))
 
     def select_orders(self, context: Context, request: Request) -> Steps:
-        """Reply to SelectOrders. The scan does not wait for the search for the items' creation,
-        which would delay the first page of an old item."""
+        """Reply to SelectOrders. The search for the rows that created the items is interleaved with
+        the scan, because finishing it first would delay the first page of an old item."""
         if reply := (yield from self._record_all(context, request)):
             return reply
         query: SelectOrders = request.payload
@@ -177,7 +177,7 @@ class StateReads:
         return OrdersAt(*page, ledger.orders, *at)
 
     def _position(self, query: ListOrdersAt | SelectOrders) -> tuple[int, str] | None:
-        """The row and hash that the query shows, unless they belong to another history."""
+        """The ledger row and hash at which the query reads; None for another history."""
         ledger = self._state.orders
         at = (query.position, query.chain) if query.position else (ledger.length, ledger.chain)
         return at if ledger.holds(*at) else None

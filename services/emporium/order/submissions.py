@@ -1,4 +1,4 @@
-"""Takes each write at the order leader to the catalog, and retries it until it has an outcome.
+"""Submits the order leader's writes to the catalog, and retries each until it has an outcome.
 
 Purchases, carts, confirmations and cancellations all go this way (PROTOCOL 3.1 and 6.2):
 
@@ -65,10 +65,10 @@ from emporium.order.known_orders import KnownOrders
 from emporium.order.ledger_follower import RETRY_MS, LedgerFollower
 
 RESUBMIT_MS: Final = 500.0
-"""For a large order it is 1 ms longer per line, and doubles with each unanswered attempt at the
-same leader."""
+"""The wait before a write is resent. For a large order it is 1 ms longer per line, and doubles with
+each unanswered attempt at the same leader."""
 MAX_LINES_IN_FLIGHT: Final = 10 * shop_limits.MAX_LINES
-"""Of the large orders that wait for their turn."""
+"""The limit on the total lines of queued large orders."""
 _MAX_OPEN: Final = 1_024
 _MAX_QUEUED: Final = 64  # behind one request with the same key
 
@@ -86,12 +86,12 @@ class _Submission(Struct, eq=False):
     uncertain: bool = False  # an earlier request with its key has an unknown outcome
     numbers: list[int] = field(default_factory=list)  # of its attempts
     sent_at: float = 0.0  # of the first attempt
-    sent_stamp: float = math.inf  # the log time then, at the least
+    sent_stamp: float = math.inf  # a lower bound of the log time at the first attempt
     outcome: object = None
     row: int = 0  # the ledger row behind the outcome, if there is one
     chain: str = ""  # that row's hash
     decided_at: float = 0.0
-    waiters: list[CorrelationId] = field(default_factory=list)  # its own handler
+    waiters: list[CorrelationId] = field(default_factory=list)  # the request's suspended handler
     queued: list[CorrelationId] = field(default_factory=list)
     retry_at: float = math.inf
 
@@ -128,7 +128,7 @@ class Submissions:
         """Serve a valid request at the leader. `lines` is the size of a large order."""
         submission = _Submission(request, deadline, context.epoch, lines, RESUBMIT_MS + lines)
         key = request.request_id
-        is_new = not isinstance(request, SettleOrder)  # whose key only labels errors
+        is_new = not isinstance(request, SettleOrder)  # a SettleOrder's key only labels errors
         while is_new and (earlier := self._by_key.get(key)):
             if len(earlier.queued) >= _MAX_QUEUED:
                 return HeldReply(Overloaded())
@@ -193,7 +193,7 @@ class Submissions:
         return True
 
     def rows_seen(self, context: Context, rows: Iterable[LedgerRecord]) -> None:
-        """A row decides the plain purchase with its key, whichever attempt has caused it."""
+        """Complete the plain purchase with each row's key, whichever attempt created the row."""
         for row in rows:
             submission = self._by_key.get(row.request_id)
             if submission and submission.outcome is None and type(submission.request) is Purchase:
@@ -243,7 +243,7 @@ class Submissions:
         return self._alive(context, submission) or self._committing(submission.row)
 
     def _response(self, submission: _Submission) -> object:
-        """None without an outcome, or if its row has not joined the chain (PROTOCOL 3.4)."""
+        """The response; None until there is an outcome with a verified row (PROTOCOL 3.4)."""
         if not submission.row:
             return submission.outcome
         row = self._orders.sale(submission.row)
@@ -275,14 +275,14 @@ class Submissions:
             submission.wait_ms *= 2
 
     def _resent(self, submission: _Submission) -> _Write:
-        """Always the client's own request: its key is what makes another attempt harmless."""
+        """Return the client's unchanged request, whose idempotency key makes a retry harmless."""
         return submission.request
 
     def _only_attempt(self, submission: _Submission) -> bool:
         return len(submission.numbers) == 1 and not submission.uncertain
 
     def _pause_ms(self, submission: _Submission, outcome: object) -> float:
-        """Learn from a response that decides nothing. Returns the time until the next attempt."""
+        """Handle an inconclusive response, and return the time until the next attempt."""
         if not isinstance(outcome, TakeFenced):
             return RETRY_MS
         self._watch.observe_stamp(outcome.stamp)
@@ -322,7 +322,7 @@ class Submissions:
         self._resume(context, submission)
 
     def _resume(self, context: Context, submission: _Submission) -> None:
-        """The request's handler runs again only at the end, to build the reply."""
+        """Advance a submission. Its handler is resumed only at the end, to build the reply."""
         submission.retry_at = math.inf
         if submission.waiters and not self._proceed(context, submission):
             self._pending.resume(context, submission.waiters.pop(), None)

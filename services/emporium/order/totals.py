@@ -21,7 +21,7 @@ RECENT_ROWS: Final = 4_096
 
 
 class Total(Struct, gc=False):
-    """`bought` is net of releases and includes `held`."""
+    """The units of one item. `bought` is net of releases and includes `held`."""
 
     item: str
     place: int

@@ -1,4 +1,4 @@
-"""An order replica as a process: its parts, made from settings in the worker."""
+"""Builds and starts the components of an order replica, in the WSGI worker."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from emporium.order.state_machine import OrderState
 
 
 def build(settings: OrderSettings, edition: Edition) -> Flask:
-    """The running replica behind its app. Raises SettingsError, FatalError."""
+    """Start the replica, and return its Flask app. Raises SettingsError, FatalError."""
     sold = answers_when_sold(settings.order_acknowledge, settings.order_mode)
     service = partial(OrderService, sides=edition.sides, sold=sold)
     replica = build_replica(settings, edition, OrderState, service)
