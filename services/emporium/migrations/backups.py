@@ -30,8 +30,8 @@ def read_parts(path: Path) -> dict[str, tuple[Backup, list[str]]]:
 
 
 def read_placed(directory: Path, role: str) -> tuple[Backup, list[str]] | None:
-    """The old backup that is placed in a replica's directory, if there is one. Raises OSError and
-    JournalError, but never Corrupt, which would quarantine the journal."""
+    """Read the old-format backup that a restore left in a replica's directory, if any. Raises
+    OSError and JournalError, but never Corrupt, which would quarantine the journal."""
     path = directory / RESTORE
     try:
         if not exists(path) or not is_document(next(read_lines(path), "")):

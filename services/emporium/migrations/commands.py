@@ -1,4 +1,4 @@
-"""The log commands of journal format 1, as current records."""
+"""Decodes the log commands of journal format 1 into current records."""
 
 from __future__ import annotations
 

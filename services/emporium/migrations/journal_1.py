@@ -24,7 +24,7 @@ VERSION = 1
 
 @dataclass(frozen=True, slots=True)
 class OldJournal:
-    """A journal as of one moment."""
+    """A consistent view of a format 1 journal."""
 
     state: JournalState
     genesis: Entry | None  # the bootstrap entry
@@ -36,7 +36,8 @@ class OldJournal:
 def read(directory: Path) -> Iterator[OldJournal]:
     """Open the journal, even if it is in use. Raises Corrupt, JournalError and OSError."""
     path = directory / JOURNAL
-    slots = list(_slots(directory / FORMAT_1_MARKER))  # first, because the journal only advances
+    # Read the durability marker first, so that a journal in use cannot appear to be behind it.
+    slots = list(_slots(directory / FORMAT_1_MARKER))
     with contextlib.ExitStack() as stack:
         with _classified(path):
             connection = stack.enter_context(contextlib.closing(connect_read_only(path)))

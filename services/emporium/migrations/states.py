@@ -20,7 +20,7 @@ from emporium.ledger.json_text import dump
 from emporium.ledger.sales import first_chain, row_for_new_group
 
 MALFORMED = (LookupError, TypeError, ValueError, msgspec.DecodeError)
-"""What a conversion raises for input with an unexpected structure."""
+"""The exceptions that a conversion raises for input with an unexpected structure."""
 _REASONS = ("unknown_item", "out_of_stock")
 _CATALOG_VERSION = 3
 

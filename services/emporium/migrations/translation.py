@@ -3,7 +3,7 @@
 A replica cannot tell which of its last entries are committed. If replicas 0, 1 and 2 stop at
 entries 12, 10 and 9, then entry 10 may have been acknowledged, while a leader elected by 1 and 2
 will overwrite 11 and 12. So the log is translated entry by entry and not folded into the snapshot.
-With the same incarnation, vote, epochs, indexes and hashes, a migration is a restart to the group.
+The incarnation, vote, epochs, indexes and hashes are kept, so the group sees only a restart.
 """
 
 from __future__ import annotations
