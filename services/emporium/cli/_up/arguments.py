@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from emporium.admin._inspect.superseded import require_current_majorities
-from emporium.cli._commands.shop.check_items import read_item_file, write_new
+from emporium.cli._shared.item_files import read_item_file, write_new
 from emporium.cli._shared.options import check_settings
 from emporium.cli._up.last_run import Run, next_run
 from emporium.cli._up.options import CONFIG, FRONTENDS, OPTIONS, chosen_text

@@ -13,12 +13,12 @@ from emporium.admin._public_ports import PublicPorts
 from emporium.admin._recovery import force_new, new_group
 from emporium.admin.upgrade import Frontends
 from emporium.admin.voters import Group, VoterChangeError
-from emporium.cli._commands.shop.items import operate
 from emporium.cli._selection.connection import frontends_of
 from emporium.cli._selection.options import Use, add_routes, declare, is_remote
 from emporium.cli._selection.store_client import token_hint
 from emporium.cli._selection.stored_data import data_of, description_of
 from emporium.cli._shared import audit
+from emporium.cli._shared.cluster_requests import operate
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, add_json, folder_of
 from emporium.client import _tls

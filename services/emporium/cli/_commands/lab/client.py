@@ -6,22 +6,21 @@ The exit code is 0 when every request was answered and every order is as the cus
 from __future__ import annotations
 
 import argparse
-from collections.abc import Sequence
 from pathlib import Path
 
 from emporium.cli._selection.connection import remote_urls
-from emporium.cli._selection.options import ROUTES, Use, declare
+from emporium.cli._selection.options import ROUTES
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, folder_of
-from emporium.client.http_client import Client, StoreError
-from emporium.editions import DEFAULT
+from emporium.cli._shared.simulated_clients import add_shop, edition_of, require_open_ordering
+from emporium.client.http_client import StoreError
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.report import writer
 from emporium.lab.report.customers import REQUEST_HEAD, request_row, summary
 from emporium.lab.workload import customers
 from emporium.lab.workload.customer_arguments import add_customers, customers_of
 from emporium.lab.workload.customers import CustomerSettings
-from emporium.local.errors import CommandLineError, LocalError
+from emporium.local.errors import LocalError
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.ops.config.arguments import share
 
@@ -63,46 +62,6 @@ def register(commands: Commands) -> None:
         help="write one CSV row per request to FILE (default: none)",
     )
     parser.set_defaults(run=run_client)
-
-
-def add_shop(
-    parser: argparse.ArgumentParser, default: str, options: Sequence[str] = ("ca_file",)
-) -> None:
-    """Add `--frontends`, these other store options, and `--edition`."""
-    declare(
-        parser,
-        Use(),
-        *options,
-        "frontends",
-        frontends={"help": f"frontend addresses of a running store (default: {default})"},
-    )
-    parser.add_argument(
-        "--edition",
-        default="",
-        metavar="NAME",
-        help="edition of the store, which a running store must match (default: the running store's"
-        f" edition, otherwise {DEFAULT})",
-    )
-
-
-def edition_of(frontends: Sequence[str], named: str) -> str:
-    """The edition of a running store. Raises CommandLineError where `--edition` has `named` another
-    one, and StoreError."""
-    edition = customers.edition_of(frontends)
-    if named not in ("", edition):
-        raise CommandLineError(f"--edition {named} does not match the store's edition, {edition}")
-    return edition
-
-
-def require_open_ordering(frontends: Sequence[str]) -> None:
-    """Raise LocalError unless anonymous clients can order. Raises StoreError."""
-    with Client(frontends, retry_s=customers.START_S) as client:
-        access = client.get("/v1/cluster").get("access") or {}
-    if access.get("ordering_needs_token"):
-        raise LocalError(
-            "this store accepts orders only with the sell token, which simulated clients lack",
-            "pass --p 0 to read only, or use a test store started with `emporium up --faults`",
-        )
 
 
 def run_client(arguments: argparse.Namespace, console: Console) -> int:

@@ -5,9 +5,9 @@ from __future__ import annotations
 import argparse
 import json
 
-from emporium.cli._commands.shop.items import operate
 from emporium.cli._selection.options import add_routes, is_remote
 from emporium.cli._selection.store_client import operator_of
+from emporium.cli._shared.cluster_requests import operate
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, add_json, chosen_names, folder_of
 from emporium.contracts._messages.fault_requests import MAX_DISK_DELAY_MS

@@ -7,11 +7,11 @@ import json
 import sys
 import time
 
-from emporium.cli._commands.lab.client import add_shop, edition_of, require_open_ordering
 from emporium.cli._selection.connection import remote_urls
 from emporium.cli._selection.options import ROUTES
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, add_json, folder_of
+from emporium.cli._shared.simulated_clients import add_shop, edition_of, require_open_ordering
 from emporium.client.http_client import StoreError
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.workload.steady_load import PaceSettings, SteadyLoad

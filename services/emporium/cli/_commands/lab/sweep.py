@@ -9,10 +9,10 @@ import argparse
 from dataclasses import replace
 from pathlib import Path
 
-from emporium.cli._commands.lab.client import add_shop, edition_of
 from emporium.cli._selection.connection import remote_urls
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands
+from emporium.cli._shared.simulated_clients import add_shop, edition_of
 from emporium.client.http_client import StoreError
 from emporium.editions import DEFAULT, EditionError, find_edition
 from emporium.editions.files import items_as_lines

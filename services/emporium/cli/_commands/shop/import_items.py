@@ -14,12 +14,12 @@ from emporium.admin._importing.delivery import Delivery
 from emporium.admin._importing.earlier_sales import DEDUCT
 from emporium.admin._importing.import_plan import ImportPlan, ItemWrite, stock_is_capacity
 from emporium.admin._importing.item_import import ItemImport
-from emporium.cli._commands.shop.check_items import add_item_options, read_item_file
 from emporium.cli._selection.advice import complete
 from emporium.cli._selection.options import add_routes
 from emporium.cli._selection.store_client import nonempty_text, operator_of
 from emporium.cli._shared.amounts import decimals_of
 from emporium.cli._shared.console import Console
+from emporium.cli._shared.item_files import add_item_options, read_item_file
 from emporium.cli._shared.options import Commands, add_json
 from emporium.cli._shared.returning_units import review
 from emporium.client.http_client import Client, RejectedError, StoreError

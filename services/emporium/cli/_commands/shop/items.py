@@ -13,11 +13,7 @@ from emporium.admin._importing.earlier_sales import overfull
 from emporium.admin._importing.open_users import after_write
 from emporium.admin._items.order_search import Progress, indirect_orders, scan
 from emporium.cli._selection.options import add_routes, is_remote
-from emporium.cli._selection.store_client import (
-    idempotency_key,
-    nonempty_text,
-    operator_of,
-)
+from emporium.cli._selection.store_client import idempotency_key, nonempty_text, operator_of
 from emporium.cli._shared import item_changes, shop_output
 from emporium.cli._shared.amounts import amount, decimals_of, minor_units
 from emporium.cli._shared.attribute_options import add_options, values_of
@@ -166,20 +162,6 @@ def cents(text: str) -> int:
         raise argparse.ArgumentTypeError(
             f"{text!r} must be an amount such as 12.50, from 0 to {format_price(LARGEST_CENTS)}"
         ) from None
-
-
-def operate(
-    arguments: argparse.Namespace, method: str, path: str, wanted: dict[str, object]
-) -> dict[str, Any]:
-    """Have a frontend do something, once. Returns its answer. Raises LocalError with its reason."""
-    with operator_of(arguments) as store:
-        cluster = store.get("/v1/cluster")  # fails over to a frontend that is running
-        if path == "/v1/cluster/faults" and cluster.get("controls", {}).get("enabled") is False:
-            raise LocalError("this store has no fault controls", "start it with --faults")
-        answer, reason = store.attempt(method, path, body=wanted)
-    if answer is None or answer.status >= 300:  # noqa: PLR2004 (not a success)
-        raise LocalError(reason if answer is None else str(answer.body.get("detail", reason)))
-    return answer.body
 
 
 def _orders(

@@ -11,11 +11,11 @@ import time
 from dataclasses import asdict
 
 from emporium.admin._inspect.replay import has_sales
-from emporium.cli._commands.shop.check_items import add_item_options
 from emporium.cli._selection import advice
 from emporium.cli._selection.connection import frontends_of, remote_urls
 from emporium.cli._selection.options import ONE_URL, add_routes
 from emporium.cli._shared.console import Console
+from emporium.cli._shared.item_files import add_item_options
 from emporium.cli._shared.option_groups import COURSE, SHORT_USAGE
 from emporium.cli._shared.options import Commands, add_data, folder_of
 from emporium.cli._status import health as status_health
@@ -136,7 +136,7 @@ def _add_exercises(parser: argparse.ArgumentParser) -> None:
 
 def up(arguments: argparse.Namespace, console: Console) -> int:
     """Start a store, wait until it answers, watch it, stop it."""
-    from emporium.cli._commands.data import archive  # noqa: PLC0415 - it would slow `status` and `down`
+    from emporium.cli._commands.data import archive  # noqa: PLC0415
 
     folder = folder_of(arguments)
     requested = requested_store(arguments, folder)

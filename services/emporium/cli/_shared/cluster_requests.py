@@ -1,0 +1,23 @@
+"""Sends the requests of `switchover` and the fault commands to a frontend."""
+
+from __future__ import annotations
+
+import argparse
+from typing import Any
+
+from emporium.cli._selection.store_client import operator_of
+from emporium.local.errors import LocalError
+
+
+def operate(
+    arguments: argparse.Namespace, method: str, path: str, wanted: dict[str, object]
+) -> dict[str, Any]:
+    """Have a frontend do something, once. Returns its answer. Raises LocalError with its reason."""
+    with operator_of(arguments) as store:
+        cluster = store.get("/v1/cluster")  # fails over to a frontend that is running
+        if path == "/v1/cluster/faults" and cluster.get("controls", {}).get("enabled") is False:
+            raise LocalError("this store has no fault controls", "start it with --faults")
+        answer, reason = store.attempt(method, path, body=wanted)
+    if answer is None or answer.status >= 300:  # noqa: PLR2004 (not a success)
+        raise LocalError(reason if answer is None else str(answer.body.get("detail", reason)))
+    return answer.body
