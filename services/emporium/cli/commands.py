@@ -9,7 +9,9 @@ from typing import Any, Final
 
 GROUPS: Final[dict[str, dict[str, tuple[str, ...]]]] = {
     "Run a store": {
-        "_commands.store.up": ("up", "status", "down"),
+        "_commands.store.up": ("up",),
+        "_commands.store.status": ("status",),
+        "_commands.store.down": ("down",),
         "_commands.store.replicas": ("start", "restart", "logs"),
         "_commands.store.tokens": ("token",),
     },

@@ -356,6 +356,8 @@ KEYWORDS: Final[dict[str, dict[str, str]]] = {
     "cli._commands.store.replicas": {"screen": "console"},
     "cli._status.table": {"reigning": "leading", "screen": "console", "found": "reports"},
     "cli._commands.store.up": {"screen": "console"},
+    "cli._commands.store.status": {"screen": "console"},
+    "cli._commands.store.down": {"screen": "console"},
     "cli._up.supervisor": {"screen": "console"},
     "cli._up.arguments": {"old": "existing", "wanted": "requested"},
     "lab.bench.cost_by_tier": {"lives": "lifetimes", "tell": "progress"},

@@ -346,7 +346,9 @@ def test_a_finished_restore_outlasts_a_closed_output(tmp_path):
 
 def test_status_and_down_do_not_import_the_archive():
     """Of the commands in their module, only `up` needs it."""
-    program = "import sys, emporium.cli._commands.store.up; print(*sys.modules)"
+    program = (
+        "import sys; from emporium.cli._commands.store import down, status; print(*sys.modules)"
+    )
     modules = subprocess.check_output([sys.executable, "-c", program], text=True).split()
     assert restore_replica_module.__package__ not in modules
 

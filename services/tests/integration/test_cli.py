@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from emporium.cli._commands.store.up import DATA_STAYS
+from emporium.cli._shared.stopping import DATA_STAYS
 from emporium.local import processes
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher

@@ -1,25 +1,19 @@
-"""`up`, `status`, `down`: the store as a whole."""
+"""`up`: run a store on this machine, in the foreground."""
 
 from __future__ import annotations
 
 import argparse
 import contextlib
-import json
-import signal
-import sys
 import time
-from dataclasses import asdict
 
 from emporium.admin._inspect.replay import has_sales
-from emporium.cli._selection import advice
-from emporium.cli._selection.connection import frontends_of, remote_urls
-from emporium.cli._selection.options import ONE_URL, add_routes
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.item_files import add_item_options
 from emporium.cli._shared.option_groups import COURSE, SHORT_USAGE
 from emporium.cli._shared.options import Commands, add_data, folder_of
+from emporium.cli._shared.stopping import DATA_STAYS, stop_processes
 from emporium.cli._status import health as status_health
-from emporium.cli._status import remote, table
+from emporium.cli._status import table
 from emporium.cli._up.arguments import (
     RequestedStore,
     create_missing_table,
@@ -34,38 +28,21 @@ from emporium.contracts.edition import SHOP
 from emporium.contracts.roles import GROUPS
 from emporium.editions import designs
 from emporium.lab.control import Control, ControlServer
-from emporium.local import _https, processes
-from emporium.local.errors import LocalError
+from emporium.local import _https
 from emporium.local.interrupts import stop_signals_interrupt
-from emporium.local.launcher import GRACE_S, KILL_WAIT_S, Launcher
+from emporium.local.launcher import Launcher
 from emporium.local.modes import add_mode
-from emporium.local.readiness import lacks_orders, status_of, wait_until_answers
+from emporium.local.readiness import lacks_orders, wait_until_answers
 from emporium.ops.config.arguments import whole_number
 from emporium.ops.config.settings import SETTINGS, Address
-from emporium.ops.deprecated_names import with_aliases
 from emporium.ops.terminal import plural
 
 READY_S = 60.0
-REFRESH_S = 1.0
-DATA_STAYS = "; the data is kept."
 
 
 def register(commands: Commands) -> None:
-    """Add the parsers."""
-    _register_up(commands.add_parser("up", help="run a store on this machine, in the foreground"))
-    look = commands.add_parser(
-        "status", help="show whether the store can sell, and the state of each process"
-    )
-    add_routes(look, "", url=ONE_URL)
-    look.add_argument("--watch", action="store_true", help="refresh every second")
-    look.add_argument("--json", action="store_true", help="print one JSON array per refresh")
-    look.set_defaults(run=show_status)
-    down = commands.add_parser("down", help="stop the store and keep its data")
-    add_data(down)
-    down.set_defaults(run=down_store)
-
-
-def _register_up(parser: argparse.ArgumentParser) -> None:
+    """Add the parser."""
+    parser = commands.add_parser("up", help="run a store on this machine, in the foreground")
     parser.usage = SHORT_USAGE
     add_data(parser)
     stored = parser.add_argument_group("edition, replicas and initial catalog")
@@ -176,7 +153,7 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
             server.stop()
             with contextlib.suppress(KeyboardInterrupt):  # a second Ctrl-C skips the wait
                 archiving.close()
-            _stop(launcher, console, ending)
+            stop_processes(launcher, console, ending)
     return 0
 
 
@@ -232,99 +209,3 @@ def _start(launcher: Launcher, console: Console, requested: RequestedStore) -> N
     console.line()
     for line in first_steps(launcher) if is_shop else ():
         console.line(line)
-
-
-def _stop(launcher: Launcher, console: Console, ending: str = DATA_STAYS) -> None:
-    killed = launcher.stop()
-    if killed:
-        console.line(f"Killed after {GRACE_S:g} s: {', '.join(killed)}", "yellow")
-    console.line(f"All processes have stopped{ending}")
-
-
-def show_status(arguments: argparse.Namespace, console: Console) -> int:
-    """Print the table once, or every second until an interrupt. Exit code 1 when a problem needs an
-    operator."""
-    while True:
-        store, reports, health = _read_status(arguments)
-        if arguments.watch and not arguments.json:
-            console.clear()
-            console.line(f"{store}  {time.strftime('%H:%M:%S')}", "dim")
-        if arguments.json:
-            # Released programs expect an array of processes, so every row carries the verdict.
-            verdict = {"store_health": asdict(health)}
-            rows = [with_aliases("process report", asdict(report) | verdict) for report in reports]
-            for row in rows:
-                row.update(row.pop("gauges") or {})
-            console.line(json.dumps(rows, indent=None if arguments.watch else 1))
-        else:
-            table.show(console, reports)
-            status_health.show(console, health)
-        if not arguments.watch:
-            return 1 if health.failed else 0
-        time.sleep(REFRESH_S)
-
-
-def _read_status(
-    arguments: argparse.Namespace,
-) -> tuple[str, list[table.ProcessReport], status_health.StoreHealth]:
-    """The store's URL or directory, its processes and its health."""
-    if not (urls := remote_urls(arguments)):
-        launcher = Launcher.running(folder_of(arguments))
-        folder, reports = launcher.folder, table.read_reports(launcher)
-        return str(folder.root), reports, status_health.assess(reports, folder.command)
-    while True:
-        try:
-            reports = remote.read_reports(urls[0], lambda: frontends_of(arguments))
-        except LocalError as error:
-            if not (arguments.watch and vars(arguments).get("namespace")):
-                raise
-            Console(sys.stderr).line(
-                advice.without_tunnels(f"warning: {error}; retrying"), "yellow"
-            )
-            time.sleep(REFRESH_S)
-        else:
-            return advice.without_tunnels(urls[0]), reports, status_health.assess(reports)
-
-
-def down_store(arguments: argparse.Namespace, console: Console) -> int:
-    """Ask `up` to stop. Where `up` was killed, stop the processes that it left."""
-    folder = folder_of(arguments)
-    launcher = Launcher.running(folder, any_format=True)
-    supervisor = launcher.supervisor()
-    warning = _archive_warning(launcher, is_orphaned=supervisor is None)
-    if supervisor is None:
-        _stop(launcher, console)
-    else:
-        _stop_supervisor(launcher, supervisor)
-        console.line(f"The store has stopped{DATA_STAYS}")
-    if warning:
-        result = ""
-        with contextlib.suppress(OSError, UnicodeError):
-            result = folder.archive_result_file.read_text()
-        console.line(result or warning)
-    return 0
-
-
-def _archive_warning(launcher: Launcher, *, is_orphaned: bool) -> str:
-    """What to say if the archiver does not report at the end. Empty without an archive."""
-    if not (target := dict(launcher.plan.settings).get("ARCHIVE")):
-        return ""
-    lacks = "may lack the latest changes"
-    for replica in launcher.plan.of("catalog") if is_orphaned else ():
-        if rows := (status_of(replica) or {}).get("archive_lag_rows"):
-            lacks = f"lacks about {plural(rows, 'ledger row')}"
-    return (
-        f"Warning: the archiver did not finish, so the archive in {target} {lacks}."
-        f" It catches up after {launcher.folder.command('up')}."
-    )
-
-
-def _stop_supervisor(launcher: Launcher, supervisor: processes.ProcessKey) -> None:
-    processes.signal_leader(supervisor, signal.SIGTERM)
-    deadline = time.monotonic() + GRACE_S + 2 * KILL_WAIT_S
-    while processes.runs(supervisor) and time.monotonic() < deadline:
-        time.sleep(processes.POLL_S)
-    if processes.runs(supervisor):
-        raise LocalError(f"`emporium up` (pid {supervisor.pid}) did not stop in time")
-    if launcher.folder.run_file.exists():  # `up` was killed while it stopped the others
-        launcher.stop()

@@ -1,0 +1,68 @@
+"""`down`: stop a local store and keep its data."""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import signal
+import time
+
+from emporium.cli._shared.console import Console
+from emporium.cli._shared.options import Commands, add_data, folder_of
+from emporium.cli._shared.stopping import DATA_STAYS, stop_processes
+from emporium.local import processes
+from emporium.local.errors import LocalError
+from emporium.local.launcher import GRACE_S, KILL_WAIT_S, Launcher
+from emporium.local.readiness import status_of
+from emporium.ops.terminal import plural
+
+
+def register(commands: Commands) -> None:
+    """Add the parser."""
+    parser = commands.add_parser("down", help="stop the store and keep its data")
+    add_data(parser)
+    parser.set_defaults(run=down_store)
+
+
+def down_store(arguments: argparse.Namespace, console: Console) -> int:
+    """Ask `up` to stop. Where `up` was killed, stop the processes that it left."""
+    folder = folder_of(arguments)
+    launcher = Launcher.running(folder, any_format=True)
+    supervisor = launcher.supervisor()
+    warning = _archive_warning(launcher, is_orphaned=supervisor is None)
+    if supervisor is None:
+        stop_processes(launcher, console)
+    else:
+        _stop_supervisor(launcher, supervisor)
+        console.line(f"The store has stopped{DATA_STAYS}")
+    if warning:
+        result = ""
+        with contextlib.suppress(OSError, UnicodeError):
+            result = folder.archive_result_file.read_text()
+        console.line(result or warning)
+    return 0
+
+
+def _archive_warning(launcher: Launcher, *, is_orphaned: bool) -> str:
+    """What to say if the archiver does not report at the end. Empty without an archive."""
+    if not (target := dict(launcher.plan.settings).get("ARCHIVE")):
+        return ""
+    lacks = "may lack the latest changes"
+    for replica in launcher.plan.of("catalog") if is_orphaned else ():
+        if rows := (status_of(replica) or {}).get("archive_lag_rows"):
+            lacks = f"lacks about {plural(rows, 'ledger row')}"
+    return (
+        f"Warning: the archiver did not finish, so the archive in {target} {lacks}."
+        f" It catches up after {launcher.folder.command('up')}."
+    )
+
+
+def _stop_supervisor(launcher: Launcher, supervisor: processes.ProcessKey) -> None:
+    processes.signal_leader(supervisor, signal.SIGTERM)
+    deadline = time.monotonic() + GRACE_S + 2 * KILL_WAIT_S
+    while processes.runs(supervisor) and time.monotonic() < deadline:
+        time.sleep(processes.POLL_S)
+    if processes.runs(supervisor):
+        raise LocalError(f"`emporium up` (pid {supervisor.pid}) did not stop in time")
+    if launcher.folder.run_file.exists():  # `up` was killed while it stopped the others
+        launcher.stop()
