@@ -12,7 +12,8 @@ GROUPS: Final[dict[str, dict[str, tuple[str, ...]]]] = {
         "_commands.store.up": ("up",),
         "_commands.store.status": ("status",),
         "_commands.store.down": ("down",),
-        "_commands.store.replicas": ("start", "restart", "logs"),
+        "_commands.store.replicas": ("start", "restart"),
+        "_commands.store.logs": ("logs",),
         "_commands.store.tokens": ("token",),
     },
     "Manage items and orders": {

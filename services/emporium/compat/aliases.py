@@ -148,7 +148,11 @@ MODULES: Final[dict[str, tuple[str, ...]]] = {
     "cli.pods": ("cli._commands.data.pods",),
     "cli.proof": ("cli._commands.lab.scenarios",),
     "cli.remote_status": ("cli._status.remote",),
-    "cli.replicas": ("cli._commands.store.replicas",),
+    "cli.replicas": (
+        "compat._split_commands.replicas",
+        "cli._commands.store.replicas",
+        "cli._commands.store.logs",
+    ),
     "cli.restarts": ("cli._up.restarts",),
     "cli.services": ("cli._commands.store.services",),
     "cli.setting_options": ("cli._shared.setting_options",),
@@ -402,7 +406,11 @@ MODULES: Final[dict[str, tuple[str, ...]]] = {
     "local.commands_group": ("cli._commands.data.group",),
     "local.commands_pods": ("cli._commands.data.pods",),
     "local.commands_proof": ("cli._commands.lab.scenarios",),
-    "local.commands_replicas": ("cli._commands.store.replicas",),
+    "local.commands_replicas": (
+        "compat._split_commands.replicas",
+        "cli._commands.store.replicas",
+        "cli._commands.store.logs",
+    ),
     "local.commands_store": (
         "compat._split_commands.store",
         "cli._commands.store.up",

@@ -354,6 +354,7 @@ KEYWORDS: Final[dict[str, dict[str, str]]] = {
     "cli._commands.data.pods": {"screen": "console"},
     "cli._commands.lab.scenarios": {"screen": "console"},
     "cli._commands.store.replicas": {"screen": "console"},
+    "cli._commands.store.logs": {"screen": "console"},
     "cli._status.table": {"reigning": "leading", "screen": "console", "found": "reports"},
     "cli._commands.store.up": {"screen": "console"},
     "cli._commands.store.status": {"screen": "console"},

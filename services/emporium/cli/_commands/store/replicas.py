@@ -1,15 +1,10 @@
-"""`kill`, `start`, `restart`, `pause`, `resume`, `logs`: one process of a running store."""
+"""`kill`, `start`, `restart`, `pause` and `resume`: control the processes of a local store."""
 
 from __future__ import annotations
 
 import argparse
 import signal
-import time
-from pathlib import Path
 
-from emporium.cli._selection.options import KUBERNETES, Use, declare
-from emporium.cli._selection.release import release_of
-from emporium.cli._shared import audit
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import (
     Commands,
@@ -19,16 +14,13 @@ from emporium.cli._shared.options import (
     chosen_names,
     folder_of,
 )
-from emporium.contracts._rules.text import in_a_line
 from emporium.local import _https
 from emporium.local.errors import CommandLineError, LocalError
-from emporium.local.launcher import GRACE_S, Launcher, last_lines
+from emporium.local.launcher import GRACE_S, Launcher
 from emporium.local.processes import wait_gone
 from emporium.local.readiness import status_of, wait_until_serves
-from emporium.ops.config.arguments import whole_number
 
 SERVES_S = 60.0
-FOLLOW_S = 0.2
 
 
 def register(commands: Commands) -> None:
@@ -53,28 +45,6 @@ def register(commands: Commands) -> None:
         add_data(parser)
         add_names(parser)
         parser.set_defaults(run=run)
-    logs = commands.add_parser("logs", help="show process logs")
-    logs.add_argument(
-        "names",
-        metavar="ROLE-ID",
-        nargs="*",
-        help="processes to show, such as catalog-0 (default: all)",
-    )
-    logs.add_argument(
-        "--follow", "-f", action="store_true", help="keep printing new lines until interrupted"
-    )
-    logs.add_argument(
-        "--lines",
-        "-n",
-        type=whole_number(0, 100_000),
-        metavar="N",
-        help="number of recent lines to show from each log (default: 20; with --audit, all)",
-    )
-    logs.add_argument(
-        "--audit", action="store_true", help="show who changed or exported what, as one log"
-    )
-    declare(logs, Use(writes=False), "data", *KUBERNETES, namespace={"short": ()})
-    logs.set_defaults(run=show_logs)
 
 
 def signal_named(text: str) -> signal.Signals:
@@ -187,61 +157,3 @@ def resume_names(arguments: argparse.Namespace, console: Console) -> int:
     for name in chosen_names(launcher, arguments.names, ("paused",)):
         console.line(f"{name} (pid {launcher.resume(name).pid}) has resumed")
     return 0
-
-
-def show_logs(arguments: argparse.Namespace, console: Console) -> int:
-    """Print the end of each log, also of a stopped store, and with `--follow` each new line."""
-    if vars(arguments).get("audit"):
-        release = release_of(arguments)
-        if arguments.names and not release:
-            _log_files(folder_of(arguments).root / "logs", arguments.names)
-        return audit.show(arguments, release, console)
-    if vars(arguments).get("namespace"):
-        raise CommandLineError("--namespace requires --audit; use `kubectl logs` for other lines")
-    paths = _log_files(folder_of(arguments).root / "logs", arguments.names)
-    width = max(len(path.stem) for path in paths)
-    positions = {path: path.stat().st_size for path in paths}
-    for path in paths:
-        for line in last_lines(path, 20 if arguments.lines is None else arguments.lines):
-            _show(console, path, line, width, len(paths))
-    while arguments.follow:
-        for path in paths:
-            positions[path], added = read_added(path, positions[path])
-            for line in added:
-                _show(console, path, line, width, len(paths))
-        time.sleep(FOLLOW_S)
-    return 0
-
-
-def _show(console: Console, path: Path, line: str, width: int, count: int) -> None:
-    prefix = console.paint(f"{path.stem:<{width}}", "blue") + "  " if count > 1 else ""
-    console.line(prefix + in_a_line(line))
-
-
-def _log_files(folder: Path, names: list[str]) -> list[Path]:
-    present = sorted(folder.glob("*.log")) if folder.is_dir() else []
-    if not names:
-        if not present:
-            raise LocalError(
-                f"there are no logs in {folder}", "pass the store's directory with --data DIR"
-            )
-        return present
-    for name in names:
-        if folder / f"{name}.log" not in present:
-            known = ", ".join(path.stem for path in present) or "none"
-            raise LocalError(
-                f"there is no log for {name!r} in {folder}", f"available logs: {known}"
-            )
-    return [folder / f"{name}.log" for name in names]
-
-
-def read_added(path: Path, position: int) -> tuple[int, list[str]]:
-    """The whole lines after `position`, and the new position. A file that became shorter is read
-    from its start."""
-    with path.open("rb") as file:
-        if path.stat().st_size < position:
-            position = 0
-        file.seek(position)
-        data = file.read()
-    end = data.rfind(b"\n") + 1
-    return position + end, data[:end].decode("utf-8", "replace").splitlines()
