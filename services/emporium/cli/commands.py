@@ -17,7 +17,9 @@ GROUPS: Final[dict[str, dict[str, tuple[str, ...]]]] = {
         "_commands.store.tokens": ("token",),
     },
     "Manage items and orders": {
-        "_commands.shop.items": ("items", "orders", "restock", "price", "add-item", "edit-item"),
+        "_commands.shop.items": ("items",),
+        "_commands.shop.orders": ("orders",),
+        "_commands.shop.edit_item": ("restock", "price", "add-item", "edit-item"),
         "_commands.shop.availability": ("availability",),
         "_commands.shop.import_items": ("import",),
         "_commands.shop.export_items": ("export-items",),

@@ -9,6 +9,7 @@ from typing import Any
 
 from emporium.cli._selection.options import Use, declare
 from emporium.cli._shared.parser import did_you_mean
+from emporium.contracts._rules.limits import ITEM_ID
 from emporium.contracts.roles import GROUPS
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.folder import StoreFolder, read_store
@@ -109,3 +110,13 @@ def store_in(folder: StoreFolder) -> dict[str, Any]:
             f"create one with {folder.command('up')}, or pass --data DIR",
         )
     return store
+
+
+def item_id(text: str) -> str:
+    """The argument type of an item ID."""
+    if not ITEM_ID.fullmatch(text):
+        raise argparse.ArgumentTypeError(
+            f"{text!r} must be 1 to 64 characters from A-Z a-z 0-9 . _ -, starting with a letter"
+            " or digit"
+        )
+    return text

@@ -1,0 +1,152 @@
+"""`edit-item`, `add-item`, `restock` and `price`: change or add one item in a running store."""
+
+from __future__ import annotations
+
+import argparse
+import json
+from typing import Any
+
+from emporium.admin._importing.open_users import after_write
+from emporium.cli._selection.options import add_routes
+from emporium.cli._selection.store_client import operator_of
+from emporium.cli._shared import item_changes, shop_output
+from emporium.cli._shared.amounts import amount, decimals_of, minor_units
+from emporium.cli._shared.attribute_options import add_options, values_of
+from emporium.cli._shared.console import Console
+from emporium.cli._shared.options import Commands, add_json, item_id
+from emporium.contracts._messages.catalog_requests import MOST_STOCK
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
+from emporium.contracts._rules.prices import format_price
+from emporium.editions.money import LARGEST_CENTS, text_as_cents
+from emporium.local.errors import CommandLineError
+from emporium.ops.config.arguments import whole_number
+
+MOST_PIECES = 1_000_000
+_ITEM_FIELDS = ("price", "stock", "title", "topic")
+
+
+def register(commands: Commands) -> None:
+    """Add the parsers."""
+    restock = commands.add_parser(
+        "restock", help="adjust an item's stock or capacity (negative to reduce it)"
+    )
+    add_routes(restock, "manage")
+    restock.add_argument("item", metavar="ITEM", help="item ID, as listed by `emporium items`")
+    restock.add_argument(
+        "pieces",
+        type=whole_number(-MOST_PIECES, MOST_PIECES),
+        metavar="N",
+        help="number of units to add; a negative number removes units",
+    )
+    add_json(restock)
+    restock.set_defaults(run=restock_item)
+    price = commands.add_parser("price", help="set an item's price")
+    add_routes(price, "manage")
+    price.add_argument("item", metavar="ITEM", help="item ID, as listed by `emporium items`")
+    price.add_argument("cents", type=amount, metavar="AMOUNT", help="the new price, such as 12.50")
+    add_json(price)
+    price.set_defaults(run=set_price)
+    add = commands.add_parser("add-item", help="add an item to a running store")
+    _add_item_fields(add, is_new=True)
+    add.set_defaults(run=add_item)
+    edit = commands.add_parser("edit-item", help="change an item, or start or stop selling it")
+    _add_item_fields(edit, is_new=False)
+    edit.add_argument(
+        "--deduct",
+        action="store_true",
+        help="deduct earlier sales from the stock of the items in --uses that have no capacity",
+    )
+    edit.set_defaults(run=edit_item)
+
+
+def _add_item_fields(parser: argparse.ArgumentParser, *, is_new: bool) -> None:
+    def option(name: str, meaning: str, initial: str, **options: Any) -> None:
+        default = initial if is_new else "unchanged"
+        text = f"{meaning} (default: {default})" if default else f"{meaning} (required)"
+        parser.add_argument(name, required=not default, help=text, **options)
+
+    add_routes(parser, "manage")
+    units = whole_number(0, MOST_STOCK)
+    parser.add_argument("item", type=item_id, metavar="ITEM", help="item ID")
+    option("--price", "unit price, such as 12.50", "", type=amount, metavar="AMOUNT")
+    option(
+        "--stock",
+        "units that can be bought, excluding held units",
+        "none; pass --capacity instead",
+        type=units,
+        metavar="N",
+    )
+    option("--title", "name shown to customers", "the ID")
+    option("--topic", "category", "none")
+    add_options(parser, ITEM_ATTRIBUTES, is_new=is_new)
+    add_json(parser)
+
+
+def cents(text: str) -> int:
+    """The argument type of a price with two decimal places."""
+    try:
+        return text_as_cents(text)
+    except ValueError:
+        raise argparse.ArgumentTypeError(
+            f"{text!r} must be an amount such as 12.50, from 0 to {format_price(LARGEST_CENTS)}"
+        ) from None
+
+
+def _item_fields(arguments: argparse.Namespace) -> dict[str, Any]:
+    fields = {name: getattr(arguments, name) for name in _ITEM_FIELDS}
+    return fields | values_of(arguments, ITEM_ATTRIBUTES)
+
+
+def add_item(arguments: argparse.Namespace, console: Console) -> int:
+    """Create an item, and print it."""
+    if (arguments.stock is None) == (vars(arguments).get("capacity") in (None, "")):
+        raise CommandLineError("pass either --stock for goods or --capacity for seats")
+    with operator_of(arguments) as store:
+        decimals = decimals_of(store)
+        fields = _item_fields(arguments) | {"price": minor_units(arguments.price, decimals)}
+        item = store.create_item(arguments.item, **fields)
+        item_changes.warn(after_write(store, item, fields, is_new=True))
+    shop_output.print_item(console, item, as_json=arguments.json, decimals=decimals)
+    return 0
+
+
+def edit_item(arguments: argparse.Namespace, console: Console) -> int:
+    """Change an item, and print it."""
+    fields = _item_fields(arguments)
+    deduct = bool(vars(arguments).get("deduct"))
+    if deduct and not fields["uses"]:
+        raise CommandLineError("--deduct needs --uses; a used item has --deduct-earlier-sales")
+    if all(value is None for value in fields.values()):
+        options = ", ".join(f"--{name.replace('_', '-')}" for name in fields)
+        raise CommandLineError(f"nothing to change; pass at least one of {options}")
+    with operator_of(arguments) as store:
+        decimals = decimals_of(store)
+        fields["price"] = minor_units(arguments.price, decimals)
+        item = item_changes.edit(store, arguments.item, fields, deduct=deduct)
+        item_changes.warn(after_write(store, item, fields))
+    shop_output.print_item(console, item, as_json=arguments.json, decimals=decimals)
+    return 0
+
+
+def restock_item(arguments: argparse.Namespace, console: Console) -> int:
+    """Add pieces, and print the new stock."""
+    with operator_of(arguments) as store:
+        item = item_changes.restock(store, arguments.item, arguments.pieces)
+    if arguments.json:
+        console.line(json.dumps(item))
+    else:
+        seats = "".join(
+            f", {name} {item[name]}" for name in ("capacity", "occupied") if name in item
+        )
+        console.line(f"{item['title']}: {item['stock']} in stock{seats}")
+    return 0
+
+
+def set_price(arguments: argparse.Namespace, console: Console) -> int:
+    """Set the price, and print it."""
+    with operator_of(arguments) as store:
+        decimals = decimals_of(store)
+        item = store.change(arguments.item, price=minor_units(arguments.cents, decimals))
+    text = f"{item['title']}: the price is {format_price(item['price'], decimals)}"
+    console.line(json.dumps(item) if arguments.json else text)
+    return 0

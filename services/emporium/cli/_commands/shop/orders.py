@@ -1,0 +1,111 @@
+"""`orders`: list the most recent orders of a running store, or show one order."""
+
+from __future__ import annotations
+
+import argparse
+import json
+from collections import deque
+from itertools import islice
+from typing import Any
+
+from emporium.admin._items.order_search import Progress, indirect_orders, scan
+from emporium.cli._selection.options import add_routes, is_remote
+from emporium.cli._selection.store_client import idempotency_key, nonempty_text, operator_of
+from emporium.cli._shared import item_changes, shop_output
+from emporium.cli._shared.amounts import decimals_of
+from emporium.cli._shared.console import Console
+from emporium.cli._shared.options import Commands, add_json, item_id
+from emporium.client.http_client import Client
+from emporium.contracts._messages.shop_requests import ORDER_STATES
+from emporium.contracts._rules.limits import LAST_NUMBER
+from emporium.local.errors import CommandLineError, LocalError
+from emporium.ops.config.arguments import whole_number
+
+MOST_SHOWN = 100_000
+PAGE = 256
+
+
+def register(commands: Commands) -> None:
+    """Add the parser."""
+    parser = commands.add_parser("orders", help="list the most recent orders, or show one order")
+    add_routes(parser, "read")
+    parser.add_argument(
+        "--last",
+        type=whole_number(1, MOST_SHOWN),
+        default=20,
+        metavar="N",
+        help="number of orders to list (default: 20)",
+    )
+    selection = parser.add_mutually_exclusive_group()
+    selection.add_argument(
+        "number",
+        type=whole_number(1, LAST_NUMBER),
+        nargs="?",
+        metavar="NUMBER",
+        help="show this order with its lines (default: list orders)",
+    )
+    selection.add_argument(
+        "--customer",
+        type=nonempty_text,
+        metavar="ID",
+        help="list only this customer's orders (default: all customers)",
+    )
+    parser.add_argument(
+        "--item",
+        type=item_id,
+        action="append",
+        help="list only orders with a line of this item; repeatable (default: all items)",
+    )
+    parser.add_argument(
+        "--state", choices=ORDER_STATES, help="list only orders in this state (default: all states)"
+    )
+    parser.add_argument(
+        "--key",
+        type=idempotency_key,
+        help="idempotency key of order NUMBER, instead of a token (default: none)",
+    )
+    add_json(parser)
+    parser.set_defaults(run=show_orders)
+
+
+def _orders(
+    store: Client, count: int, filters: dict[str, str], progress: Progress
+) -> list[dict[str, Any]]:
+    """The newest orders, newest first. Raises StoreError."""
+    if filters.get("customer"):  # `/v1/ledger` has this filter only from feature level 5 on
+        return list(deque(scan(store, filters, progress), maxlen=count))[::-1]
+    query = filters | {"limit": str(PAGE if any(filters.values()) else min(PAGE, count))}
+    return list(islice(scan(store, query, progress, newest_first=True), count))
+
+
+def show_orders(arguments: argparse.Namespace, console: Console) -> int:
+    """Print the newest orders, the newest first."""
+    number, customer, key = map(vars(arguments).get, ("number", "customer", "key"))
+    items, state = vars(arguments).get("item") or [], vars(arguments).get("state")
+    if number and (items or state):
+        raise CommandLineError("--item and --state cannot be combined with an order NUMBER")
+    if number:
+        return _show_order(arguments, console)
+    if key:
+        raise CommandLineError("--key needs an order NUMBER")
+    with operator_of(arguments) as store:
+        item_changes.warn(indirect_orders(store, items).values())
+        filters = {"customer": customer or "", "item": ",".join(items), "state": state or ""}
+        orders = _orders(store, arguments.last, filters, console.progress)
+        decimals = decimals_of(store)
+    if arguments.json:
+        console.line(json.dumps(orders, indent=1))
+        return 0
+    shop_output.print_orders(console, orders, decimals)
+    return 0
+
+
+def _show_order(arguments: argparse.Namespace, console: Console) -> int:
+    with operator_of(arguments) as store:
+        order = store.order(arguments.number, request_id=arguments.key or "")
+        decimals = decimals_of(store)
+    if order is None:
+        hint = "a private order needs its --key or a --token-file" if is_remote(arguments) else ""
+        raise LocalError(f"order {arguments.number} was not found", hint)
+    shop_output.print_order(console, order, as_json=arguments.json, decimals=decimals)
+    return 0
