@@ -29,7 +29,10 @@ GROUPS: Final[dict[str, dict[str, tuple[str, ...]]]] = {
         "_commands.shop.events": ("events",),
     },
     "Manage data and replicas": {
-        "_commands.data.backup": ("backup", "restore", "verify", "export"),
+        "_commands.data.backup": ("backup",),
+        "_commands.data.restore": ("restore",),
+        "_commands.data.verify": ("verify",),
+        "_commands.data.export": ("export",),
         "_commands.data.archive": ("archive",),
         "_commands.data.group": ("switchover", "group"),
         "_commands.data.pods": ("pods",),
@@ -66,6 +69,14 @@ _DESCRIBE_ALL: Final = ("completion", "man")
 _WIDTH: Final = 80
 
 
+def _all_modules() -> list[str]:
+    """The modules in the order of `emporium man`, which has two commands earlier than the help."""
+    names = list(MODULE_OF)
+    position = names.index("backup")
+    names[position:position] = ["verify", "export"]
+    return list(dict.fromkeys(MODULE_OF[name] for name in names))
+
+
 class CommandSet:
     """Wraps argparse's subparsers, which cannot list commands in groups."""
 
@@ -81,7 +92,7 @@ class CommandSet:
         """Register what `command` needs, or everything if it is unknown. Importing all modules
         takes longer than most commands run."""
         alone = command in MODULE_OF and command not in _DESCRIBE_ALL
-        for module in [MODULE_OF[command]] if alone else dict.fromkeys(MODULE_OF.values()):
+        for module in [MODULE_OF[command]] if alone else _all_modules():
             importlib.import_module(f"emporium.cli.{module}").register(self)
 
     def add_parser(self, name: str, **options: Any) -> argparse.ArgumentParser:

@@ -348,6 +348,8 @@ KEYWORDS: Final[dict[str, dict[str, str]]] = {
     "cli._commands.lab.bench": {"screen": "console", "outcomes": "results"},
     "cli._shared.console": {"screen": "console"},
     "cli._commands.data.backup": {"screen": "console"},
+    "cli._commands.data.restore": {"screen": "console"},
+    "cli._commands.data.verify": {"screen": "console"},
     "cli._commands.lab.demo": {"screen": "console"},
     "cli._commands.lab.evaluate": {"screen": "console"},
     "cli._commands.data.group": {"screen": "console"},

@@ -8,7 +8,7 @@ import signal
 import pytest
 
 from emporium.admin._archive.proofs import place_proofs
-from emporium.cli._commands.data.archive import while_up
+from emporium.cli._shared.archive import while_up
 from emporium.cli._shared.console import Console
 from emporium.cli.main import main
 from emporium.lab.cluster.local import LocalCluster, temporary_plan

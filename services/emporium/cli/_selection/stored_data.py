@@ -14,6 +14,9 @@ from emporium.admin._inspect.standalone import (
 )
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import folder_of, store_in
+from emporium.contracts.edition import Edition
+from emporium.editions import EditionError, find_edition
+from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.ops._paths import exists
 
@@ -35,3 +38,11 @@ def data_of(arguments: argparse.Namespace) -> StoreFolder:
 def description_of(folder: StoreFolder) -> dict[str, Any]:
     """The store.json, or its equivalent. Raises LocalError."""
     return folder.description() if isinstance(folder, StandaloneFolder) else store_in(folder)
+
+
+def edition_named(name: str) -> Edition:
+    """Find the edition that a store's files name. Raises LocalError."""
+    try:
+        return find_edition(name)
+    except EditionError as error:
+        raise LocalError(str(error)) from None

@@ -7,6 +7,7 @@ import contextlib
 import time
 
 from emporium.admin._inspect.replay import has_sales
+from emporium.cli._shared import archive
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.item_files import add_item_options
 from emporium.cli._shared.option_groups import COURSE, SHORT_USAGE
@@ -113,8 +114,6 @@ def _add_exercises(parser: argparse.ArgumentParser) -> None:
 
 def up(arguments: argparse.Namespace, console: Console) -> int:
     """Start a store, wait until it answers, watch it, stop it."""
-    from emporium.cli._commands.data import archive  # noqa: PLC0415
-
     folder = folder_of(arguments)
     requested = requested_store(arguments, folder)
     launcher = Launcher(folder, requested.plan)

@@ -1,0 +1,175 @@
+"""`restore`: replace a stopped store's data from a backup or an archive."""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import os
+import shlex
+from collections.abc import Iterator
+from pathlib import Path
+
+from emporium.admin._archive.presence import has_lost_store
+from emporium.admin._archive.restore import add_options, read_archive
+from emporium.admin._backup import store_backup
+from emporium.admin._backup.object_store import open_target
+from emporium.admin._backup.scratch import remove_abandoned, scratch_in
+from emporium.admin._backup.store_backup import StoreBackup
+from emporium.admin._backup.unfinished import mark_if_empty, restoring, unmark
+from emporium.admin._inspect.rules import broken_rules
+from emporium.admin._inspect.survey import NOT_ROLLED_BACK, history_findings
+from emporium.admin._inspect.verify import members_of, read_groups
+from emporium.cli._selection.options import Use, declare
+from emporium.cli._shared import audit
+from emporium.cli._shared.archive import archive_of, chooses_in_archive, place_archive_end
+from emporium.cli._shared.confirmation import require_yes
+from emporium.cli._shared.console import Console
+from emporium.cli._shared.options import Commands, folder_of, store_in
+from emporium.cli._up.last_run import is_copy_without
+from emporium.local._private_format import is_private
+from emporium.local.errors import CommandLineError, LocalError
+from emporium.local.folder import StoreFolder
+from emporium.local.modes import add_mode
+from emporium.ops.config._archive_target import is_url
+from emporium.ops.terminal import plural
+from emporium.storage._proofs_file import PROOFS
+
+
+def register(commands: Commands) -> None:
+    """Add the parser."""
+    parser = commands.add_parser("restore", help="restore a stopped store from a backup or archive")
+    declare(parser, Use(replaces_data=True), "data")
+    parser.add_argument(
+        "file",
+        nargs="?",
+        metavar="FILE",
+        help="file written by `emporium backup`, or an archive's s3:// URL or directory (default:"
+        " if orders are missing, the store's own archive)",
+    )
+    add_options(parser)
+    parser.add_argument(
+        "--if-exists",
+        action="store_true",
+        help="do nothing if the data directory has a store or the archive is new, and fail if the"
+        " data is older than the archive, or a store still writes to it (default: always restore)",
+    )
+    add_mode(parser, "the mode in the backup")
+    parser.add_argument(
+        "--yes",
+        action="store_true",
+        help="discard changes that are not in the backup without asking (default: ask)",
+    )
+    parser.set_defaults(run=restore_store)
+
+
+def restore_store(arguments: argparse.Namespace, console: Console) -> int:
+    """Put a backup in place; `up` starts the store from it."""
+    folder = folder_of(arguments)
+    if arguments.file is None:
+        arguments.file = archive_of(folder)
+        if not (arguments.file and any(folder.root.glob(f"replicas/*/{PROOFS}"))):
+            raise CommandLineError(
+                "restore needs a backup file, or an archive's s3:// URL or directory",
+                "it can be omitted only if orders are missing, and the last run had --archive",
+            )
+    source = str(arguments.file)
+    if getattr(arguments, "if_exists", False):
+        if os.path.isfile(source):  # noqa: PTH113 - it never raises
+            raise CommandLineError(
+                f"--if-exists needs an archive's s3:// URL or directory, not {source}"
+            )
+        if not needs_restore(arguments, folder, console):
+            return 0
+    store_backup.check_stopped(folder)
+    if is_url(source) or (source and os.path.isdir(source)):  # noqa: PTH112 - it never raises
+        with restoring(folder), backup_from(arguments, folder, console) as backup:
+            _place(folder, backup, arguments, console)
+        if not archive_of(folder):
+            console.line(f"Unless this is a drill, add `--archive {shlex.quote(source)}`.")
+    elif chooses_in_archive(arguments):
+        raise CommandLineError(
+            f"--until and --history need an archive's s3:// URL or directory, not {source}"
+        )
+    else:
+        with restoring(folder):
+            backup = store_backup.read_store_backup(Path(source), console.progress)
+            _place(folder, backup, arguments, console)
+    return 0
+
+
+def _place(
+    folder: StoreFolder,
+    backup: store_backup.StoreBackup,
+    arguments: argparse.Namespace,
+    console: Console,
+) -> None:
+    store_backup.check_stopped(folder)
+    dropped = store_backup.dropped_by(folder, backup)
+    if dropped and not arguments.yes:
+        require_yes(console, "restore", f"{folder.root}: {dropped}")
+    for line in store_backup.restore(folder, backup, arguments.mode, console.progress):
+        console.line(f"  {line}")
+    audit.record(folder, "restored", backup=backup.made)
+    for line in broken_rules(backup.catalog.head):
+        console.line(f"Warning: {line}", "yellow")
+    if is_private(store_backup.portable_settings(folder)):
+        console.line("The store is private.")
+    else:  # in 0.5.0, only `up` and the chart's backups recorded the setting
+        console.line("The store is not private. If it should be, start it with `--private`.")
+    console.line(
+        f"Restored the backup of {backup.made} ({plural(backup.orders('catalog'), 'sale')}) to"
+        f" {folder.root}. Run {folder.command('up')} to start the store."
+    )
+
+
+def _expect_current_data(target: str, folder: StoreFolder, console: Console) -> None:
+    """Raise LocalError if a stopped store is older than its archive."""
+    members = members_of(folder, store_in(folder))
+    if members.launcher or is_copy_without(folder, target):
+        return
+    if not place_archive_end(target, folder, console):
+        console.line(f"No history of this store was read from {target}.")
+        return
+    logs = read_groups(folder, members.names, console.progress, every_row=False)
+    for finding in history_findings(folder, logs, target):
+        if finding.name == NOT_ROLLED_BACK:
+            problem, _, advice = finding.detail.partition("; ")
+            raise LocalError(f"{folder.root} was rolled back: {problem}", advice)
+
+
+def needs_restore(arguments: argparse.Namespace, folder: StoreFolder, console: Console) -> bool:
+    """The decision of `restore --if-exists`. Raises LocalError."""
+    with open_target(arguments.file, patient=True) as objects:
+        if not mark_if_empty(folder):
+            _expect_current_data(objects.url, folder, console)
+            console.line(f"Not restoring: {folder.root} already has a store.")
+            return False
+        if has_lost_store(objects, console.line) or arguments.until or arguments.history:
+            return True
+    if not unmark(folder):
+        return True
+    console.line(f"Not restoring: {objects.url} has nothing to restore.")
+    return False
+
+
+@contextlib.contextmanager
+def backup_from(
+    arguments: argparse.Namespace, folder: StoreFolder, console: Console
+) -> Iterator[StoreBackup]:
+    """The backup that `restore` asks for, staged in the data directory. Raises LocalError."""
+
+    def warn(line: str) -> None:
+        console.line(f"Warning: {line}", "yellow")
+
+    remove_abandoned(folder.root)
+    with open_target(arguments.file, patient=True) as objects, scratch_in(folder.root) as scratch:
+        found = read_archive(
+            objects,
+            scratch,
+            warn,
+            console.progress,
+            until=arguments.until,
+            history=arguments.history,
+        )
+        console.line(found.summary())
+        yield found.backup
