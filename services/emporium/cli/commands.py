@@ -45,7 +45,9 @@ GROUPS: Final[dict[str, dict[str, tuple[str, ...]]]] = {
         "_commands.lab.faults": ("cut", "delay", "slow-disk", "heal"),
     },
     "Test fault tolerance": {
-        "_commands.lab.scenarios": ("demo", "scenarios", "kill-loop"),
+        "_commands.lab.demo": ("demo",),
+        "_commands.lab.scenarios": ("scenarios",),
+        "_commands.lab.kill_loop": ("kill-loop",),
     },
     "Generate load and measure performance": {
         "_commands.lab.load": ("load",),

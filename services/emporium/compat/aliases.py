@@ -156,7 +156,13 @@ MODULES: Final[dict[str, tuple[str, ...]]] = {
     "cli.parameter_sweep": ("cli._commands.lab.sweep",),
     "cli.parser": ("cli._shared.parser",),
     "cli.pods": ("cli._commands.data.pods",),
-    "cli.proof": ("cli._commands.lab.scenarios",),
+    "cli.proof": (
+        "compat._split_commands.proof",
+        "cli._commands.lab.scenarios",
+        "cli._shared.temporary_store",
+        "cli._commands.lab.demo",
+        "cli._commands.lab.kill_loop",
+    ),
     "cli.remote_status": ("cli._status.remote",),
     "cli.replicas": (
         "compat._split_commands.replicas",
@@ -427,7 +433,13 @@ MODULES: Final[dict[str, tuple[str, ...]]] = {
     ),
     "local.commands_group": ("cli._commands.data.group",),
     "local.commands_pods": ("cli._commands.data.pods",),
-    "local.commands_proof": ("cli._commands.lab.scenarios",),
+    "local.commands_proof": (
+        "compat._split_commands.proof",
+        "cli._commands.lab.scenarios",
+        "cli._shared.temporary_store",
+        "cli._commands.lab.demo",
+        "cli._commands.lab.kill_loop",
+    ),
     "local.commands_replicas": (
         "compat._split_commands.replicas",
         "cli._commands.store.replicas",

@@ -355,6 +355,8 @@ KEYWORDS: Final[dict[str, dict[str, str]]] = {
     "cli._commands.data.group": {"screen": "console"},
     "cli._commands.data.pods": {"screen": "console"},
     "cli._commands.lab.scenarios": {"screen": "console"},
+    "cli._commands.lab.kill_loop": {"screen": "console"},
+    "cli._shared.temporary_store": {"screen": "console"},
     "cli._commands.store.replicas": {"screen": "console"},
     "cli._commands.store.logs": {"screen": "console"},
     "cli._status.table": {"reigning": "leading", "screen": "console", "found": "reports"},

@@ -8,11 +8,14 @@ a deadline.
 
 from __future__ import annotations
 
+import argparse
 import time
 from functools import partial
 from pathlib import Path
 
 from emporium.cli._shared.console import Console
+from emporium.cli._shared.options import Commands
+from emporium.cli._shared.temporary_store import add_output
 from emporium.cli._status import table
 from emporium.contracts.roles import GROUPS
 from emporium.lab.cluster.local import LocalCluster
@@ -24,6 +27,7 @@ from emporium.lab.scenarios.context import Options, ScenarioContext
 from emporium.lab.scenarios.items import scenario_items
 from emporium.lab.scenarios.post_run_checks import KINDS_FIGURE, StoreAudit
 from emporium.local.errors import LocalError
+from emporium.local.interrupts import stop_signals_interrupt
 from emporium.local.layout import DEFAULT_COUNTS
 
 OPTIONS = Options(
@@ -37,6 +41,15 @@ OPTIONS = Options(
 FAILBACK_S = 20.0
 BOOK = "1"
 TOPIC = "distributed systems"
+
+
+def register(commands: Commands) -> None:
+    """Add the parser."""
+    parser = commands.add_parser(
+        "demo", help="kill the primary of a temporary store and check the result"
+    )
+    add_output(parser)
+    parser.set_defaults(run=run_demo)
 
 
 def run(console: Console, output: Path) -> int:
@@ -172,3 +185,9 @@ def _verdict(console: Console, result: ScenarioResult, path: Path) -> int:
         console.line(f"NOT GOOD: {result.verdict} ({result.seconds:.0f} s).", "red")
     console.line(f"Report: {path} (logs are in the same directory)")
     return 0 if good else 1
+
+
+def run_demo(arguments: argparse.Namespace, console: Console) -> int:
+    """Run the demo, in less than a minute."""
+    with stop_signals_interrupt():
+        return run(console, Path(arguments.output) / "demo")
