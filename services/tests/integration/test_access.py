@@ -14,7 +14,7 @@ import pytest
 
 from emporium.admin import smoke
 from emporium.cache import app as cache_app
-from emporium.cli._up.shop_hints import first_steps
+from emporium.cli._commands.store.up import first_steps
 from emporium.editions import find_edition
 from emporium.frontend import app as frontend_app
 from emporium.http._web.limits import Limits

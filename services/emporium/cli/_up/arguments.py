@@ -17,8 +17,14 @@ from emporium.admin._inspect.superseded import require_current_majorities
 from emporium.cli._shared.item_files import read_item_file, write_new
 from emporium.cli._shared.options import check_settings
 from emporium.cli._up.last_run import Run, next_run
-from emporium.cli._up.options import CONFIG, FRONTENDS, OPTIONS, chosen_text
-from emporium.cli._up.settings import chosen_settings, ignored_settings
+from emporium.cli._up.settings import (
+    CONFIG,
+    FRONTENDS,
+    OPTIONS,
+    chosen_settings,
+    chosen_text,
+    ignored_settings,
+)
 from emporium.contracts._rules.price_decimals import DEFAULT_DECIMALS, decimals_in, decimals_record
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.edition import COURSE, ConfiguredProcess, Edition, StoreDefaults

@@ -1,6 +1,6 @@
 """`emporium up` in the foreground: it watches the processes and reports what changes.
 
-A crashed process is started again (`restarts` has the delays), unless `--no-restart` is given. A
+A crashed process is started again (`Restarts` has the delays), unless `--no-restart` is given. A
 process that `emporium kill` ended stays dead, so that a user can see what the protocol does. Both
 are reported on the console, a restart also in the log of the process. The supervisor rotates the
 logs, too.
@@ -14,7 +14,6 @@ import time
 from collections.abc import Callable, Iterable
 
 from emporium.cli._shared.console import Console
-from emporium.cli._up.restarts import Restarts
 from emporium.contracts.roles import GROUPS
 from emporium.local.errors import LocalError
 from emporium.local.launcher import Launcher
@@ -28,6 +27,9 @@ from emporium.storage.high_water_mark import read_slots
 
 CHECK_S = 0.25
 PRIMARY_CHECKS = 4  # checks of the processes for each check of the primaries
+FIRST_DELAY_S = 1.0
+LONGEST_DELAY_S = 60.0
+STEADY_S = 60.0  # of running, until the delays start again
 
 
 class Supervisor:
@@ -181,3 +183,35 @@ class Supervisor:
             for status in [status_of(endpoint)]
             if status and status.get("leading")
         ]
+
+
+class Restarts:
+    """Schedules restarts with exponential backoff. All times are in seconds of one clock.
+
+    If a process keeps crashing, its log has the reason, which a restart every second would only
+    hide. The backoff is reset once a process has run for `STEADY_S`.
+    """
+
+    def __init__(self) -> None:
+        """Start without a crash."""
+        self._delays: dict[str, float] = {}
+        self._started: dict[str, float] = {}
+        self._due: dict[str, float] = {}
+
+    def crashed(self, name: str, now: float) -> float:
+        """Schedule a restart after a crash or a failed start. Returns the delay."""
+        ran = now - self._started.pop(name, now)
+        last = self._delays.get(name, 0.0) if ran < STEADY_S else 0.0
+        delay = min(2 * last, LONGEST_DELAY_S) if last else FIRST_DELAY_S
+        self._delays[name] = delay
+        self._due[name] = now + delay
+        return delay
+
+    def due(self, now: float) -> list[str]:
+        """The processes to be started now."""
+        return [name for name, due in self._due.items() if due <= now]
+
+    def started(self, name: str, now: float) -> None:
+        """Record that a process runs again, by a restart or by `emporium start`."""
+        self._due.pop(name, None)
+        self._started[name] = now

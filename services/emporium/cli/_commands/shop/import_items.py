@@ -18,14 +18,14 @@ from emporium.cli._selection.advice import complete
 from emporium.cli._selection.options import add_routes
 from emporium.cli._selection.store_client import nonempty_text, operator_of
 from emporium.cli._shared.amounts import decimals_of
+from emporium.cli._shared.confirmation import require_yes
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.item_files import add_item_options, read_item_file
 from emporium.cli._shared.options import Commands, add_json
-from emporium.cli._shared.returning_units import review
 from emporium.client.http_client import Client, RejectedError, StoreError
 from emporium.contracts._rules.attributes import LATER_ITEM_ATTRIBUTES, OCCUPANCY_LEVEL
 from emporium.contracts._rules.prices import format_price
-from emporium.editions.item_files.drafts import ItemFile
+from emporium.editions.item_files.drafts import MAX_LINES_SHOWN, ItemFile
 from emporium.local.errors import CommandLineError, LocalError
 
 RETRY_S = 60.0
@@ -257,3 +257,28 @@ def _describe(write: ItemWrite, decimals: int) -> str:
         )
         parts.append(f"{name} {' -> '.join(texts)}")
     return ", ".join(parts)
+
+
+def review(plan: ImportPlan, status: Console, decimals: int, *, asks: bool) -> None:
+    """Show the risky changes. Raises CommandLineError if staff on a terminal decline them."""
+    numbers = ((x.item, x.ordered, x.stock, x.new_stock, x.new_total) for x in plan.returning)
+    units = [["-" if cell is None else str(cell) for cell in each] for each in numbers]
+    prices = [
+        [item, format_price(before.price, decimals), format_price(values["price"], decimals)]
+        for item, values, before in plan.repriced
+        if before
+    ]
+    _show_first_rows(status, ("item", "sold or held", "stock now", "new stock", "new total"), units)
+    _show_first_rows(status, ("item", "price now", "new price"), prices)
+    risks = ["A total above the units that really exist will oversell."] if units else []
+    risks += ["Customers will pay the new prices."] if prices else []
+    streams = (sys.stdin, sys.stdout, status.stream)
+    if risks and asks and all(each and each.isatty() for each in streams):
+        require_yes(status, "import", " ".join(risks))
+
+
+def _show_first_rows(status: Console, head: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
+    if rows:
+        status.table(head, rows[:MAX_LINES_SHOWN])
+    if (more := len(rows) - MAX_LINES_SHOWN) > 0:
+        status.line(f"  and {more:,} more; --dry-run --json lists all changes")

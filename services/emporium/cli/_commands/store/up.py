@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import shlex
 import time
+from pathlib import Path
 
 from emporium.admin._inspect.replay import has_sales
 from emporium.cli._shared import archive
@@ -23,7 +25,6 @@ from emporium.cli._up.arguments import (
 )
 from emporium.cli._up.lossy_output import lossy_output
 from emporium.cli._up.settings import add_setting_options, record_settings
-from emporium.cli._up.shop_hints import first_steps
 from emporium.cli._up.supervisor import Supervisor
 from emporium.contracts.edition import SHOP
 from emporium.contracts.roles import GROUPS
@@ -33,9 +34,10 @@ from emporium.local import _https
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.local.launcher import Launcher
 from emporium.local.modes import add_mode
-from emporium.local.readiness import lacks_orders, wait_until_answers
+from emporium.local.readiness import get_json, lacks_orders, wait_until_answers
 from emporium.ops.config.arguments import whole_number
 from emporium.ops.config.settings import SETTINGS, Address
+from emporium.ops.random_ids import new_request_id
 from emporium.ops.terminal import plural
 
 READY_S = 60.0
@@ -208,3 +210,33 @@ def _start(launcher: Launcher, console: Console, requested: RequestedStore) -> N
     console.line()
     for line in first_steps(launcher) if is_shop else ():
         console.line(line)
+
+
+def first_steps(launcher: Launcher) -> list[str]:
+    """Where staff sign in, and commands that add an item and order it. Empty once the shop has
+    items."""
+    folder, frontend = launcher.folder, launcher.plan.of("frontend")[0]
+    _, page = get_json(frontend.host, frontend.port, "/v1/items", folder.token())
+    if not isinstance(page, dict) or page.get("items") != []:
+        return []
+
+    def post(path: str, token_file: Path, key: str, body: str) -> list[str]:
+        return [
+            f"  curl {shlex.quote(frontend.url + path)} -H 'Content-Type: application/json' \\",
+            f'    -H "Authorization: Bearer $(tail -n 1 {shlex.quote(str(token_file))})" \\',
+            f"    -H 'Idempotency-Key: {key}' \\",
+            f"    -d '{body}'",
+        ]
+
+    manage_file = folder.token_files["manage"]
+    item = '{"item": "ticket", "price": 2500, "capacity": 100}'
+    order = '{"lines": [{"item": "ticket", "quantity": 2}]}'
+    return [
+        f"The shop is empty. Set up a sale in the web UI at {frontend.url}/",
+        f"Staff sign in there with the manage token in {manage_file}",
+        f"You can also add items with {folder.command('import FILE')}, or add one:",
+        *post("/v1/items", manage_file, new_request_id(), item),
+        "Then place an order:",
+        *post("/v1/orders", folder.sell_token_file, new_request_id(), order),
+        "",
+    ]

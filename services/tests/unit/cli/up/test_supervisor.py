@@ -11,8 +11,13 @@ from unittest import mock
 import pytest
 
 from emporium.cli._shared.console import Console
-from emporium.cli._up.restarts import FIRST_DELAY_S, LONGEST_DELAY_S, STEADY_S, Restarts
-from emporium.cli._up.supervisor import Supervisor
+from emporium.cli._up.supervisor import (
+    FIRST_DELAY_S,
+    LONGEST_DELAY_S,
+    STEADY_S,
+    Restarts,
+    Supervisor,
+)
 from emporium.lab.cluster.port import wait_until
 from emporium.local import processes
 from emporium.local.errors import LocalError
