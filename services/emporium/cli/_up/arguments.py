@@ -14,9 +14,10 @@ from pathlib import Path
 from typing import Any
 
 from emporium.admin._inspect.superseded import require_current_majorities
+from emporium.admin._local_store.description import check_same_store, describe, preset_record
+from emporium.admin._local_store.last_run import Run, next_run
 from emporium.cli._shared.item_files import read_item_file, write_new
 from emporium.cli._shared.options import check_settings
-from emporium.cli._up.last_run import Run, next_run
 from emporium.cli._up.settings import (
     CONFIG,
     FRONTENDS,
@@ -54,7 +55,6 @@ from emporium.local.layout import (
     with_cache,
     with_third_voters,
 )
-from emporium.migrations import store_files
 from emporium.migrations.replica_directory import ORIGINAL
 from emporium.ops.config.setting_kinds import PREFIX
 from emporium.ops.files import FORMAT_1_MARKER
@@ -129,7 +129,7 @@ def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> Reque
     )
     _https.check(plan, folder, os.environ)
     _check_settings(plan, folder)
-    _check_same_store(existing, describe(plan) | _like(arguments.like), folder)
+    check_same_store(existing, describe(plan) | preset_record(arguments.like), folder)
     if existing:
         require_current_majorities(folder, existing)
     missing = arguments.items if not existing and _is_missing_table(arguments, edition) else ""
@@ -291,65 +291,6 @@ def _from_lines(
     return endpoints, any(endpoint.role == "cache" for endpoint in endpoints)
 
 
-# --- data that the folder already has ---
-
-
-def _like(design: str | None) -> dict[str, str]:
-    """The part of store.json that names the design."""
-    return {"like": design} if design else {}
-
-
-def _check_same_store(
-    existing: dict[str, Any] | None, requested: dict[str, Any], folder: StoreFolder
-) -> None:
-    """Refuse data of other numbers of replicas, of another edition or of another design: voters and
-    items are in the logs. Raises LocalError."""
-    if existing is None:
-        return
-    if existing.get("format") == store_files.FORMAT:  # it did not record the preset
-        existing = _like(requested.get("like")) | existing
-    existing = {"like": "none"} | modes.as_record(modes.recorded(existing)) | existing
-    different = [name for name in requested if existing.get(name) != requested[name]]
-    if different:
-        ways = []
-        if not {"edition", "like"} & set(different):  # otherwise no command makes it the same
-            ways = [modes.OTHER_MODE] if any(name.endswith("_mode") for name in different) else []
-            ways += [
-                _way_to(folder, role, existing, requested) for role in GROUPS if role in different
-            ]
-        raise LocalError(
-            f"the store in {folder.root} has {_listed(existing, different)}, but the options"
-            f" specify {_listed(requested, different)}",
-            "; ".join(["use matching options, or choose another directory with --data", *ways]),
-        )
-
-
-def _way_to(
-    folder: StoreFolder, role: str, existing: dict[str, Any], requested: dict[str, Any]
-) -> str:
-    """The commands that change the number of replicas of a role."""
-    has, wanted = int(existing[role]), int(requested[role])
-    action, ids = ("add", range(has, wanted)) if wanted > has else ("remove", range(wanted, has))
-    commands = [folder.command(f"group {action} {role} {replica}") for replica in ids]
-    return f"to change to {wanted}, start the store and run {', then '.join(commands)}"
-
-
-def _listed(content: dict[str, Any], names: list[str]) -> str:
-    return ", ".join(
-        f"{'preset' if name == 'like' else name} {content.get(name)}" for name in names
-    )
-
-
-def describe(plan: Plan) -> dict[str, Any]:
-    """The part of a plan that its data depends on."""
-    counts = plan.counts()
-    return {
-        "edition": plan.edition,
-        **{role: counts[role] for role in GROUPS},
-        **modes.as_record(plan.modes()),
-    }
-
-
 def record_store(folder: StoreFolder, requested: RequestedStore) -> list[str]:
     """Write store.json and the items file into a fresh folder. Returns the lines that tell a user
     which existing data is used instead."""
@@ -367,7 +308,7 @@ def record_store(folder: StoreFolder, requested: RequestedStore) -> list[str]:
     more = {"made": time.strftime("%Y-%m-%d %H:%M:%S")}
     if dialect := dict(requested.plan.settings).get("DIALECT"):
         more["dialect"] = dialect
-    more |= _like(requested.design)
+    more |= preset_record(requested.design)
     more |= decimals_record(int(dict(requested.plan.settings).get(_DECIMALS, DEFAULT_DECIMALS)))
     write_json(folder.store_file, describe(requested.plan) | more | {lost_data.TRACKED: True})
     folder.items_file.unlink(missing_ok=True)

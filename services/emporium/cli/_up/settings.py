@@ -11,9 +11,9 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
+from emporium.admin._local_store.last_run import Run
 from emporium.cli._shared.option_groups import TOPICS, topic_of
 from emporium.cli._shared.setting_options import option_of
-from emporium.cli._up.last_run import Run
 from emporium.local._private_format import fenced, is_private
 from emporium.local.errors import CommandLineError
 from emporium.local.folder import StoreFolder, read_json, write_json

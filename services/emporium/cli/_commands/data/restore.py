@@ -19,13 +19,13 @@ from emporium.admin._backup.unfinished import mark_if_empty, restoring, unmark
 from emporium.admin._inspect.rules import broken_rules
 from emporium.admin._inspect.survey import NOT_ROLLED_BACK, history_findings
 from emporium.admin._inspect.verify import members_of, read_groups
+from emporium.admin._local_store.last_run import is_copy_without
 from emporium.cli._selection.options import Use, declare
 from emporium.cli._shared import audit
 from emporium.cli._shared.archive import archive_of, chooses_in_archive, place_archive_end
 from emporium.cli._shared.confirmation import require_yes
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, folder_of, store_in
-from emporium.cli._up.last_run import is_copy_without
 from emporium.local._private_format import is_private
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.folder import StoreFolder

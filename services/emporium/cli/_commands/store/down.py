@@ -4,15 +4,12 @@ from __future__ import annotations
 
 import argparse
 import contextlib
-import signal
-import time
 
+from emporium.admin._local_store.process_control import stop_supervisor
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, add_data, folder_of
 from emporium.cli._shared.stopping import DATA_STAYS, stop_processes
-from emporium.local import processes
-from emporium.local.errors import LocalError
-from emporium.local.launcher import GRACE_S, KILL_WAIT_S, Launcher
+from emporium.local.launcher import Launcher
 from emporium.local.readiness import status_of
 from emporium.ops.terminal import plural
 
@@ -33,7 +30,7 @@ def down_store(arguments: argparse.Namespace, console: Console) -> int:
     if supervisor is None:
         stop_processes(launcher, console)
     else:
-        _stop_supervisor(launcher, supervisor)
+        stop_supervisor(launcher, supervisor)
         console.line(f"The store has stopped{DATA_STAYS}")
     if warning:
         result = ""
@@ -55,14 +52,3 @@ def _archive_warning(launcher: Launcher, *, is_orphaned: bool) -> str:
         f"Warning: the archiver did not finish, so the archive in {target} {lacks}."
         f" It catches up after {launcher.folder.command('up')}."
     )
-
-
-def _stop_supervisor(launcher: Launcher, supervisor: processes.ProcessKey) -> None:
-    processes.signal_leader(supervisor, signal.SIGTERM)
-    deadline = time.monotonic() + GRACE_S + 2 * KILL_WAIT_S
-    while processes.runs(supervisor) and time.monotonic() < deadline:
-        time.sleep(processes.POLL_S)
-    if processes.runs(supervisor):
-        raise LocalError(f"`emporium up` (pid {supervisor.pid}) did not stop in time")
-    if launcher.folder.run_file.exists():  # `up` was killed while it stopped the others
-        launcher.stop()

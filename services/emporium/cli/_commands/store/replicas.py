@@ -5,22 +5,11 @@ from __future__ import annotations
 import argparse
 import signal
 
+from emporium.admin._local_store.process_control import rolling_restart, start_and_wait
 from emporium.cli._shared.console import Console
-from emporium.cli._shared.options import (
-    Commands,
-    add_data,
-    add_names,
-    check_settings,
-    chosen_names,
-    folder_of,
-)
-from emporium.local import _https
+from emporium.cli._shared.options import Commands, add_data, add_names, chosen_names, folder_of
 from emporium.local.errors import CommandLineError, LocalError
-from emporium.local.launcher import GRACE_S, Launcher
-from emporium.local.processes import wait_gone
-from emporium.local.readiness import status_of, wait_until_serves
-
-SERVES_S = 60.0
+from emporium.local.launcher import Launcher
 
 
 def register(commands: Commands) -> None:
@@ -83,64 +72,16 @@ def start_names(arguments: argparse.Namespace, console: Console) -> int:
     for name, state in states.items():
         if state != "dead":
             console.line(f"{name} is {'already running' if state == 'up' else state}")
-    _start(launcher, dead, console)
+    start_and_wait(launcher, dead, console.line)
     return 0
-
-
-def _start(launcher: Launcher, names: list[str], console: Console) -> None:
-    keys = {name: launcher.start(name) for name in names}
-    for name, key in keys.items():
-        wait_until_serves(launcher, name, SERVES_S, console.line)
-        console.line(f"{name} (pid {key.pid}) is ready")
 
 
 def restart_names(arguments: argparse.Namespace, console: Console) -> int:
-    """Restart the processes that are not serving, then each other one while its peers are ready."""
+    """Restart the named processes gracefully."""
     launcher = Launcher.running(folder_of(arguments))
     names = chosen_names(launcher, arguments.names)
-    _check_can_start(launcher, names)
-    serving = [name for name in names if _serves(launcher, name)]
-    _restart(launcher, [name for name in names if name not in serving], console)
-    for name in serving:
-        _require_peers(launcher, name, console)
-        _restart(launcher, [name], console)
+    rolling_restart(launcher, names, console.line, lambda text: console.line(text, "yellow"))
     return 0
-
-
-def _check_can_start(launcher: Launcher, names: list[str]) -> None:
-    """Raise LocalError for a file or setting that one of these processes would reject."""
-    _https.check(launcher.plan, launcher.folder, {})
-    with launcher.folder.locked():
-        launcher.folder.make_scoped_tokens()
-    for endpoint in map(launcher.plan.endpoint, names):
-        check_settings(launcher.environment(endpoint), endpoint.role, {})
-
-
-def _serves(launcher: Launcher, name: str) -> bool:
-    status = status_of(launcher.plan.endpoint(name))
-    return status is not None and bool(status.get("serving", True))
-
-
-def _restart(launcher: Launcher, names: list[str], console: Console) -> None:
-    for name in names:
-        running = launcher.state(name) != "dead"
-        if running and wait_gone([launcher.kill(name, signal.SIGTERM)], GRACE_S):
-            launcher.kill(name)
-    _start(launcher, names, console)
-
-
-def _require_peers(launcher: Launcher, name: str, console: Console) -> None:
-    role = launcher.plan.endpoint(name).role
-    peers = [peer for peer in launcher.plan.of(role) if peer.name != name]
-    if not peers and role != "cache":
-        console.line(f"{name} has no peer, so sales pause while it restarts", "yellow")
-    for peer in peers:
-        if (state := launcher.state(peer.name)) != "up":
-            raise LocalError(
-                f"{name} was not restarted, because {peer.name} is {state}",
-                f"start or resume {peer.name} first",
-            )
-        wait_until_serves(launcher, peer.name, SERVES_S, console.line)
 
 
 def pause_names(arguments: argparse.Namespace, console: Console) -> int:

@@ -13,14 +13,14 @@ import sys
 from typing import Any, Final
 
 from emporium.admin._inspect.standalone import DEFAULT_ROOT, prepare_directory
+from emporium.admin._local_store.presets import preset_environment
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.option_groups import COURSE, SHORT_USAGE, TOPICS, topic_of
 from emporium.cli._shared.options import Commands, check_settings
 from emporium.cli._shared.setting_options import add_setting, option_of
 from emporium.contracts.roles import GROUPS, ROLES
-from emporium.editions import designs, find_edition
+from emporium.editions import designs
 from emporium.local.launcher import SERVE
-from emporium.local.layout import config_endpoints, with_third_voters
 from emporium.ops.config.setting_kinds import PREFIX, Setting
 from emporium.ops.config.settings import RECORDS, SETTINGS, ReplicaSettings, settings_of
 
@@ -52,35 +52,13 @@ def register(commands: Commands) -> None:
         parser.set_defaults(run=serve)
 
 
-def _designed(design: str) -> dict[str, str]:
-    """The environment of a process of that course design, without its role and id."""
-    edition = find_edition(designs()[design], design)
-    lines = [(each.role, each.host, each.port, each.where) for each in edition.processes]
-    endpoints = with_third_voters(config_endpoints(lines), lambda _host, _port: True)
-    defaults = edition.defaults
-    usual_mode = "server" if any(each.role == "cache" for each in endpoints) else "off"
-    settings = {
-        "EDITION": edition.name,
-        "DIALECT": defaults.dialect,
-        "ITEMS_FILE": edition.items_file,
-        "ORDER_MODE": defaults.order_mode,
-        "CACHE_MODE": defaults.cache_mode or usual_mode,
-        "CACHE_ITEMS": str(defaults.cache_items or ""),
-        **{
-            role.upper(): ",".join(each.address for each in endpoints if each.role == role)
-            for role in ROLES
-        },
-    }
-    return {f"{PREFIX}{name}": text for name, text in settings.items()}
-
-
 def serve(arguments: argparse.Namespace, _console: Console) -> int:
     """Become the process. Without `--data` a replica keeps its data in `data/ROLE-ID` here. Raises
     CommandLineError for settings that don't fit together."""
     role: str = arguments.command
     options = {name: text for name, text in vars(arguments).items() if name.startswith(PREFIX)}
     given = {name: text for name, text in options.items() if text is not None}
-    designed = _designed(arguments.like) if arguments.like else {}
+    designed = preset_environment(arguments.like) if arguments.like else {}
     environ = designed | os.environ | given
     if role in GROUPS and not environ.get(DATA_DIR.variable):
         replica = ID.kind.parse(environ.get(ID.variable) or ID.default)

@@ -4,7 +4,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from emporium.cli._commands.store import replicas
+from emporium.admin._local_store import process_control
 from emporium.cli.main import main
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
@@ -21,7 +21,7 @@ def store(tmp_path, monkeypatch):
     launcher.start, launcher.kill = Mock(), Mock()
     monkeypatch.setattr(Launcher, "running", lambda _: launcher)
     for name in ("status_of", "wait_gone", "wait_until_serves"):
-        monkeypatch.setattr(replicas, name, lambda *_: None)
+        monkeypatch.setattr(process_control, name, lambda *_: None)
     return launcher
 
 

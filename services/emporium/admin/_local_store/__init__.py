@@ -1,0 +1,1 @@
+"""Operations on a store that runs on this machine: its processes and its recorded options."""

@@ -1,0 +1,30 @@
+"""Derives the environment variables of a process from a course design."""
+
+from __future__ import annotations
+
+from emporium.contracts.roles import ROLES
+from emporium.editions import designs, find_edition
+from emporium.local.layout import config_endpoints, with_third_voters
+from emporium.ops.config.setting_kinds import PREFIX
+
+
+def preset_environment(design: str) -> dict[str, str]:
+    """The environment of a process of that course design, without its role and id."""
+    edition = find_edition(designs()[design], design)
+    lines = [(each.role, each.host, each.port, each.where) for each in edition.processes]
+    endpoints = with_third_voters(config_endpoints(lines), lambda _host, _port: True)
+    defaults = edition.defaults
+    usual_mode = "server" if any(each.role == "cache" for each in endpoints) else "off"
+    settings = {
+        "EDITION": edition.name,
+        "DIALECT": defaults.dialect,
+        "ITEMS_FILE": edition.items_file,
+        "ORDER_MODE": defaults.order_mode,
+        "CACHE_MODE": defaults.cache_mode or usual_mode,
+        "CACHE_ITEMS": str(defaults.cache_items or ""),
+        **{
+            role.upper(): ",".join(each.address for each in endpoints if each.role == role)
+            for role in ROLES
+        },
+    }
+    return {f"{PREFIX}{name}": text for name, text in settings.items()}
