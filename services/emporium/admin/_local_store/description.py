@@ -7,7 +7,7 @@ from typing import Any
 from emporium.contracts.roles import GROUPS
 from emporium.local import modes
 from emporium.local.errors import LocalError
-from emporium.local.folder import StoreFolder
+from emporium.local.folder import StoreFolder, read_store
 from emporium.local.layout import Plan
 from emporium.migrations import store_files
 
@@ -66,3 +66,14 @@ def describe(plan: Plan) -> dict[str, Any]:
         **{role: counts[role] for role in GROUPS},
         **modes.as_record(plan.modes()),
     }
+
+
+def store_in(folder: StoreFolder) -> dict[str, Any]:
+    """The store.json of the store in `folder`. Raises LocalError when there is no store."""
+    store = read_store(folder)
+    if store is None:
+        raise LocalError(
+            f"there is no store in {folder.root}",
+            f"create one with {folder.command('up')}, or pass --data DIR",
+        )
+    return store

@@ -12,11 +12,9 @@ from emporium.admin._inspect.standalone import (
     find_standalone,
     replica_directories,
 )
+from emporium.admin._local_store.description import store_in
 from emporium.cli._shared.console import Console
-from emporium.cli._shared.options import folder_of, store_in
-from emporium.contracts.edition import Edition
-from emporium.editions import EditionError, find_edition
-from emporium.local.errors import LocalError
+from emporium.cli._shared.options import folder_of
 from emporium.local.folder import StoreFolder
 from emporium.ops._paths import exists
 
@@ -38,11 +36,3 @@ def data_of(arguments: argparse.Namespace) -> StoreFolder:
 def description_of(folder: StoreFolder) -> dict[str, Any]:
     """The store.json, or its equivalent. Raises LocalError."""
     return folder.description() if isinstance(folder, StandaloneFolder) else store_in(folder)
-
-
-def edition_named(name: str) -> Edition:
-    """Find the edition that a store's files name. Raises LocalError."""
-    try:
-        return find_edition(name)
-    except EditionError as error:
-        raise LocalError(str(error)) from None

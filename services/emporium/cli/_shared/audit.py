@@ -16,9 +16,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from emporium.admin._inspect.standalone import StandaloneFolder
+from emporium.admin._local_store.description import store_in
 from emporium.cli._selection.stored_data import data_of
 from emporium.cli._shared.console import Console
-from emporium.cli._shared.options import folder_of, store_in
+from emporium.cli._shared.options import folder_of
 from emporium.contracts._rules.text import in_a_line
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.folder import StoreFolder

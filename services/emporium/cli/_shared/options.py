@@ -12,7 +12,7 @@ from emporium.cli._shared.parser import did_you_mean
 from emporium.contracts._rules.limits import ITEM_ID
 from emporium.contracts.roles import GROUPS
 from emporium.local.errors import CommandLineError, LocalError
-from emporium.local.folder import StoreFolder, read_store
+from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.local.readiness import status_of
 from emporium.ops.config import settings
@@ -99,17 +99,6 @@ def check_settings(
         names = re.compile(rf"{PREFIX}[A-Z_]+")
         text = names.sub(lambda found: options.get(found[0], found[0]), error.detail)
         raise CommandLineError(text) from None
-
-
-def store_in(folder: StoreFolder) -> dict[str, Any]:
-    """The store.json of the store in `folder`. Raises LocalError when there is no store."""
-    store = read_store(folder)
-    if store is None:
-        raise LocalError(
-            f"there is no store in {folder.root}",
-            f"create one with {folder.command('up')}, or pass --data DIR",
-        )
-    return store
 
 
 def item_id(text: str) -> str:

@@ -6,12 +6,14 @@ import argparse
 from pathlib import Path
 
 from emporium.admin._inspect.standalone import StandaloneFolder
+from emporium.admin._inspect.store_checks import edition_named
 from emporium.admin._inspect.tables import export
 from emporium.admin._inspect.verify import members_of
-from emporium.cli._selection.stored_data import data_of, edition_named
+from emporium.admin._local_store.description import store_in
+from emporium.cli._selection.stored_data import data_of
 from emporium.cli._shared import audit
 from emporium.cli._shared.console import Console
-from emporium.cli._shared.options import Commands, add_data, store_in
+from emporium.cli._shared.options import Commands, add_data
 from emporium.contracts._rules.price_decimals import decimals_in
 from emporium.contracts.roles import GROUPS
 

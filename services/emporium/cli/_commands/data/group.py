@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import argparse
 import json
-from collections.abc import Callable
-from functools import partial
 
 from emporium.admin import group_size
 from emporium.admin._inspect.standalone import StandaloneFolder
 from emporium.admin._public_ports import PublicPorts
-from emporium.admin._recovery import force_new, new_group
+from emporium.admin._recovery.preparation import prepare_force_new
 from emporium.admin.upgrade import Frontends
 from emporium.admin.voters import Group, VoterChangeError
 from emporium.cli._selection.connection import frontends_of
@@ -26,7 +24,6 @@ from emporium.client._paths import path_to
 from emporium.client.addresses import base_url
 from emporium.contracts.roles import GROUPS
 from emporium.local.errors import CommandLineError, LocalError
-from emporium.local.folder import StoreFolder
 from emporium.local.layout import GROUP_SIZES
 from emporium.ops.config.arguments import whole_number
 from emporium.ops.terminal import plural
@@ -159,7 +156,7 @@ def run_force_new(arguments: argparse.Namespace, console: Console) -> int:
     folder, role = data_of(arguments), arguments.role
     if isinstance(folder, StandaloneFolder):
         folder.check_replaceable()
-    explanation, place = _prepare_force_new(folder, role, console)
+    explanation, place = prepare_force_new(folder, role, description_of, console.progress)
     for line in explanation:
         console.line(line, "red" if line.startswith("WARNING") else "")
     console.line()
@@ -178,19 +175,3 @@ def run_force_new(arguments: argparse.Namespace, console: Console) -> int:
         " For journals pulled from Kubernetes, run `emporium pods place` instead."
     )
     return 0
-
-
-def _prepare_force_new(
-    folder: StoreFolder, role: str, console: Console
-) -> tuple[list[str], Callable[[], list[str]]]:
-    """The explanation, and the function that replaces the group or finishes an interrupted run."""
-    unfinished = new_group.unfinished(folder, role)
-    if unfinished is not None and unfinished.source is not None:
-        text = (
-            f"An earlier run was interrupted. It would be finished from the new {role} state in"
-            f" {unfinished.source.name}."
-        )
-        return [text], unfinished.finish
-    store = description_of(folder) if unfinished is None else unfinished.store
-    plan = force_new.make_plan(folder, role, store, console.progress)
-    return force_new.explain(plan), partial(force_new.force_new, plan, console.progress)

@@ -7,8 +7,10 @@ import contextlib
 import os
 import shlex
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 
+from emporium.admin._archive.local_store import expect_current_data
 from emporium.admin._archive.presence import has_lost_store
 from emporium.admin._archive.restore import add_options, read_archive
 from emporium.admin._backup import store_backup
@@ -17,17 +19,14 @@ from emporium.admin._backup.scratch import remove_abandoned, scratch_in
 from emporium.admin._backup.store_backup import StoreBackup
 from emporium.admin._backup.unfinished import mark_if_empty, restoring, unmark
 from emporium.admin._inspect.rules import broken_rules
-from emporium.admin._inspect.survey import NOT_ROLLED_BACK, history_findings
-from emporium.admin._inspect.verify import members_of, read_groups
-from emporium.admin._local_store.last_run import is_copy_without
 from emporium.cli._selection.options import Use, declare
 from emporium.cli._shared import audit
-from emporium.cli._shared.archive import archive_of, chooses_in_archive, place_archive_end
+from emporium.cli._shared.archive import archive_of, chooses_in_archive
 from emporium.cli._shared.confirmation import require_yes
 from emporium.cli._shared.console import Console
-from emporium.cli._shared.options import Commands, folder_of, store_in
+from emporium.cli._shared.options import Commands, folder_of
 from emporium.local._private_format import is_private
-from emporium.local.errors import CommandLineError, LocalError
+from emporium.local.errors import CommandLineError
 from emporium.local.folder import StoreFolder
 from emporium.local.modes import add_mode
 from emporium.ops.config._archive_target import is_url
@@ -122,26 +121,12 @@ def _place(
     )
 
 
-def _expect_current_data(target: str, folder: StoreFolder, console: Console) -> None:
-    """Raise LocalError if a stopped store is older than its archive."""
-    members = members_of(folder, store_in(folder))
-    if members.launcher or is_copy_without(folder, target):
-        return
-    if not place_archive_end(target, folder, console):
-        console.line(f"No history of this store was read from {target}.")
-        return
-    logs = read_groups(folder, members.names, console.progress, every_row=False)
-    for finding in history_findings(folder, logs, target):
-        if finding.name == NOT_ROLLED_BACK:
-            problem, _, advice = finding.detail.partition("; ")
-            raise LocalError(f"{folder.root} was rolled back: {problem}", advice)
-
-
 def needs_restore(arguments: argparse.Namespace, folder: StoreFolder, console: Console) -> bool:
     """The decision of `restore --if-exists`. Raises LocalError."""
     with open_target(arguments.file, patient=True) as objects:
         if not mark_if_empty(folder):
-            _expect_current_data(objects.url, folder, console)
+            warn = partial(console.line, style="yellow")
+            expect_current_data(objects.url, folder, console.line, warn, console.progress)
             console.line(f"Not restoring: {folder.root} already has a store.")
             return False
         if has_lost_store(objects, console.line) or arguments.until or arguments.history:

@@ -9,12 +9,13 @@ import sys
 import time
 from pathlib import Path
 
+from emporium.admin._local_store.description import store_in
 from emporium.admin._token_stores import Edit, TokenFile, TokenSecret
 from emporium.cli._selection.options import KUBERNETES, Use, declare
 from emporium.cli._selection.release import release_of
 from emporium.cli._shared import audit
 from emporium.cli._shared.console import Console
-from emporium.cli._shared.options import Commands, add_json, folder_of, store_in
+from emporium.cli._shared.options import Commands, add_json, folder_of
 from emporium.cli._shared.parser import did_you_mean
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.ops._paths import exists

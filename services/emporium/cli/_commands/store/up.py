@@ -8,6 +8,7 @@ import shlex
 import time
 from pathlib import Path
 
+from emporium.admin._archive.local_store import place_end
 from emporium.admin._inspect.replay import has_sales
 from emporium.cli._shared import archive
 from emporium.cli._shared.console import Console
@@ -139,7 +140,7 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
                 console.line(line)
             output.enter_context(lossy_output(console))
             if target := dict(launcher.plan.settings).get("ARCHIVE"):
-                archive.place_archive_end(target, folder, console)
+                place_end(target, folder, lambda line: console.line(line, "yellow"))
             _start(launcher, console, requested)
             archiving.enter_context(archive.while_up(launcher, requested.design, console))
             console.line(f"Ctrl-C or {folder.command('down')} stops the store.")
