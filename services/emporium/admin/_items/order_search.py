@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import islice
 from typing import Any
 
 from emporium.admin._items.item_users import listed, users_of
@@ -10,6 +12,7 @@ from emporium.client._paths import path_to
 from emporium.client.http_client import Client, StoreError
 
 Progress = Callable[[str], None]
+PAGE = 256
 
 
 def read_page(store: Client, route: str, **query: object) -> dict[str, Any]:
@@ -50,3 +53,13 @@ def indirect_orders(store: Client, items: Sequence[str]) -> dict[str, str]:
         for item in known
         if (names := [name for name, used in users.items() if item in used])
     }
+
+
+def newest_orders(
+    store: Client, count: int, filters: dict[str, str], progress: Progress
+) -> list[dict[str, Any]]:
+    """The newest orders, newest first. Raises StoreError."""
+    if filters.get("customer"):  # `/v1/ledger` has this filter only from feature level 5 on
+        return list(deque(scan(store, filters, progress), maxlen=count))[::-1]
+    query = filters | {"limit": str(PAGE if any(filters.values()) else min(PAGE, count))}
+    return list(islice(scan(store, query, progress, newest_first=True), count))

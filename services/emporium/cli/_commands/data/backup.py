@@ -5,9 +5,9 @@ from __future__ import annotations
 import argparse
 from pathlib import Path
 
+from emporium.admin import _audit_files
 from emporium.admin._backup import store_backup
 from emporium.cli._selection.stored_data import data_of, description_of
-from emporium.cli._shared import audit
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, add_data
 from emporium.ops.terminal import plural
@@ -30,7 +30,7 @@ def backup_store(arguments: argparse.Namespace, console: Console) -> int:
     backup = store_backup.back_up(
         folder, store, path, lambda text: console.line(text, "yellow"), console.progress
     )
-    audit.record(folder, "backed_up", to=arguments.file)
+    _audit_files.record(folder, "backed_up", to=arguments.file)
     console.line(
         f"{path}: {plural(backup.orders('catalog'), 'sale')} (catalog up to entry"
         f" {backup.catalog.index}), {plural(backup.orders('order'), 'order')} (order up to"

@@ -5,13 +5,13 @@ from __future__ import annotations
 import argparse
 from pathlib import Path
 
+from emporium.admin import _audit_files
 from emporium.admin._inspect.standalone import StandaloneFolder
 from emporium.admin._inspect.store_checks import edition_named
 from emporium.admin._inspect.tables import export
 from emporium.admin._inspect.verify import members_of
 from emporium.admin._local_store.description import store_in
 from emporium.cli._selection.stored_data import data_of
-from emporium.cli._shared import audit
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, add_data
 from emporium.contracts._rules.price_decimals import decimals_in
@@ -52,6 +52,6 @@ def export_store(arguments: argparse.Namespace, console: Console) -> int:
     )
     for number, line in enumerate(lines):
         if number == 0:  # a later file may fail
-            audit.record(folder, "exported", to=arguments.folder)
+            _audit_files.record(folder, "exported", to=arguments.folder)
         console.line(line)
     return 0

@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 import json
 
-from emporium.admin import group_size
+from emporium.admin import _audit_files, group_size
 from emporium.admin._inspect.standalone import StandaloneFolder
 from emporium.admin._public_ports import PublicPorts
 from emporium.admin._recovery.preparation import prepare_force_new
@@ -15,7 +15,6 @@ from emporium.cli._selection.connection import frontends_of
 from emporium.cli._selection.options import Use, add_routes, declare, is_remote
 from emporium.cli._selection.store_client import token_hint
 from emporium.cli._selection.stored_data import data_of, description_of
-from emporium.cli._shared import audit
 from emporium.cli._shared.cluster_requests import operate
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, add_json, folder_of
@@ -165,7 +164,7 @@ def run_force_new(arguments: argparse.Namespace, console: Console) -> int:
         console.line("Nothing was changed. To proceed, run:", "bold")
         console.line(f"  {command.strip('`')}")
         return NOT_CONFIRMED
-    audit.record(folder, "forced_new", group=role)  # first, since the run may be interrupted
+    _audit_files.record(folder, "forced_new", group=role)  # first, since the run may be interrupted
     for line in place():
         console.line(f"  {line}")
     by_hand = isinstance(folder, StandaloneFolder)

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 
+from emporium.admin import _audit_files
 from emporium.admin._archive.local_store import expect_current_data
 from emporium.admin._archive.presence import has_lost_store
 from emporium.admin._archive.restore import add_options, read_archive
@@ -20,7 +21,6 @@ from emporium.admin._backup.store_backup import StoreBackup
 from emporium.admin._backup.unfinished import mark_if_empty, restoring, unmark
 from emporium.admin._inspect.rules import broken_rules
 from emporium.cli._selection.options import Use, declare
-from emporium.cli._shared import audit
 from emporium.cli._shared.archive import archive_of, chooses_in_archive
 from emporium.cli._shared.confirmation import require_yes
 from emporium.cli._shared.console import Console
@@ -108,7 +108,7 @@ def _place(
         require_yes(console, "restore", f"{folder.root}: {dropped}")
     for line in store_backup.restore(folder, backup, arguments.mode, console.progress):
         console.line(f"  {line}")
-    audit.record(folder, "restored", backup=backup.made)
+    _audit_files.record(folder, "restored", backup=backup.made)
     for line in broken_rules(backup.catalog.head):
         console.line(f"Warning: {line}", "yellow")
     if is_private(store_backup.portable_settings(folder)):

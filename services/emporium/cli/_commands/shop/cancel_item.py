@@ -9,10 +9,10 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from typing import Final
 
-from emporium.admin._importing.earlier_sales import level_of, sales_of
-from emporium.admin._importing.open_users import open_users
+from emporium.admin._importing.active_users import active_users
+from emporium.admin._importing.earlier_sales import level_of
 from emporium.admin._items.item_cancellation import ItemCancellation, Refund, Removal
-from emporium.admin._items.item_users import listed, users_of
+from emporium.admin._items.item_users import listed
 from emporium.admin._items.order_search import read_page
 from emporium.cli._selection.advice import complete
 from emporium.cli._selection.options import add_routes
@@ -65,7 +65,7 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
         on_sale = [each for each in items if store.lookup(each).on_sale]
         level, decimals = level_of(store), decimals_of(store)
         _check_level(level)
-        users = _active_users(store, items, holds_only=arguments.holds_only)
+        users = active_users(store, items, holds_only=arguments.holds_only)
         _check_users(users, status, allowed=arguments.direct_only)
         closing = [] if arguments.holds_only else on_sale
         if arguments.yes and not arguments.dry_run:  # the search may take minutes
@@ -123,18 +123,6 @@ def _take_off_sale(store: Client, items: Sequence[str], status: Console) -> None
     if items:
         store.change_items([{"item": each, "on_sale": False} for each in items])
         status.line(f"Taken off sale: {' '.join(items)}")
-
-
-def _active_users(store: Client, items: Sequence[str], *, holds_only: bool) -> list[str]:
-    """The other items that use these, and have live orders or an open or scheduled sale."""
-    stored = {each.item: each for each in store.items()}
-    users = list(users_of(items, stored.values()))
-    active = {name for name in users if stored[name].held}
-    if users and not holds_only:
-        active.update(each["item"]["item"] for each in sales_of(store, users) if each["sold"] != 0)
-        for names, _ in open_users(stored, {name: {"on_sale": False} for name in items}):
-            active.update(names)
-    return [name for name in users if name in active]
 
 
 def _check_users(users: Sequence[str], status: Console, *, allowed: bool) -> None:

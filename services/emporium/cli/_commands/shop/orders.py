@@ -4,25 +4,20 @@ from __future__ import annotations
 
 import argparse
 import json
-from collections import deque
-from itertools import islice
-from typing import Any
 
-from emporium.admin._items.order_search import Progress, indirect_orders, scan
+from emporium.admin._items.order_search import indirect_orders, newest_orders
 from emporium.cli._selection.options import add_routes, is_remote
 from emporium.cli._selection.store_client import idempotency_key, nonempty_text, operator_of
 from emporium.cli._shared import item_changes, shop_output
 from emporium.cli._shared.amounts import decimals_of
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, add_json, item_id
-from emporium.client.http_client import Client
 from emporium.contracts._messages.shop_requests import ORDER_STATES
 from emporium.contracts._rules.limits import LAST_NUMBER
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.ops.config.arguments import whole_number
 
 MOST_SHOWN = 100_000
-PAGE = 256
 
 
 def register(commands: Commands) -> None:
@@ -68,16 +63,6 @@ def register(commands: Commands) -> None:
     parser.set_defaults(run=show_orders)
 
 
-def _orders(
-    store: Client, count: int, filters: dict[str, str], progress: Progress
-) -> list[dict[str, Any]]:
-    """The newest orders, newest first. Raises StoreError."""
-    if filters.get("customer"):  # `/v1/ledger` has this filter only from feature level 5 on
-        return list(deque(scan(store, filters, progress), maxlen=count))[::-1]
-    query = filters | {"limit": str(PAGE if any(filters.values()) else min(PAGE, count))}
-    return list(islice(scan(store, query, progress, newest_first=True), count))
-
-
 def show_orders(arguments: argparse.Namespace, console: Console) -> int:
     """Print the newest orders, the newest first."""
     number, customer, key = map(vars(arguments).get, ("number", "customer", "key"))
@@ -91,7 +76,7 @@ def show_orders(arguments: argparse.Namespace, console: Console) -> int:
     with operator_of(arguments) as store:
         item_changes.warn(indirect_orders(store, items).values())
         filters = {"customer": customer or "", "item": ",".join(items), "state": state or ""}
-        orders = _orders(store, arguments.last, filters, console.progress)
+        orders = newest_orders(store, arguments.last, filters, console.progress)
         decimals = decimals_of(store)
     if arguments.json:
         console.line(json.dumps(orders, indent=1))

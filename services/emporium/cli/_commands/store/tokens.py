@@ -9,25 +9,19 @@ import sys
 import time
 from pathlib import Path
 
+from emporium.admin import _audit_files
 from emporium.admin._local_store.description import store_in
+from emporium.admin._token_edits import holders_in, with_token, without_token
 from emporium.admin._token_stores import Edit, TokenFile, TokenSecret
 from emporium.cli._selection.options import KUBERNETES, Use, declare
 from emporium.cli._selection.release import release_of
-from emporium.cli._shared import audit
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, add_json, folder_of
 from emporium.cli._shared.parser import did_you_mean
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.ops._paths import exists
 from emporium.ops.config import _named_tokens
-from emporium.ops.config._named_tokens import (
-    MAX_BYTES,
-    NAME_RULE,
-    RELOAD_MS,
-    ROLES,
-    Holder,
-    digests_in,
-)
+from emporium.ops.config._named_tokens import NAME_RULE, RELOAD_MS, ROLES
 from emporium.ops.config._token_files import archive_token, read_tokens
 
 
@@ -84,16 +78,7 @@ def _add(arguments: argparse.Namespace, console: Console) -> int:
     if not _named_tokens.is_name(name):
         raise CommandLineError(f"invalid name {name!r}: {NAME_RULE}")
     store = _store(arguments)
-
-    def added(text: str) -> list[str]:
-        if same := _holders(store, text).get(name.lower()):
-            raise LocalError(f"{same.name} already has a token", "revoke it, or use another name")
-        lines = [*text.splitlines(), f"{name} {role} {_named_tokens.digest_of(token)}"]
-        if len("\n".join(lines).encode()) >= MAX_BYTES:
-            raise LocalError(f"{store} is full, at {MAX_BYTES} bytes", "revoke unused tokens")
-        return lines
-
-    _change(arguments, store, added)
+    _change(arguments, store, lambda text: with_token(store, text, name, role, token))
     console.line(token)
     Console(sys.stderr).line(f"Added {name} ({role}). This token is shown only once. {store.DELAY}")
     return 0
@@ -101,7 +86,7 @@ def _add(arguments: argparse.Namespace, console: Console) -> int:
 
 def _list(arguments: argparse.Namespace, console: Console) -> int:
     store = _store(arguments)
-    rows = [(each.name, each.role) for _, each in sorted(_holders(store, store.read()).items())]
+    rows = [(each.name, each.role) for _, each in sorted(holders_in(store, store.read()).items())]
     if arguments.json:
         console.line(json.dumps([{"name": name, "role": role} for name, role in rows]))
     elif rows:
@@ -119,20 +104,15 @@ def _revoke(arguments: argparse.Namespace, console: Console) -> int:
     rest: list[str] = []
 
     def removed(text: str) -> list[str]:
-        lines = text.splitlines()
-        own = [
-            line for line in lines if line.partition("#")[0].lower().split()[:1] == [name.lower()]
-        ]
-        if not own:
-            near = did_you_mean(name, [each.name for each in _holders(store, text).values()])
+        if (kept := without_token(text, name)) is None:
+            near = did_you_mean(name, [each.name for each in holders_in(store, text).values()])
             raise LocalError(f"there is no token named {name!r} in {store}{near}")
-        digests = digests_in("\n".join(own))  # a copy under another name would become valid
-        rest[:] = [line for line in lines if line not in own and not digests & digests_in(line)]
+        rest[:] = kept
         return rest
 
     _change(arguments, store, removed)
     console.line(f"Revoked {name}. {store.DELAY}")
-    _holders(store, "\n".join(rest))  # an invalid line is reported, but blocks no revocation
+    holders_in(store, "\n".join(rest))  # an invalid line is reported, but blocks no revocation
     return 0
 
 
@@ -141,7 +121,7 @@ def _change(arguments: argparse.Namespace, store: TokenFile | TokenSecret, edit:
     if not (arguments.file or arguments.namespace):
         done = "added" if arguments.action == "add" else "revoked"
         rank = {"rank": arguments.role} if "role" in arguments else {}
-        audit.record(folder_of(arguments), done, holder=arguments.name, **rank)
+        _audit_files.record(folder_of(arguments), done, holder=arguments.name, **rank)
         time.sleep(2 * RELOAD_MS / 1000)  # so that a script's next request finds the change
 
 
@@ -157,11 +137,3 @@ def _store(arguments: argparse.Namespace) -> TokenFile | TokenSecret:
     if not (folder := folder_of(arguments)).token():
         store_in(folder)
     return TokenFile(folder.root / _named_tokens.FILE_NAME)
-
-
-def _holders(store: object, text: str) -> dict[str, Holder]:
-    """By name in lower case. Raises LocalError for an invalid line."""
-    holders, problem = _named_tokens.parse(text)
-    if problem:
-        raise LocalError(f"{store}, {problem}", "correct or delete that line")
-    return {each.name.lower(): each for each in holders.values()}

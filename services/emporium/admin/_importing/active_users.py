@@ -1,0 +1,22 @@
+"""Finds the items that still depend on the items that `cancel-item` would cancel."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from emporium.admin._importing.earlier_sales import sales_of
+from emporium.admin._importing.open_users import open_users
+from emporium.admin._items.item_users import users_of
+from emporium.client.http_client import Client
+
+
+def active_users(store: Client, items: Sequence[str], *, holds_only: bool) -> list[str]:
+    """The other items that use these, and have live orders or an open or scheduled sale."""
+    stored = {each.item: each for each in store.items()}
+    users = list(users_of(items, stored.values()))
+    active = {name for name in users if stored[name].held}
+    if users and not holds_only:
+        active.update(each["item"]["item"] for each in sales_of(store, users) if each["sold"] != 0)
+        for names, _ in open_users(stored, {name: {"on_sale": False} for name in items}):
+            active.update(names)
+    return [name for name in users if name in active]

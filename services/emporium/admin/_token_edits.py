@@ -1,0 +1,35 @@
+"""Adds and removes named tokens in the text of a tokens file, which errors name as `store`."""
+
+from __future__ import annotations
+
+from emporium.local.errors import LocalError
+from emporium.ops.config import _named_tokens
+from emporium.ops.config._named_tokens import MAX_BYTES, Holder, digests_in
+
+
+def holders_in(store: object, text: str) -> dict[str, Holder]:
+    """By name in lower case. Raises LocalError for an invalid line."""
+    holders, problem = _named_tokens.parse(text)
+    if problem:
+        raise LocalError(f"{store}, {problem}", "correct or delete that line")
+    return {each.name.lower(): each for each in holders.values()}
+
+
+def with_token(store: object, text: str, name: str, role: str, token: str) -> list[str]:
+    """The lines of `text`, and a line for a new token. Raises LocalError."""
+    if same := holders_in(store, text).get(name.lower()):
+        raise LocalError(f"{same.name} already has a token", "revoke it, or use another name")
+    lines = [*text.splitlines(), f"{name} {role} {_named_tokens.digest_of(token)}"]
+    if len("\n".join(lines).encode()) >= MAX_BYTES:
+        raise LocalError(f"{store} is full, at {MAX_BYTES} bytes", "revoke unused tokens")
+    return lines
+
+
+def without_token(text: str, name: str) -> list[str] | None:
+    """The lines of `text` that remain after a revocation, or None if the name is unknown."""
+    lines = text.splitlines()
+    own = [line for line in lines if line.partition("#")[0].lower().split()[:1] == [name.lower()]]
+    if not own:
+        return None
+    digests = digests_in("\n".join(own))  # a copy under another name would become valid
+    return [line for line in lines if line not in own and not digests & digests_in(line)]
