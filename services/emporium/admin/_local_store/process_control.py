@@ -6,7 +6,7 @@ import signal
 import time
 from collections.abc import Callable
 
-from emporium.cli._shared.options import check_settings
+from emporium.admin._local_store.environment import check_settings
 from emporium.local import _https, processes
 from emporium.local.errors import LocalError
 from emporium.local.launcher import GRACE_S, KILL_WAIT_S, Launcher

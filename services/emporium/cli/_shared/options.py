@@ -3,21 +3,17 @@
 from __future__ import annotations
 
 import argparse
-import re
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from typing import Any
 
 from emporium.cli._selection.options import Use, declare
 from emporium.cli._shared.parser import did_you_mean
 from emporium.contracts._rules.limits import ITEM_ID
 from emporium.contracts.roles import GROUPS
-from emporium.local.errors import CommandLineError, LocalError
+from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.local.readiness import status_of
-from emporium.ops.config import settings
-from emporium.ops.config.setting_kinds import PREFIX
-from emporium.ops.errors import SettingsError
 
 Commands = Any
 """A `CommandSet`, or what `ArgumentParser.add_subparsers` returns."""
@@ -86,19 +82,6 @@ def folder_of(arguments: argparse.Namespace) -> StoreFolder:
     folder = StoreFolder.at(arguments.data)
     folder.check()
     return folder
-
-
-def check_settings(
-    environ: Mapping[str, str], role: str, options: Mapping[str, str]
-) -> settings.Settings:
-    """Check the settings of a process before it starts. `options` has the option that stands for a
-    setting, by the setting's name in the environment. Raises CommandLineError, which names it."""
-    try:
-        return settings.read(environ, role)
-    except SettingsError as error:
-        names = re.compile(rf"{PREFIX}[A-Z_]+")
-        text = names.sub(lambda found: options.get(found[0], found[0]), error.detail)
-        raise CommandLineError(text) from None
 
 
 def item_id(text: str) -> str:

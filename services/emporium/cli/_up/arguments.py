@@ -15,9 +15,9 @@ from typing import Any
 
 from emporium.admin._inspect.superseded import require_current_majorities
 from emporium.admin._local_store.description import check_same_store, describe, preset_record
+from emporium.admin._local_store.environment import check_settings
 from emporium.admin._local_store.last_run import Run, next_run
 from emporium.cli._shared.item_files import read_item_file, write_new
-from emporium.cli._shared.options import check_settings
 from emporium.cli._up.settings import (
     CONFIG,
     FRONTENDS,

@@ -13,10 +13,10 @@ import sys
 from typing import Any, Final
 
 from emporium.admin._inspect.standalone import DEFAULT_ROOT, prepare_directory
-from emporium.admin._local_store.presets import preset_environment
+from emporium.admin._local_store.environment import check_settings, preset_environment
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.option_groups import COURSE, SHORT_USAGE, TOPICS, topic_of
-from emporium.cli._shared.options import Commands, check_settings
+from emporium.cli._shared.options import Commands
 from emporium.cli._shared.setting_options import add_setting, option_of
 from emporium.contracts.roles import GROUPS, ROLES
 from emporium.editions import designs

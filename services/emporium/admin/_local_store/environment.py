@@ -1,11 +1,17 @@
-"""Derives the environment variables of a process from a course design."""
+"""Derives the environment of a process from a course design, and validates its settings."""
 
 from __future__ import annotations
 
+import re
+from collections.abc import Mapping
+
 from emporium.contracts.roles import ROLES
 from emporium.editions import designs, find_edition
+from emporium.local.errors import CommandLineError
 from emporium.local.layout import config_endpoints, with_third_voters
+from emporium.ops.config import settings
 from emporium.ops.config.setting_kinds import PREFIX
+from emporium.ops.errors import SettingsError
 
 
 def preset_environment(design: str) -> dict[str, str]:
@@ -28,3 +34,16 @@ def preset_environment(design: str) -> dict[str, str]:
         },
     }
     return {f"{PREFIX}{name}": text for name, text in settings.items()}
+
+
+def check_settings(
+    environ: Mapping[str, str], role: str, options: Mapping[str, str]
+) -> settings.Settings:
+    """Check the settings of a process before it starts. `options` has the option that stands for a
+    setting, by the setting's name in the environment. Raises CommandLineError, which names it."""
+    try:
+        return settings.read(environ, role)
+    except SettingsError as error:
+        names = re.compile(rf"{PREFIX}[A-Z_]+")
+        text = names.sub(lambda found: options.get(found[0], found[0]), error.detail)
+        raise CommandLineError(text) from None
