@@ -11,7 +11,7 @@ import pytest
 
 from emporium.catalog.state_machine import CatalogState
 from emporium.cli import main as cli
-from emporium.cli._commands.data.group import ACCEPT
+from emporium.cli._commands.maintenance.group import ACCEPT
 from emporium.local.folder import StoreFolder
 from emporium.ops.files import JOURNAL
 from emporium.replication.messages import NOOP

@@ -12,7 +12,7 @@ import pytest
 import requests
 from prometheus_client.parser import text_string_to_metric_families
 
-from emporium.cli._commands.data.group import ACCEPT
+from emporium.cli._commands.maintenance.group import ACCEPT
 from emporium.client.http_client import Recorded
 from emporium.client.orders import Order
 from emporium.contracts.roles import GROUPS

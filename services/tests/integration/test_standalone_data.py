@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from emporium.admin._inspect import orders_files, verify
-from emporium.cli._commands.data.group import ACCEPT
+from emporium.cli._commands.maintenance.group import ACCEPT
 from emporium.cli.main import main
 from emporium.local.folder import StoreFolder
 from emporium.ops.files import JOURNAL

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from emporium.catalog.state_machine import CatalogState
 from emporium.cli import main as cli
-from emporium.cli._commands.data.group import ACCEPT
+from emporium.cli._commands.maintenance.group import ACCEPT
 from emporium.local.folder import StoreFolder
 from tests.support.store_journals import state_at_start
 

@@ -11,7 +11,7 @@ from dataclasses import replace
 import pytest
 
 from emporium.admin._backup.store_backup import read_store_backup, write_store_backup
-from emporium.cli._commands.data.group import ACCEPT
+from emporium.cli._commands.maintenance.group import ACCEPT
 from emporium.cli.main import main
 from emporium.ledger.sales import keys_of_rows
 from emporium.local.folder import StoreFolder

@@ -103,7 +103,7 @@ def test_an_interrupted_command_erases_its_progress(monkeypatch):
         console.progress("working")
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("emporium.cli._commands.data.verify.verify_store", interrupted)
+    monkeypatch.setattr("emporium.cli._commands.maintenance.verify.verify_store", interrupted)
     assert on_terminal(monkeypatch, lambda: main(["verify"])).endswith(f"working{ERASE}")
 
 
