@@ -125,6 +125,7 @@ MODULES: Final[dict[str, tuple[str, ...]]] = {
     "cli._lossy_output": ("cli._up.lossy_output",),
     "cli._option_groups": ("cli._shared.option_groups",),
     "cli._order_search": ("admin._items.order_search",),
+    "cli._release": ("compat._release",),
     "cli._reset_clock": ("cli._commands.maintenance.reset_clock",),
     "cli._returning_units": ("cli._commands.shop.import_items",),
     "cli._stored_data": ("cli._selection.stored_data",),

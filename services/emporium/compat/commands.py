@@ -14,6 +14,8 @@ from emporium.cli._status.table import ProcessReport
 from emporium.cli.commands import CommandSet
 
 __all__ = [
+    "_EDITIONS",
+    "_MEASURES",
     "bench_main",
     "bench_parser",
     "evaluate_main",
@@ -21,6 +23,12 @@ __all__ = [
     "process_name",
     "status_json",
 ]
+
+_EDITIONS = ("bookstore",)
+_MEASURES = {
+    "bench": ("emporium.local.bench", "measure ratios side by side"),
+    "evaluate": ("emporium.local.evaluate", "the seeds' tables, with plots"),
+}
 
 
 def process_name(report: ProcessReport) -> str:

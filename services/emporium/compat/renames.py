@@ -27,7 +27,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "build_parser": "compat.commands:bench_parser",
     },
     "cli._shared.console": {"Screen": "Console", "plural": "ops.terminal:plural"},
-    "cli._commands.lab.demo": {"HAND_BACK_S": "FAILBACK_S"},
+    "cli._commands.lab.demo": {"HAND_BACK_S": "FAILBACK_S", "COUNTS": "DEFAULT_COUNTS"},
     "cli._commands.lab.evaluate": {
         "main": "compat.commands:evaluate_main",
         "build_parser": "compat.commands:evaluate_parser",
@@ -39,18 +39,23 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "as_json": "compat.commands:status_json",
     },
     "cli._up.arguments": {
+        "EDITIONS": "compat.commands:_EDITIONS",
         "HOST": "local.layout:HOST",
         "Wanted": "RequestedStore",
         "wanted_by": "requested_store",
         "old_store": "local.folder:read_store",
         "claim": "record_store",
     },
+    "cli._up.supervisor": {"LOOK_S": "CHECK_S", "REIGN_EVERY": "PRIMARY_CHECKS"},
+    "cli.main": {"MEASURES": "compat.commands:_MEASURES"},
     "client.scenarios": {
         "Options": "lab.scenarios.context:Options",
         "catalogue": "lab.scenarios.runner:catalogue",
         "choose": "lab.scenarios.runner:choose",
         "run": "lab.scenarios.runner:run",
     },
+    "compat._split_commands.proof": {"COUNTS": "local.layout:DEFAULT_COUNTS"},
+    "compat._split_commands.shop": {"DEADLINE_S": "cli._selection.store_client:DEADLINE_S"},
     "compat.settings_table": {
         "ROLES": "ops.config.setting_records:ROLES",
         "TABLE": "ops.config.setting_records:TABLE",
@@ -122,6 +127,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "lab.bench.cost_by_tier": {"Tell": "lab.bench.throughput:Progress", "Life": "CopyLifetime"},
     "lab.bench.failover": {
         "Tell": "Progress",
+        "LOOK_S": "compat.failover:CHECK_S",
         "WHOLE_S": "HEALTHY_S",
         "Drill": "Fault",
         "DRILLS": "FAULTS",
@@ -167,6 +173,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "Request": "lab.workload.connection:LoadRequest",
         "Connection": "lab.workload.connection:LoadConnection",
         "Source": "RequestSequence",
+        "WATCH_TIMEOUT_S": "BUY_TIMEOUT_S",
         "Watch": "ContinuousBuyers",
     },
     "lab.workload.store": {
@@ -197,8 +204,13 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "config_places": "config_endpoints",
     },
     "local.ports": {"Blocks": "PortBlocks"},
-    "local.processes": {"members": "group_members"},
-    "local.readiness": {"get": "get_json", "missing": "first_not_ready", "death": "describe_exit"},
+    "local.processes": {"members": "group_members", "SETTLE_S": "POLL_S"},
+    "local.readiness": {
+        "get": "get_json",
+        "missing": "first_not_ready",
+        "death": "describe_exit",
+        "ASK_TIMEOUT_S": "READ_TIMEOUT_S",
+    },
     "net.connection_manager": {
         "Hub": "ConnectionManager",
         "DIALLED_BY": "CONNECTS_TO",
