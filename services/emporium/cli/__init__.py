@@ -1,1 +1,1 @@
-"""The `emporium` command: one module per group of subcommands."""
+"""The `emporium` command line. `main.py` runs it, and `_commands/` has the subcommands."""

@@ -1,7 +1,7 @@
-"""The `emporium` command: a store on this machine, from the first start to the verdict.
+"""The entry point of the `emporium` command: parses arguments, runs a command, reports errors.
 
-Exit codes: 0, done, and a verdict is good; 1, failed, or a verdict is bad; 2, the command line is
-wrong or lacks a confirmation; 130, interrupted.
+Exit codes: 0 for success; 1 if the command or a check failed; 2 if the command line is invalid or
+lacks a confirmation; 130 after an interrupt.
 """
 
 from __future__ import annotations
@@ -70,7 +70,7 @@ def _run(words: list[str], cleanup: contextlib.ExitStack) -> int:
     except KeyboardInterrupt:
         return 130
     except BrokenPipeError:
-        # The reader has gone; the interpreter's own last flush must not complain about it.
+        # The pipe is closed. Redirect the output, so that Python's final flush does not fail too.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return 1
     except OSError as error:

@@ -47,7 +47,7 @@ def _print(arguments: argparse.Namespace, console: Console, commands: Commands) 
 
 
 def script(parsers: dict[str, argparse.ArgumentParser]) -> str:
-    """The completion in bash, which zsh understands too."""
+    """The completion script for bash, which also works in zsh."""
     cases = "\n".join(
         f"    {name}) words={shlex.quote(' '.join(_words(parser)))} ;;"
         for name, parser in parsers.items()
@@ -56,7 +56,7 @@ def script(parsers: dict[str, argparse.ArgumentParser]) -> str:
 
 
 def _words(parser: argparse.ArgumentParser) -> list[str]:
-    """The options of a command, the values that it allows, and names where it takes some."""
+    """The words to complete for a command: its options, its choices and any process names."""
     found: list[str] = []
     for action in usage.arguments(parser):
         found += [option for option in action.option_strings if option.startswith("--")]

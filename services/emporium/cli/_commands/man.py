@@ -1,4 +1,4 @@
-"""`man`: the manual page, made of what `--help` says."""
+"""`man`: print a manual page that is generated from each command's `--help`."""
 
 from __future__ import annotations
 
@@ -37,11 +37,11 @@ def _print(console: Console, commands: Commands) -> int:
 
 
 def page(parsers: dict[str, argparse.ArgumentParser]) -> str:
-    """The page in the language of man(7), with the help of each command as it is."""
+    """The page in man(7) format, with each command's help verbatim."""
     parts = [f".SS {name}\n.nf\n{_plain(one.format_help())}.fi" for name, one in parsers.items()]
     return "\n".join([_HEAD, *parts])
 
 
 def _plain(text: str) -> str:
-    """A text of which man takes no character for an instruction."""
+    """Escape the characters that man would interpret as markup."""
     return re.sub(r"(?m)^(?=[.'])", r"\\&", text.replace("\\", r"\e").replace("-", r"\-"))

@@ -1,4 +1,7 @@
-"""Makes a message fit the chosen store, so that a command in it cannot reach another store."""
+"""Adds the current store options, such as `--url`, to the commands that messages recommend.
+
+A user who copies such a command then cannot reach another store by mistake.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ ADVISED: Final = (
     *("status", "items", "orders", "restock", "add-item", "edit-item", "import", "export-items"),
     *("upgrade finalize", "reset-clock"),
 )
-"""The commands that messages recommend, and that accept every selection."""
+"""The commands that messages recommend, and that accept all the store options."""
 _COMMAND: Final = re.compile(
     rf"`emporium ({'|'.join(ADVISED)})( [^`]*)?`(?: with the --url of a frontend)?"
 )
@@ -23,8 +26,11 @@ _running = [argparse.Namespace()]
 
 @contextlib.contextmanager
 def about(arguments: argparse.Namespace) -> Iterator[None]:
-    """Complete messages with this selection meanwhile. A command without routes may work on a copy
-    of the store that its advice is about."""
+    """Make `complete` use these store options during a `with` block.
+
+    The options are ignored for a command without `--url`, because it may work on a copy of the
+    store that its advice is about.
+    """
     _running.append(arguments if "url" in arguments else argparse.Namespace())
     try:
         yield
@@ -41,7 +47,7 @@ def without_tunnels(text: str) -> str:
 
 
 def complete(text: str) -> str:
-    """Add the selection to each command in a piece of advice."""
+    """Add the current store options to each command that `text` recommends."""
     return _COMMAND.sub(_completed, text)
 
 

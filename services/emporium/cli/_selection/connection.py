@@ -43,8 +43,8 @@ def remote_urls(arguments: argparse.Namespace) -> list[str]:
 
 
 def token_source(arguments: argparse.Namespace) -> str:
-    """Where the command's token is; empty if it has none. The variables may name the files of a
-    local store, so they do not apply to a namespace."""
+    """The location of the command's token, or an empty string. The token environment variables may
+    name the files of a local store, so they do not apply with `--namespace`."""
     if path := vars(arguments).get("token_file"):
         return str(path)
     if not is_remote(arguments):
@@ -63,7 +63,7 @@ def _tunneled(arguments: argparse.Namespace, role: str, source: str) -> Frontend
     store = release.find(arguments)
     pods = release.running_pods(store, role)
     by_name, failures = {}, []
-    # Any frontend will do, but only one of a group's replicas leads.
+    # One tunnel serves all frontends. Each replica needs its own, because any may be the leader.
     for only in [""] if role == "frontend" else [pod["metadata"]["name"] for pod in pods]:
         tunnel = Tunnel(store, role, ca_file, only)
         vars(arguments).get("cleanup", contextlib.ExitStack()).callback(tunnel.close)

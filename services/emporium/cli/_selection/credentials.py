@@ -1,4 +1,4 @@
-"""Reads what a pod mounts, whichever Secret or ConfigMap has it. Functions raise LocalError."""
+"""Reads tokens and the CA from a pod's Secrets and ConfigMaps. Functions raise LocalError."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from emporium.ops.config._token_files import token_to_send
 
 
 def token_of(release: Pods, pod: Pod, role: str) -> tuple[str, str]:
-    """The weakest token with the access of `role`, and where it is. A user's own Secret may have
-    only the operator token."""
+    """The least privileged token that has the access of `role`, and its location. A Secret that the
+    user supplied may have only the operator token."""
     for key in (f"{each}-token" for each in ROLES[ROLES.index(role) :]):
         # In a rotation, the pod mounts another key at this path, but clients read the plain key.
         for source, content in _mounted(release, pod, "secrets", key):

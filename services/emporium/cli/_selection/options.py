@@ -17,7 +17,8 @@ from emporium.ops.config._store_variable import STORE_VARIABLE
 
 
 class _NotGiven(str):
-    """The released default, which is empty, as opposed to an empty argument."""
+    """An empty default that can be distinguished from an explicitly empty argument. Earlier
+    releases used the empty string as the default."""
 
     __slots__ = ()
 
@@ -34,7 +35,7 @@ ONE_URL: Final = {
     "default": _NOT_GIVEN,
     "help": "URL of one frontend (default: none)",
 }
-"""For the commands in which the last `--url` counts."""
+"""Overrides `--url` for commands that use one URL. If it is repeated, the last value applies."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,7 +123,7 @@ def _default_directory() -> str:
 
 
 def _addresses(text: str) -> list[str]:
-    """Checked, but as given: the scheme of HOST:PORT depends on `--ca-file`."""
+    """Validate addresses without normalizing them, since their scheme depends on `--ca-file`."""
     from emporium.client.addresses import frontends  # noqa: PLC0415 (slow to import)
 
     frontends(text)
@@ -130,13 +131,13 @@ def _addresses(text: str) -> list[str]:
 
 
 def abbreviation_rank(action: argparse.Action) -> int:
-    """Of the options that an abbreviation matches, the lowest rank wins. Commands had their own
-    options first, so `add-item --sto 5` means `--stock`."""
+    """Rank an option that an abbreviation matches; the lowest rank wins. A command's own options
+    predate the store options, so `add-item --sto 5` must still mean `--stock`."""
     return int(vars(action)["container"].title == TITLE) + (action.dest in KUBERNETES)
 
 
 def use_of(arguments: argparse.Namespace) -> Use:
-    """What the command has declared. A program's own arguments may lack it."""
+    """The `Use` that the command declared, or a default for another program's arguments."""
     use: Use = vars(arguments).get("store_use", Use("manage"))
     return use
 
@@ -179,7 +180,7 @@ def apply_variable(arguments: argparse.Namespace) -> None:
     for name in ("data", "url"):
         if given.get(name) == "" and given[name] is not _NOT_GIVEN:
             raise CommandLineError(f"{flag(name)} must not be empty while {STORE_VARIABLE} is set")
-    if use.replaces_data and not given.get("if_exists"):  # which keeps an existing store
+    if use.replaces_data and not given.get("if_exists"):  # --if-exists keeps an existing store
         raise CommandLineError(
             f"this command replaces data, so it does not use {STORE_VARIABLE}={directory}",
             "nothing was changed; name the store with --data DIR",

@@ -55,7 +55,7 @@ def _place(release: Pods) -> str:
 
 
 def _stores(release: Pods) -> list[str]:
-    """At least one name."""
+    """The names of the stores in the namespace. Raises LocalError if there are none."""
     labels = f"app.kubernetes.io/part-of=emporium,{_COMPONENT}=catalog"
     if not (found := release.run("get", "statefulsets", "-l", labels, "-o", "name").split()):
         raise LocalError(
@@ -74,7 +74,8 @@ def _only_store(release: Pods) -> str:
 
 
 def running_pods(release: Pods, role: str) -> list[Pod]:
-    """At least one pod of a role. Ready pods come first, and terminating pods last."""
+    """The running pods of a role, with ready pods first and terminating pods last. Raises
+    LocalError if there are none."""
     listing = release.run(
         "get", "pods", "-l", f"{_COMPONENT}={role}", "-o", "json", "--request-timeout=20s"
     )

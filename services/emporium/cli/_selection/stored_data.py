@@ -20,8 +20,8 @@ from emporium.ops._paths import exists
 
 
 def data_of(arguments: argparse.Namespace) -> StoreFolder:
-    """The store that `up` has made in the data directory, otherwise the replicas that were started
-    by hand there, or without `--data` in ./data."""
+    """The store that `up` created in the data directory. If there is none, look for replicas that
+    were started by hand: in `--data` if it is given, and otherwise in ./data."""
     folder = folder_of(arguments)
     if not exists(folder.store_file):
         return find_standalone(folder.root if arguments.data else DEFAULT_ROOT) or folder

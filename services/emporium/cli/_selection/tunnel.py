@@ -53,7 +53,7 @@ class _Upstream:
     host: str | None
 
     def probe(self) -> None:
-        """Any response will do. Raises LocalError."""
+        """Check that the pod responds, with any status. Raises LocalError."""
         probe = http.client.HTTPConnection(_LOOPBACK, self.port, timeout=_PROBE_S)
         try:
             with contextlib.closing(probe), handshake():
@@ -84,7 +84,7 @@ async def _copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> N
 
 
 class Tunnel(socketserver.ThreadingTCPServer):
-    """Leads to any pod of a role, or only to the pod named `only`."""
+    """Forwards connections to any pod of a role, or only to the pod named `only`."""
 
     daemon_threads = True
     request_queue_size = 128
@@ -106,7 +106,7 @@ class Tunnel(socketserver.ThreadingTCPServer):
         self._forwarder.close()
 
     def connect(self, pods: list[Pod]) -> str:
-        """Forward to the first of these pods that responds, and name it. Raises LocalError."""
+        """Forward to the first pod that responds, and return its name. Raises LocalError."""
         failures, hint = [], pods_hint(self._release)
         by_name = {pod["metadata"]["name"]: pod for pod in pods}
         for name in sorted(by_name, key=lambda name: name == self._lost):
@@ -124,8 +124,8 @@ class Tunnel(socketserver.ThreadingTCPServer):
         raise LocalError(f"cannot reach {name_of(self._release)}: {reasons}", hint)
 
     def _forward(self, pod: Pod) -> _Upstream:
-        """Kubernetes encrypts the way to the pod's node, so the plain port is preferred: HTTPS
-        needs the right to read the CA."""
+        """Start forwarding to a pod. The plain HTTP port is preferred, because Kubernetes already
+        encrypts the traffic to the pod's node, and HTTPS needs permission to read the CA."""
         name = pod["metadata"]["name"]
         container = next(each for each in pod["spec"]["containers"] if each["name"] == self._role)
         ports = {each.get("name"): each["containerPort"] for each in container["ports"]}
@@ -177,7 +177,7 @@ class Tunnel(socketserver.ThreadingTCPServer):
 
 @contextlib.contextmanager
 def _port_forward(release: Pods, pod: str, port: int) -> Iterator[int]:
-    """The local port of a kubectl that runs meanwhile. Raises LocalError."""
+    """Run `kubectl port-forward`, and yield its local port. Raises LocalError."""
     command = release.command("port-forward", f"--address={_LOOPBACK}", f"pod/{pod}", f":{port}")
     with (
         tempfile.TemporaryFile() as output,  # kubectl would block on a pipe that nobody reads

@@ -1,4 +1,4 @@
-"""The declared attributes on the command line: their options, and how they are printed."""
+"""Generates options and table cells from the declared attributes of items and orders."""
 
 from __future__ import annotations
 
@@ -67,6 +67,6 @@ def _argument(kind: Kind, text: str) -> Any:
         value = kind.parse(text)
     except ValueError as error:
         raise argparse.ArgumentTypeError(f"{text!r} {error}") from None
-    if value is None:  # which the SDK takes for an omitted argument
+    if value is None:  # the SDK would treat None as an omitted argument
         return ""
     return value if value == kind.empty else kind.to_json(value)

@@ -29,7 +29,7 @@ _FOLLOW_S: Final = 0.2
 
 
 def show(arguments: argparse.Namespace, release: Pods | None, console: Console) -> int:
-    """Print the lines. The exit status is 1 if a pod's log is missing from them."""
+    """Print the merged audit log. The exit status is 1 if a pod's log could not be read."""
     names = arguments.names or ["*"]
     if release:
         if arguments.follow or arguments.names:
@@ -58,7 +58,7 @@ def show(arguments: argparse.Namespace, release: Pods | None, console: Console) 
         before, positions = positions, {}
         for path in files():
             now = path.stat()
-            # A renamed file keeps its inode, while a copy has nothing new.
+            # Log rotation renames a file, which keeps its inode, or copies lines already shown.
             start = before.get(now.st_ino, 0 if path.suffix == ".log" else now.st_size)
             if path.suffix != ".gz":
                 for line in read_lines(path, start if start <= now.st_size else 0, now.st_size):
@@ -68,7 +68,8 @@ def show(arguments: argparse.Namespace, release: Pods | None, console: Console) 
 
 
 def _print(paths: list[Path], count: int | None, console: Console) -> dict[int, int]:
-    """Print a write's start only if it has no outcome. Returns the bytes read, by inode."""
+    """Print the audit lines in time order. The line that marks the start of a write is shown only
+    if no outcome was logged. Returns the number of bytes read from each inode."""
     stats = {path: path.stat() for path in paths}
 
     def merged() -> Iterator[str]:

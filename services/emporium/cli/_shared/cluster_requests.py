@@ -12,7 +12,8 @@ from emporium.local.errors import LocalError
 def operate(
     arguments: argparse.Namespace, method: str, path: str, wanted: dict[str, object]
 ) -> dict[str, Any]:
-    """Have a frontend do something, once. Returns its answer. Raises LocalError with its reason."""
+    """Send a request to a frontend without retrying it, and return the response body. Raises
+    LocalError if the request fails."""
     with operator_of(arguments) as store:
         cluster = store.get("/v1/cluster")  # fails over to a frontend that is running
         if path == "/v1/cluster/faults" and cluster.get("controls", {}).get("enabled") is False:

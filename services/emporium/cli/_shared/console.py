@@ -1,4 +1,4 @@
-"""Plain text for people: lines, tables, and colour on a terminal that shows it.
+"""Prints a command's output as lines and tables, with optional colour.
 
 Colour is used only on a terminal, and never when `NO_COLOR` is set (https://no-color.org) or the
 terminal is `dumb`. No meaning depends on colour alone.
@@ -23,7 +23,7 @@ WORD_STYLES = {
     "starting": "yellow",
     "silent": "yellow",
 }
-"""Cells of a table that have a colour."""
+"""The styles of table cells, by cell text."""
 
 
 def wants_colour(stream: TextIO) -> bool:
@@ -76,7 +76,7 @@ class Console:
 
 
 def table_lines(console: Console, head: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:
-    """The lines of a table, with the head first."""
+    """The lines of a table, with the header row first."""
     columns = range(len(head))
     widths = [max(len(row[column]) for row in [head, *rows]) for column in columns]
     right = [bool(rows) and all(_is_number(row[column]) for row in rows) for column in columns]

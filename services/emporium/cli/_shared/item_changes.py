@@ -37,7 +37,7 @@ def edit(store: Client, name: str, fields: Mapping[str, Any], *, deduct: bool) -
     uses = fields["uses"] or {}
     effect = forecast(store, {} if fields["uses"] is None else {name: uses})
     found = (store.get(path_to("/v1/items/{}", each)) for each in effect.rooms)
-    rooms = {each["item"]: each for each in found if "stock" in each}  # a recovery can lose a room
+    rooms = {each["item"]: each for each in found if "stock" in each}  # recovery can lose items
     flags = {each: {"item": each, DEDUCT: True} for each in uses if deduct}
     notices = [effect.notice(room | flags.get(each, {})) for each, room in rooms.items()]
     if fields["title"] is not None and _may_retitle_orders(store, name, fields["title"]):
@@ -69,7 +69,8 @@ def restock(store: Client, name: str, units: int) -> dict[str, Any]:
 
 
 def _may_retitle_orders(store: Client, name: str, title: str) -> bool:
-    """True also if the store cannot count the orders, which must not prevent the edit."""
+    """Whether the new title would affect existing orders. Also true if the store cannot count the
+    orders, because that failure must not prevent the edit."""
     try:
         entries = list(sales_of(store, [name]))
     except StoreError:

@@ -25,7 +25,7 @@ def add_data(parser: argparse.ArgumentParser) -> None:
 
 
 def add_names(parser: argparse.ArgumentParser) -> None:
-    """Add ROLE-ID, once or more."""
+    """Add a positional argument for one or more process names."""
     parser.add_argument(
         "names",
         metavar="ROLE-ID",
@@ -42,9 +42,12 @@ def add_json(parser: argparse.ArgumentParser) -> None:
 def chosen_names(
     launcher: Launcher, words: Sequence[str], states: Collection[str] = ()
 ) -> list[str]:
-    """The processes that these words name: `order-2`, a whole role as `order`, or the leader of a
-    group as `order-leader`. Of a role those in one of the `states`, if any is. Raises LocalError,
-    with the nearest name."""
+    """Resolve words to process names. A word is a process (`order-2`), a role (`order`) or a
+    group's leader (`order-leader`).
+
+    A role selects its processes that are in one of `states`, or all its processes if none is.
+    Raises LocalError for an unknown word, and suggests the closest name.
+    """
     found: list[str] = []
     for word in words:
         role = word.removesuffix("-leader")
@@ -56,7 +59,7 @@ def chosen_names(
             found += [each for each in members if launcher.state(each) in states] or members
         elif word in names:
             found.append(word)
-        elif word != "cache" or set(words) == {"cache"}:  # a list of roles fits every cache mode
+        elif word != "cache" or set(words) == {"cache"}:  # a list may name an absent cache
             raise LocalError(
                 f"unknown process {word!r}{did_you_mean(word, names)}",
                 f"use a role, catalog-leader, order-leader or one of: {', '.join(names)}",
@@ -65,7 +68,7 @@ def chosen_names(
 
 
 def _leader(launcher: Launcher, role: str) -> str:
-    """The name of the replica that leads a group. Raises LocalError between two leaderships."""
+    """The name of a group's leader. Raises LocalError if the group has none."""
     statuses = {endpoint.name: status_of(endpoint) for endpoint in launcher.plan.of(role)}
     leading = {
         name: int(status.get("epoch", 0))
@@ -78,7 +81,7 @@ def _leader(launcher: Launcher, role: str) -> str:
 
 
 def folder_of(arguments: argparse.Namespace) -> StoreFolder:
-    """The data folder that `--data` names. Raises LocalError when it can't be one."""
+    """The data directory that `--data` names. Raises LocalError if the path is unusable."""
     folder = StoreFolder.at(arguments.data)
     folder.check()
     return folder

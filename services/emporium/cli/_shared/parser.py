@@ -1,4 +1,4 @@
-"""The parser of the command line: it suggests what a mistyped word may have been."""
+"""An argument parser that suggests corrections for mistyped choices."""
 
 from __future__ import annotations
 

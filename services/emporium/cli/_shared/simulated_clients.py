@@ -15,7 +15,7 @@ from emporium.local.errors import CommandLineError, LocalError
 def add_shop(
     parser: argparse.ArgumentParser, default: str, options: Sequence[str] = ("ca_file",)
 ) -> None:
-    """Add `--frontends`, these other store options, and `--edition`."""
+    """Add `--frontends`, `--edition` and the store options that `options` names."""
     declare(
         parser,
         Use(),
@@ -33,8 +33,8 @@ def add_shop(
 
 
 def edition_of(frontends: Sequence[str], named: str) -> str:
-    """The edition of a running store. Raises CommandLineError where `--edition` has `named` another
-    one, and StoreError."""
+    """The edition of a running store. Raises StoreError, or CommandLineError if `named`, the value
+    of `--edition`, is a different edition."""
     edition = customers.edition_of(frontends)
     if named not in ("", edition):
         raise CommandLineError(f"--edition {named} does not match the store's edition, {edition}")

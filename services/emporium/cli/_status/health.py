@@ -69,7 +69,8 @@ def assess(
 
 
 def _failed_entries(reports: list[ProcessReport]) -> Iterator[HealthProblem]:
-    """From the logs of a stopped group, since no frontend may have seen it stop."""
+    """Find groups that stopped because they cannot apply a log entry. This uses the exit messages
+    of their processes, because possibly no frontend saw the group stop."""
     led = {each.role for each in reports if each.leading}
     for each in reports:
         if each.role not in led and each.note.startswith(CANNOT_APPLY):
@@ -80,7 +81,8 @@ def _failed_entries(reports: list[ProcessReport]) -> Iterator[HealthProblem]:
 def _unreachable(
     reports: list[ProcessReport], views: dict[str, FrontendHealth]
 ) -> Iterator[HealthProblem]:
-    """Frontends and caches report no links, so a frontend takes an unreachable one for down."""
+    """Report a broken link if a frontend considers a running frontend or cache to be down. These
+    roles do not report their links, so the frontend cannot tell the difference."""
     others = (each for each in reports if each.role not in GROUPS and each.state == "up")
     running = {f"{each.role}-{each.id}" for each in others}
     for name, view in views.items():
@@ -121,7 +123,7 @@ def show(console: Console, health: StoreHealth) -> None:
         console.line("The store can sell.", "green")
     for remedy in dict.fromkeys(each.remedy for each in health.problems):
         for each in health.problems:
-            if each.remedy == remedy and each.kind != "cannot_sell":  # which is the verdict
+            if each.remedy == remedy and each.kind != "cannot_sell":  # already printed above
                 console.line(f"  - {each.severity or 'problem'}: {each.text}")
         if remedy:
             console.line(f"    {remedy}", "bold")

@@ -1,4 +1,4 @@
-"""The state of every process of a store, as records, as a table and as JSON."""
+"""Reads the state of every process of a local store, and prints process states as a table."""
 
 from __future__ import annotations
 
@@ -34,7 +34,8 @@ HEAD = (
     *("role", "id", "address", "pid", "state", "replica", "mode", "epoch", "voter", "caught up"),
     *("commit", "applied", "lag", "disk free", "note"),
 )
-"""In the column `replica`: primary or backup (in other modes leader or follower), or learner."""
+"""The header row. `replica` shows primary or backup (leader or follower in other modes), or
+learner."""
 SHORT = ("role", "id", "address", "pid", "replica")
 NOTE = "note"
 _LASTING_EXITS = (unsupported.TITLE, CANNOT_APPLY)
@@ -42,13 +43,13 @@ _LASTING_EXITS = (unsupported.TITLE, CANNOT_APPLY)
 
 @dataclass(frozen=True, slots=True)
 class ProcessReport:
-    """One process. The fields after `state` are None where the process has none or is silent."""
+    """The state of one process. Fields are None if they do not apply or were not reported."""
 
     role: str
     id: int
     address: str
     pid: int | None
-    state: str  # up, dead, paused; silent: it lives, and its health port doesn't answer
+    state: str  # up, dead, paused, or silent (running, but its health port does not respond)
     leading: bool | None = None
     epoch: int | None = None
     voter: bool | None = None
@@ -72,7 +73,7 @@ class ProcessReport:
 
 
 def read_reports(launcher: Launcher) -> list[ProcessReport]:
-    """The state of every process, read at the same time: a paused one delays no other."""
+    """Query all processes concurrently, so that an unresponsive process delays no other."""
     endpoints = launcher.plan.endpoints
     states = [launcher.state(endpoint.name) for endpoint in endpoints]
     keys = launcher.keys()
@@ -120,7 +121,7 @@ def _report(
     if endpoint.role not in GROUPS or not status:
         return report
     stopped = status.get("up") is False
-    busy = "waiting_events" in status  # it has a driver, which did not respond in time
+    busy = "waiting_events" in status  # its driver exists, but did not respond in time
     why = fetches(status) or ("busy" if busy else "shut down, not serving") * stopped
     if not why and status.get("reaches_majority") is False:
         why = "cannot reach a majority"

@@ -1,7 +1,8 @@
-"""From the command line of `up` to a plan, checked before any process starts.
+"""Turns the command line of `up` into a plan, and validates it before any process starts.
 
-A missing file, a bad line, impossible numbers and the data of another store are reported here.
-The items are copied into the data folder: a replica that starts later reads the same ones.
+Missing files, invalid lines, invalid replica counts and data of a different store are reported
+here. The items are copied into the data directory, so that a replica that starts later reads the
+same items.
 """
 
 from __future__ import annotations
@@ -68,14 +69,14 @@ _FILE_OPTIONS = (
 
 @dataclass(frozen=True, slots=True)
 class RequestedStore:
-    """The store that `up` is to start. `items` is the text of the items file, empty for the
-    edition's own; `existing` is the store.json of data that the folder already has."""
+    """The store that `up` will start. `items` is the text of the items file, or empty for the
+    edition's own items. `existing` is the data directory's store.json, if it has one."""
 
     plan: Plan
     items: str
     existing: dict[str, Any] | None
-    notes: tuple[str, ...] = ()  # what a user should know before it starts
-    design: str = ""  # the course design that it is like
+    notes: tuple[str, ...] = ()  # printed before the store starts
+    design: str = ""  # the preset, from `--like`
     missing_table: str = ""  # the `--items` file to create once the store runs
     remembered: dict[str, str] = field(default_factory=dict, compare=False)  # for the next run
     run: Run | None = field(default=None, compare=False)
@@ -172,7 +173,7 @@ def _settings(
 
 
 def _notes(cache_mode: str, settings: dict[str, str], items: int) -> list[str]:
-    """What isn't as a user may expect it."""
+    """Warn if the cache is large enough that it never evicts an entry."""
     copies = int(settings.get("CACHE_ITEMS", 0))
     if cache_mode == "off" or not 0 < items <= copies:
         return []
@@ -182,8 +183,9 @@ def _notes(cache_mode: str, settings: dict[str, str], items: int) -> list[str]:
 def _items(
     arguments: argparse.Namespace, edition: Edition, decimals: int, *, is_new: bool
 ) -> tuple[tuple[InitialItem, ...], list[str]]:
-    """The initial items, none if the edition's own need no file, and notes for the user. An
-    existing store has its items in the log, so the file is not read. Raises LocalError."""
+    """Return the initial items and notes for the user. The items are empty if the edition's own
+    items apply without a file. An existing store has its items in the log, so the file is not read.
+    Raises LocalError."""
     path, stock, notes = arguments.items, arguments.stock, []
     for option in _FILE_OPTIONS:
         if not path and getattr(arguments, option.replace("-", "_"), None):
@@ -292,8 +294,8 @@ def _from_lines(
 
 
 def record_store(folder: StoreFolder, requested: RequestedStore) -> list[str]:
-    """Write store.json and the items file into a fresh folder. Returns the lines that tell a user
-    which existing data is used instead."""
+    """Write store.json and the items file for a new store. For an existing store, write nothing,
+    and return lines that tell the user which data is used."""
     if requested.existing is not None:
         made = str(requested.existing.get("made", "earlier"))
         origin = "restored from" if made.startswith("the backup") else "created"

@@ -20,7 +20,7 @@ _LOST: Final = "\nWarning: some output could not be written, and was dropped.\n"
 
 @contextlib.contextmanager
 def lossy_output(console: Console) -> Iterator[None]:
-    """Guard the console and standard error during the block, for all threads."""
+    """Make the console and standard error lossy during the block, for all threads."""
     before = console.stream, sys.stderr
     with _LossyStream(console.stream) as output, _LossyStream(sys.stderr) as errors:
         console.stream, sys.stderr = cast("TextIO", output), errors

@@ -54,7 +54,7 @@ OPTIONS: Final = {
 """The option that stands for a variable."""
 _SET_BY_EDITION: Final = ("CACHE_MODE", "CACHE_ITEMS")
 _NARROWER: Final = {"--heartbeat-ms": whole(10, 60_000)}
-_ACCEPTED: Final = (*REMEMBERED, SETTINGS["price_decimals"])  # which store.json keeps
+_ACCEPTED: Final = (*REMEMBERED, SETTINGS["price_decimals"])  # the last is kept in store.json
 
 
 def add_setting_options(parser: argparse.ArgumentParser) -> None:
@@ -88,7 +88,7 @@ def chosen_settings(
 
 
 def _archive_target(text: str, folder: StoreFolder) -> str:
-    """The target in a form that holds in any working directory. Raises CommandLineError."""
+    """The archive target, independent of the working directory. Raises CommandLineError."""
     target = TARGET.parse(text)
     if not is_url(target) and Path(target).resolve().is_relative_to(folder.root.resolve()):
         raise CommandLineError(f"--archive {text} must be outside the data directory {folder.root}")
@@ -102,7 +102,7 @@ def record_settings(
     names = [each.name for each in (*REMEMBERED, FRONTENDS, CONFIG)]
     kept = {name: settings[name] for name in names if name in settings}
     write_json(folder.settings_file, fenced(kept) | (run.record(folder) if run else {}))
-    if not is_private(kept):  # it was turned off, so restored replicas must not insist on it
+    if not is_private(kept):  # restored replicas must no longer require `--private`
         for marker in folder.root.glob(f"replicas/*/{PRIVATE_FILE}"):
             marker.unlink()
     shown = [f"{each.variable}={kept[each.name]}" for each in REMEMBERED if each.name in kept]

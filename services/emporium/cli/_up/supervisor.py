@@ -1,9 +1,8 @@
-"""`emporium up` in the foreground: it watches the processes and reports what changes.
+"""Supervises the processes of `emporium up`, reports their changes, and rotates their logs.
 
-A crashed process is started again (`Restarts` has the delays), unless `--no-restart` is given. A
-process that `emporium kill` ended stays dead, so that a user can see what the protocol does. Both
-are reported on the console, a restart also in the log of the process. The supervisor rotates the
-logs, too.
+A crashed process is restarted after a delay (see `Restarts`), unless `--no-restart` is given. A
+process that `emporium kill` ended stays down, so that a user can watch the protocol react. Both
+cases are reported on the console, and a restart also in the log of the process.
 """
 
 from __future__ import annotations
@@ -26,10 +25,10 @@ from emporium.ops.files import HIGH_WATER_MARK
 from emporium.storage.high_water_mark import read_slots
 
 CHECK_S = 0.25
-PRIMARY_CHECKS = 4  # checks of the processes for each check of the primaries
+PRIMARY_CHECKS = 4  # the primaries are checked once in this many process checks
 FIRST_DELAY_S = 1.0
 LONGEST_DELAY_S = 60.0
-STEADY_S = 60.0  # of running, until the delays start again
+STEADY_S = 60.0  # uptime after which the backoff is reset
 
 
 class Supervisor:
@@ -52,8 +51,8 @@ class Supervisor:
         self._restart = restart
         self._on_states = on_states
         self._restarts = Restarts()
-        self._keys: list[ProcessKey | None] = []  # of `states`; empty after a failed check
-        self._run_file: tuple[int, ...] = ()  # its identity when it was last read
+        self._keys: list[ProcessKey | None] = []  # ordered like `states`; empty after a failure
+        self._run_file: tuple[int, ...] = ()  # the file's `identity` when it was last read
 
     def watch(self) -> None:
         """Check four times a second, until an interrupt."""
@@ -63,7 +62,7 @@ class Supervisor:
             try:
                 self.check(primaries=checks % PRIMARY_CHECKS == 0)
                 reported = ""
-            except LocalError as error:  # a broken run file: the processes are watched all the same
+            except LocalError as error:  # keep watching, even if the run file is corrupt
                 if str(error) != reported:
                     reported = str(error)
                     self.console.line(reported, "red")
@@ -71,7 +70,7 @@ class Supervisor:
             pause.wait(CHECK_S)
 
     def check(self, *, primaries: bool) -> None:
-        """Check the processes once, and the primaries where asked to. Raises LocalError."""
+        """Check the processes once, and optionally the primaries. Raises LocalError."""
         if not self._still_up() or (primaries and self._run_file_changed()):
             self._check_processes()
         self._restart_due()
@@ -122,7 +121,7 @@ class Supervisor:
         if why := self.launcher.last_words(name):
             self.console.line(f"{name}: {why}", "red")
         killed = name in self.launcher.killed_on_purpose()
-        # After `killed` was read: where `emporium start` was quicker than this report, it runs.
+        # Read the state after `killed`, because `emporium start` may have restarted the process.
         if not self._restart or killed or self.launcher.state(name) != "dead":
             command = self.launcher.folder.command(f"start {name}")
             self.console.line(f"{name} {reason}; restart it with {command}", "red")
@@ -150,7 +149,8 @@ class Supervisor:
                 self.console.line(f"{name} was restarted (pid {key.pid})", "green")
 
     def _check_primaries(self) -> None:
-        """Report a new primary of a group. Requests are costly, so they wait for an election."""
+        """Report each group's new primary. Status requests are costly, so they are skipped while
+        the newest vote on disk is in the known primary's epoch."""
         for role in GROUPS:
             known, endpoints = self.primaries.get(role), self.launcher.plan.of(role)
             running = [each for each in endpoints if self.states.get(each.name) == "up"]
@@ -193,7 +193,6 @@ class Restarts:
     """
 
     def __init__(self) -> None:
-        """Start without a crash."""
         self._delays: dict[str, float] = {}
         self._started: dict[str, float] = {}
         self._due: dict[str, float] = {}

@@ -1,10 +1,8 @@
-"""`emporium bench`: fail-over times as clients see them, ratios side by side in one run, the cost
-of a purchase in each process, the store under overload, many viewers of the page, a store that
-has sold a lot, and a ticket rush.
+"""`bench`: measure failover, throughput, CPU cost, overload, large stores and ticket sales.
 
-The figures are information: exit code 1 means that something couldn't be measured or that the rush
-or the sale had a wrong outcome, never that a time was long. Ratios carry over to other machines;
-rates and seconds don't.
+Exit code 1 means that a measurement failed, or that the `rush` or `sale` benchmark had a wrong
+outcome. A slow result never fails the command. Ratios within one run carry over to other machines,
+but absolute rates and times do not.
 """
 
 from __future__ import annotations
@@ -158,7 +156,8 @@ class _Run:
         self._values(name, _archiving.measure(self._say, quick=self._quick, target=target))
 
     def rush(self, name: str) -> None:
-        """It is printed after the JSON file is written, because a failed check raises."""
+        """Only record the result. `run_bench` prints it after writing the JSON file, because
+        reporting a failed check raises an error."""
         self._record(name, [_rush.run(_rush_size(self._arguments), self._say)])
 
 
@@ -413,7 +412,7 @@ def show_tuned(console: Console, comparisons: Sequence[Comparison]) -> None:
 
 
 def show_failover(console: Console, results: Sequence[FailoverResult]) -> None:
-    """Print the table of the gaps, in ms."""
+    """Print the write downtime of each fault, in ms."""
     console.line()
     head = ("write downtime (ms)", "runs", "median", "max", "heartbeats", *GROUPS)
     rows = [
@@ -432,7 +431,7 @@ def show_failover(console: Console, results: Sequence[FailoverResult]) -> None:
 
 
 def _ms(gap: Spread | None) -> str:
-    """A gap, which is in seconds."""
+    """Format a write downtime, given in seconds, as milliseconds."""
     if gap is None:
         return "-"
     return Spread(gap.median * 1000, gap.low * 1000, gap.high * 1000).text("{:.0f}")

@@ -140,7 +140,8 @@ def _init(arguments: argparse.Namespace, console: Console) -> int:
 
 
 def _progress(console: Console) -> Callable[[str], None]:
-    """Every step is kept, because steps give verdicts and advice, and precede long waits."""
+    """A progress callback that gives every step a permanent line, because the steps contain
+    verdicts and advice, and precede long waits."""
     return lambda text: console.progress(report.one_line(text), keep=True)
 
 

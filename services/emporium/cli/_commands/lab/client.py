@@ -1,6 +1,6 @@
-"""`client`: customers who buy in a running store, check their orders, and report what they noticed.
+"""`client`: run simulated customers who buy in a running store and verify their orders.
 
-The exit code is 0 when every request was answered and every order is as the customers remember it.
+The exit code is 0 if every request got a response, and all orders match the customers' records.
 """
 
 from __future__ import annotations
@@ -65,7 +65,7 @@ def register(commands: Commands) -> None:
 
 
 def run_client(arguments: argparse.Namespace, console: Console) -> int:
-    """Let the customers buy, and print what they found. Raises LocalError."""
+    """Run the simulated customers, and print their report. Raises LocalError."""
     urls = remote_urls(arguments) or LocalCluster.running(folder_of(arguments)).frontends()
     try:
         with stop_signals_interrupt():

@@ -1,9 +1,9 @@
-"""`emporium demo`: a bookstore loses its primary to a kill -9 and goes on selling.
+"""`demo`: kill the catalog primary of a bookstore under load, and show that sales continue.
 
-Everything really happens: eight processes and a cache on free ports, real clients, a real kill, and
-a verdict that is computed from what the clients saw and from the state of every replica. Without
-the evidence (a new process, newer epochs, enough purchases) the verdict isn't good. Every wait has
-a deadline.
+The demo runs eight processes and a cache on free ports, with real clients and a real SIGKILL. The
+verdict is computed from the client history and the state of every replica. It also requires
+evidence of the failover: a new process, newer epochs and enough purchases. Every wait has a
+deadline.
 """
 
 from __future__ import annotations
@@ -53,8 +53,7 @@ def register(commands: Commands) -> None:
 
 
 def run(console: Console, output: Path) -> int:
-    """Play the demo on `console`; logs and the report go to `output`. Returns 0 for a good
-    verdict."""
+    """Run the demo, and write its logs and report to `output`. Returns 0 if it passes."""
     output.mkdir(parents=True, exist_ok=True)
     (output / "client_log").unlink(missing_ok=True)
     result = ScenarioResult(0, "demo", "Kill the catalog primary under load, then restart it.")

@@ -1,7 +1,7 @@
-"""`emporium evaluate`: the seeds' questions, answered by tables, plots and a document.
+"""`evaluate`: measure latency by tier and cache mode, for the questions of the course designs.
 
-The tables on the console are in milliseconds of this machine. Those in the document are multiples
-of a bare endpoint's response time, which carry over to other machines.
+The console shows milliseconds on this machine. The report shows multiples of a bare endpoint's
+response time, which carry over to other machines.
 """
 
 from __future__ import annotations

@@ -107,7 +107,7 @@ def _heal(arguments: argparse.Namespace, console: Console) -> int:
 
 
 def _name(arguments: argparse.Namespace, word: str) -> str:
-    """The one process that a word names. Raises LocalError."""
+    """Resolve a name such as `order-leader` to exactly one process. Raises LocalError."""
     if is_remote(arguments):
         names = _remote_names(arguments, word)
     else:
@@ -120,7 +120,8 @@ def _name(arguments: argparse.Namespace, word: str) -> str:
 
 
 def _remote_names(arguments: argparse.Namespace, word: str) -> list[str]:
-    """The replicas that a role or ROLE-leader means. The store checks any other word."""
+    """Resolve a role or ROLE-leader to replica names. Any other word is returned unchanged, for the
+    store to validate."""
     with operator_of(arguments) as store:
         rows = store.get("/v1/cluster").get("replicas", ())
     return [

@@ -63,7 +63,7 @@ def register(commands: Commands) -> None:
 
 
 def _write_sales(arguments: argparse.Namespace, console: Console) -> Prepare:
-    """What makes the data folder of the store that the faults are for. Raises CommandLineError."""
+    """A function that preloads the data directory for `--sales`. Raises CommandLineError."""
     if not arguments.sales:
         return lambda _: None
     if arguments.edition != DEFAULT:
@@ -73,7 +73,7 @@ def _write_sales(arguments: argparse.Namespace, console: Console) -> Prepare:
 
 
 def run_kill_loop(arguments: argparse.Namespace, console: Console) -> int:
-    """Inject faults that are drawn from a seed, which is printed."""
+    """Inject a random sequence of faults, and print its random seed."""
     seed = arguments.seed
     if seed is None:
         seed = random.randrange(LARGEST_SEED)

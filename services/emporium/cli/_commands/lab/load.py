@@ -98,7 +98,7 @@ def run_load(arguments: argparse.Namespace, console: Console) -> int:
                 time.sleep(min(LOOK_S, max(0.0, end - time.monotonic())))
                 console.progress(_line(load.figures()))
                 if watched and cluster is not None and cluster.launcher.supervisor() is None:
-                    break  # the store is going, and nobody would stop this process
+                    break  # `up` has exited, so nothing else would stop this process
     except KeyboardInterrupt:
         pass
     load.stop()

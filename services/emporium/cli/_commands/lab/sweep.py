@@ -1,6 +1,6 @@
-"""`sweep`: the experiments of the course designs 002 to 004, with their questions answered.
+"""`sweep`: run the latency and failure experiments of the course designs 002 to 004.
 
-The exit code is 0 when all requests were answered, all orders verified and all replicas equal.
+The exit code is 0 if all requests got responses, all orders match and all replicas are equal.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ from emporium.local.modes import add_mode, settings_of
 from emporium.ops.config.arguments import whole_number
 
 STOCK = 9_000_000
-"""Pieces of each item, so that none runs out."""
+"""The initial stock of each item, large enough that no item sells out."""
 
 
 def _caches(text: str) -> tuple[str, ...]:
@@ -135,7 +135,7 @@ def register(commands: Commands) -> None:
 
 
 def run_parameter_sweep(arguments: argparse.Namespace, console: Console) -> int:
-    """Measure, write the files, print the answers. Raises LocalError."""
+    """Measure, write the report files, and print the conclusions. Raises LocalError."""
     if not arguments.no_plots:
         require_matplotlib()
     try:

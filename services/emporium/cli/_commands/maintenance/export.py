@@ -51,7 +51,7 @@ def export_store(arguments: argparse.Namespace, console: Console) -> int:
         decimals=decimals,
     )
     for number, line in enumerate(lines):
-        if number == 0:  # a later file may fail
+        if number == 0:  # record the export now, because a later file may fail
             _audit_files.record(folder, "exported", to=arguments.folder)
         console.line(line)
     return 0

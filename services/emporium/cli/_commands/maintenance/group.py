@@ -1,4 +1,4 @@
-"""`switchover`, `group add`, `remove` and `force-new`: what an operator does to a whole group."""
+"""`switchover` and `group`: change a replica group's leader or voters, or rebuild the group."""
 
 from __future__ import annotations
 
@@ -91,7 +91,7 @@ def register(commands: Commands) -> None:
 
 
 def run_switchover(arguments: argparse.Namespace, console: Console) -> int:
-    """Have another replica lead."""
+    """Transfer leadership to the chosen replica."""
     path = path_to("/v1/cluster/leaders/{}", arguments.role)
     led = operate(arguments, "PUT", path, {"id": arguments.to})
     text = f"{led['role']}-{led['id']} is the leader in epoch {led['epoch']}"
@@ -131,7 +131,8 @@ def _change_voters(arguments: argparse.Namespace, console: Console, *, voter: bo
 
 
 def _check_role(replicas: Frontends, role: str) -> None:
-    """The route does not name its group, so a wrong URL would change the other group."""
+    """Check that each URL is a replica of this role. The membership route does not name its group,
+    so a wrong URL would change the other group."""
     problems: list[str] = []
     for name, response in replicas.responses_to("GET", "/v1/status", problems):
         if response.body.get("role") != role:
@@ -151,7 +152,7 @@ def _show_voters(console: Console, role: str, voters: list[int]) -> None:
 
 
 def run_force_new(arguments: argparse.Namespace, console: Console) -> int:
-    """Explain what a new group would lose; with the confirmation, make it."""
+    """Print the data that a new group would lose, and create the group if the user confirms."""
     folder, role = data_of(arguments), arguments.role
     if isinstance(folder, StandaloneFolder):
         folder.check_replaceable()

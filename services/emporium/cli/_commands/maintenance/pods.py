@@ -1,4 +1,4 @@
-"""`pods pull`, `fetch`, `place` and `delete`: the data of a store on Kubernetes."""
+"""`pods pull`, `fetch`, `place` and `delete`: manage the data of a store on Kubernetes."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ def _pods(arguments: argparse.Namespace, console: Console) -> pods.Pods:
 
 
 def run_pull(arguments: argparse.Namespace, console: Console) -> int:
-    """Copy the journals, and print the state of each. Exit code 1 when not every one came whole."""
+    """Copy the journals, and print the state of each. Exit code 1 unless all are intact."""
     folder = folder_of(arguments)
     complete = True
     for line, intact in pods.pull_checked(_pods(arguments, console), folder):
@@ -133,7 +133,7 @@ def _run_delete(arguments: argparse.Namespace, console: Console) -> int:
 
 
 def run_place(arguments: argparse.Namespace, console: Console) -> int:
-    """Explain what would be stopped; with the confirmation, do it."""
+    """Write the local data to the volumes. Without the confirmation flag, print the plan."""
     folder = folder_of(arguments)
     roles = pods.starting_states(folder)
     store = _pods(arguments, console)

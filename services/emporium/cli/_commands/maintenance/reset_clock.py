@@ -1,4 +1,4 @@
-"""`reset-clock`."""
+"""`reset-clock`: set the replicated cluster time to the clocks of the catalog's machines."""
 
 from __future__ import annotations
 

@@ -62,7 +62,7 @@ def register(commands: Commands) -> None:
 
 
 def restore_store(arguments: argparse.Namespace, console: Console) -> int:
-    """Put a backup in place; `up` starts the store from it."""
+    """Write a backup's data to the data directory, from which the next `up` starts."""
     folder = folder_of(arguments)
     if arguments.file is None:
         arguments.file = archive_of(folder)
@@ -122,7 +122,7 @@ def _place(
 
 
 def needs_restore(arguments: argparse.Namespace, folder: StoreFolder, console: Console) -> bool:
-    """The decision of `restore --if-exists`. Raises LocalError."""
+    """Whether `restore --if-exists` should restore the store. Raises LocalError."""
     with open_target(arguments.file, patient=True) as objects:
         if not mark_if_empty(folder):
             warn = partial(console.line, style="yellow")
@@ -141,7 +141,7 @@ def needs_restore(arguments: argparse.Namespace, folder: StoreFolder, console: C
 def backup_from(
     arguments: argparse.Namespace, folder: StoreFolder, console: Console
 ) -> Iterator[StoreBackup]:
-    """The backup that `restore` asks for, staged in the data directory. Raises LocalError."""
+    """Build a backup from the archive, staged in the data directory. Raises LocalError."""
 
     def warn(line: str) -> None:
         console.line(f"Warning: {line}", "yellow")

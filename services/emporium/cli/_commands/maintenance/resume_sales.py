@@ -1,4 +1,4 @@
-"""`resume-sales`."""
+"""`resume-sales`: accept the loss of orders after a rollback, so that the store sells again."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`upgrade status` and `upgrade finalize`."""
+"""`upgrade status` and `upgrade finalize`: show or raise the store's feature level."""
 
 from __future__ import annotations
 

@@ -61,7 +61,7 @@ def _check_backup(file: str, console: Console) -> list[Finding]:
 
 
 def _check(arguments: argparse.Namespace, console: Console) -> tuple[str, list[Finding]]:
-    """What was checked, and the findings."""
+    """Run the chosen check. Returns a description of its subject, and the findings."""
     file, target = getattr(arguments, "file", None), getattr(arguments, "archive", None)
     if file is not None and (arguments.data or target is not None):
         raise CommandLineError("FILE cannot be combined with --data or --archive")
@@ -103,7 +103,7 @@ def verify_store(arguments: argparse.Namespace, console: Console) -> int:
 
 
 def show_findings(console: Console, findings: list[Finding]) -> None:
-    """Print one line for each finding: ok or WRONG, its name and its numbers."""
+    """Print one line for each finding: ok or WRONG, its name and its details."""
     width = max((len(found.name) for found in findings), default=0)
     for found in findings:
         mark = console.paint("ok   ", "green") if found.passed else console.paint("WRONG", "red")

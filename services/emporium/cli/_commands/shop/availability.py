@@ -1,4 +1,4 @@
-"""`emporium availability`: what can be bought now."""
+"""`availability`: show how many units of each item can be bought now."""
 
 from __future__ import annotations
 

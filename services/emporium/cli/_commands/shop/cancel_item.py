@@ -1,4 +1,4 @@
-"""`cancel-item`."""
+"""`cancel-item`: take items off sale, remove them from all orders, and list the refunds."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from emporium.contracts._rules.prices import format_price
 from emporium.local.errors import LocalError
 from emporium.ops.terminal import plural
 
-_LEVEL: Final = 5  # of replacements, `if_state` and histories
+_LEVEL: Final = 5  # the feature level that adds replacements, `if_state` and order histories
 
 
 def register(commands: Commands) -> None:
@@ -126,7 +126,8 @@ def _take_off_sale(store: Client, items: Sequence[str], status: Console) -> None
 
 
 def _check_users(users: Sequence[str], status: Console, *, allowed: bool) -> None:
-    """A used item has no price in an order, so it cannot be removed or refunded by itself."""
+    """Fail, or warn if `allowed`, when other items use the items to cancel. A used item, such as a
+    ticket's hall, has no price in an order, so it cannot be removed or refunded by itself."""
     if not users:
         return
     text = f"other items use these, and would keep their orders or stay on sale: {listed(users)}"

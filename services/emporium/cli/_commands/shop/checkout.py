@@ -1,4 +1,4 @@
-"""`buy`, `confirm` and `cancel`."""
+"""`buy`, `confirm` and `cancel`: place an order, confirm a hold, or cancel an order."""
 
 from __future__ import annotations
 

@@ -129,7 +129,7 @@ def edit_item(arguments: argparse.Namespace, console: Console) -> int:
 
 
 def restock_item(arguments: argparse.Namespace, console: Console) -> int:
-    """Add pieces, and print the new stock."""
+    """Add or remove units, and print the new stock."""
     with operator_of(arguments) as store:
         item = item_changes.restock(store, arguments.item, arguments.pieces)
     if arguments.json:

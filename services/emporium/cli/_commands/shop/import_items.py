@@ -90,11 +90,11 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
     """Import the file. Progress and warnings go to standard error."""
     _check_delivery_options(arguments)
     status = Console(sys.stderr)
-    with operator_of(arguments) as store:  # a wrong address fails sooner than a batch would
+    with operator_of(arguments) as store:  # the short default timeout reveals a wrong address
         cluster = store.get("/v1/cluster")
         decimals = decimals_of(store)
     level = cluster.get("feature_level", 1)
-    capacities = level is None or level >= OCCUPANCY_LEVEL  # a wrong guess is rejected
+    capacities = level is None or level >= OCCUPANCY_LEVEL  # the store rejects a wrong guess
     with operator_of(arguments, RETRY_S) as store:
         status.progress("Reading the file")
         topic = arguments.topic or cluster.get("edition", "shop")
@@ -183,7 +183,8 @@ def _plan(job: ItemImport | Delivery) -> ImportPlan:
 
 
 def _check_level(plan: ImportPlan, level: int | None) -> None:
-    """Fail before the first batch, which may not need the level."""
+    """Check the feature level for all writes at once. Otherwise the store might accept the first
+    batches, and reject a later batch that needs a higher level."""
     for each in LATER_ITEM_ATTRIBUTES:
         if level and level < each.level and any(each.name in w.values for w in plan.writes):
             raise LocalError(

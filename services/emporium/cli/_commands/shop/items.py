@@ -34,7 +34,7 @@ def register(commands: Commands) -> None:
 
 
 def show_items(arguments: argparse.Namespace, console: Console) -> int:
-    """Print all items, page by page."""
+    """Print the items that match `--topic` and `--search`."""
     with operator_of(arguments) as store:
         items = store.search(getattr(arguments, "search", None) or "", arguments.topic)
         decimals = decimals_of(store)

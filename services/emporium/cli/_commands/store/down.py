@@ -22,7 +22,7 @@ def register(commands: Commands) -> None:
 
 
 def down_store(arguments: argparse.Namespace, console: Console) -> int:
-    """Ask `up` to stop. Where `up` was killed, stop the processes that it left."""
+    """Ask `up` to stop. If `up` was killed, stop its orphaned processes."""
     folder = folder_of(arguments)
     launcher = Launcher.running(folder, any_format=True)
     supervisor = launcher.supervisor()
@@ -41,7 +41,7 @@ def down_store(arguments: argparse.Namespace, console: Console) -> int:
 
 
 def _archive_warning(launcher: Launcher, *, is_orphaned: bool) -> str:
-    """What to say if the archiver does not report at the end. Empty without an archive."""
+    """The warning to print if the archiver leaves no final report. Empty without an archive."""
     if not (target := dict(launcher.plan.settings).get("ARCHIVE")):
         return ""
     lacks = "may lack the latest changes"

@@ -92,7 +92,7 @@ def _log_files(folder: Path, names: list[str]) -> list[Path]:
 
 
 def read_added(path: Path, position: int) -> tuple[int, list[str]]:
-    """The whole lines after `position`, and the new position. A file that became shorter is read
+    """Return the new position, and the complete lines after `position`. A truncated file is read
     from its start."""
     with path.open("rb") as file:
         if path.stat().st_size < position:

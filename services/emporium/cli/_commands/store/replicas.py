@@ -50,7 +50,7 @@ def signal_named(text: str) -> signal.Signals:
 
 
 def kill_names(arguments: argparse.Namespace, console: Console) -> int:
-    """Send a signal to each process. After KILL each has ended."""
+    """Send a signal to each process. For SIGKILL, wait until the process has exited."""
     number = signal_named(arguments.signal)
     launcher = Launcher.running(folder_of(arguments))
     for name in chosen_names(launcher, arguments.names, ("up", "paused")):

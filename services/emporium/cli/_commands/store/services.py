@@ -1,8 +1,8 @@
-"""`catalog`, `order`, `frontend`, `cache`: one process of a store in the foreground, by hand.
+"""`catalog`, `order`, `frontend` and `cache`: run one process of a store in the foreground.
 
-The options are the settings, made from their table: `--cache-mode off` is EMPORIUM_CACHE_MODE=off,
-and wins over the environment. `--like` gives what both leave open. The process takes this one's
-place, so that signals and the exit code are its own.
+The options are generated from the settings table: `--cache-mode off` is EMPORIUM_CACHE_MODE=off,
+and overrides the environment. `--like` supplies the settings that neither gives. The service
+replaces this process with `exec`, so it receives the signals and sets the exit code.
 """
 
 from __future__ import annotations
@@ -53,8 +53,8 @@ def register(commands: Commands) -> None:
 
 
 def serve(arguments: argparse.Namespace, _console: Console) -> int:
-    """Become the process. Without `--data` a replica keeps its data in `data/ROLE-ID` here. Raises
-    CommandLineError for settings that don't fit together."""
+    """Replace this process with the service. Without `--data`, a replica keeps its data in
+    `./data/ROLE-ID`. Raises CommandLineError for inconsistent settings."""
     role: str = arguments.command
     options = {name: text for name, text in vars(arguments).items() if name.startswith(PREFIX)}
     given = {name: text for name, text in options.items() if text is not None}

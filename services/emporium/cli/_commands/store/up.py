@@ -116,7 +116,7 @@ def _add_exercises(parser: argparse.ArgumentParser) -> None:
 
 
 def up(arguments: argparse.Namespace, console: Console) -> int:
-    """Start a store, wait until it answers, watch it, stop it."""
+    """Start a store, wait until it is ready, and supervise it until an interrupt stops it."""
     folder = folder_of(arguments)
     requested = requested_store(arguments, folder)
     launcher = Launcher(folder, requested.plan)
@@ -135,7 +135,7 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
             server.start()
             for line in (*record_store(folder, requested), *requested.notes):
                 console.line(line)
-            # Only now, so that a change that could not be printed is reported by the next run.
+            # Record the settings last: if printing a change fails, the next run reports it.
             for line in record_settings(folder, requested.remembered, requested.run):
                 console.line(line)
             output.enter_context(lossy_output(console))
