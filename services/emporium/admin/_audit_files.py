@@ -20,10 +20,13 @@ if TYPE_CHECKING:
 
 
 def record(folder: StoreFolder, message: str, **fields: object) -> None:
-    """Add the line of a command that has worked on a store's files. It goes to standard error if
-    they belong to another user, whose processes could not write beside it."""
+    """Write an audit line for a command that has worked on a store's files.
+
+    If the files belong to another user, the line goes to standard error, because that user's
+    processes could not write to an audit directory that this command created.
+    """
     if not (isinstance(folder, StandaloneFolder) or exists(folder.output)):
-        return  # a copy that has never run
+        return  # this is a copy of a store's data that has never been started
     output = next(filter(_is_own, output_directories(folder)), "")
     if not (output or exists(folder.output)) and _is_own(folder.root):
         output = folder.output

@@ -1,4 +1,7 @@
-"""Adds and removes named tokens in the text of a tokens file, which errors name as `store`."""
+"""Adds and removes named tokens in the text of a tokens file.
+
+The `store` arguments serve only to name the file or Secret in error messages.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +11,7 @@ from emporium.ops.config._named_tokens import MAX_BYTES, Holder, digests_in
 
 
 def holders_in(store: object, text: str) -> dict[str, Holder]:
-    """By name in lower case. Raises LocalError for an invalid line."""
+    """The token holders, by lowercase name. Raises LocalError for an invalid line."""
     holders, problem = _named_tokens.parse(text)
     if problem:
         raise LocalError(f"{store}, {problem}", "correct or delete that line")
@@ -31,5 +34,5 @@ def without_token(text: str, name: str) -> list[str] | None:
     own = [line for line in lines if line.partition("#")[0].lower().split()[:1] == [name.lower()]]
     if not own:
         return None
-    digests = digests_in("\n".join(own))  # a copy under another name would become valid
+    digests = digests_in("\n".join(own))  # else a duplicate under another name would become valid
     return [line for line in lines if line not in own and not digests & digests_in(line)]

@@ -26,8 +26,11 @@ from emporium.storage.row_table import Progress
 
 @contextlib.contextmanager
 def archiving(launcher: Launcher, like: str, say: Say) -> Iterator[None]:
-    """Archive the store of `up`, if it has a target. The block then ends by stopping the frontends,
-    so that the archive gets their last orders."""
+    """Run the archiver during a `with` block, if the store has an archive target.
+
+    The frontends are stopped before the archiver, so that the archive gets their last orders.
+    `like` is the store's preset.
+    """
     chosen = dict(launcher.plan.settings)
     target, days, hours = (
         chosen.get(SETTINGS[name].name, SETTINGS[name].default)
@@ -68,7 +71,8 @@ def archiving(launcher: Launcher, like: str, say: Say) -> Iterator[None]:
 
 
 def place_end(target: str, folder: StoreFolder, warn: Say) -> bool:
-    """`place_proofs` for a stopped store."""
+    """Give the archive's last position to a stopped store's catalog replicas, so that they can
+    detect a rollback. Returns whether the archive has a history of this store."""
     replicas = sorted(folder.root.glob("replicas/catalog-[0-9]"))
     return place_proofs(target, replicas, warn)
 

@@ -31,7 +31,8 @@ Say = Callable[[str], None]
 def check_store(
     folder: StoreFolder, say: Say, progress: Progress, *, every_row: bool
 ) -> list[Finding]:
-    """Check a store that `up` has made, by its processes if all of them run."""
+    """Check the journals of a store that `up` created. The replicas' states come from their
+    processes if all are running, and otherwise from a replay of the journals."""
     store = store_in(folder)
     members = members_of(folder, store)
     launcher = members.launcher
@@ -62,7 +63,7 @@ def check_store(
         running = False
     findings += history_findings(folder, logs)
     file = edition_named(store["edition"]).orders_table.file
-    if is_placed(folder, logs["order"]):  # any CSV files are those of the old group
+    if is_placed(folder, logs["order"]):  # any CSV files predate the restore or `force-new`
         return findings
     return findings + compare_orders_files(folder, names["order"], file, running=running)
 
@@ -70,7 +71,7 @@ def check_store(
 def check_standalone(
     folder: StandaloneFolder, say: Say, progress: Progress, *, every_row: bool
 ) -> list[Finding]:
-    """Check replicas that were started by hand, by their files alone."""
+    """Check replicas that were started by hand, using only their files."""
     names = {role: folder.names(role) for role in GROUPS}
     logs = read_groups(folder, names, progress, every_row=every_row)
     walked = "entry and sale" if every_row else "entry"

@@ -18,13 +18,13 @@ from emporium.contracts._messages.events import CANCELLED, CONFIRMED, HELD
 from emporium.contracts._rules.shop_limits import MAX_HOLD_SECONDS
 
 DEADLINE_LEVEL: Final = 7
-"""The feature level of `keep_deadline`."""
-_ATTEMPTS: Final = 50  # for an order that its buyer keeps replacing
-_SUCCESSORS: Final = 32  # read together, because those of one run are consecutive
+"""The feature level that the `keep_deadline` option of an order needs."""
+_ATTEMPTS: Final = 50  # limits the retries for an order that its buyer keeps replacing
+_SUCCESSORS: Final = 32  # replacements per read; those of one run have consecutive numbers
 
 
 class Removal(NamedTuple):
-    """What an order loses. `amount` is in minor units."""
+    """The units and the amount that are removed from an order. `amount` is in minor units."""
 
     order: int
     state: str
@@ -35,7 +35,8 @@ class Removal(NamedTuple):
 
 
 class Refund(NamedTuple):
-    """What a paid order has lost. `earlier` is false only if this run is known to be the cause."""
+    """The amount to refund for a paid order. `earlier` is false only if this run is known to have
+    caused the refund."""
 
     order: int
     customer: str
@@ -46,7 +47,7 @@ class Refund(NamedTuple):
 
 
 class ItemCancellation:
-    """One run, which begins by reading the orders. Its methods raise StoreError."""
+    """One run of `cancel-item`. The constructor reads the orders. Methods raise StoreError."""
 
     def __init__(
         self, store: Client, items: Sequence[str], progress: Progress, *, holds_only: bool
@@ -64,7 +65,7 @@ class ItemCancellation:
 
     def apply(self, level: int) -> None:
         """Change the orders. Holds come first, because they could still be paid."""
-        if not self._holds_only:  # the sale went on until the plan was accepted
+        if not self._holds_only:  # orders may have been placed since the plan was made
             self._orders += self._list(self._orders[-1].number if self._orders else 0)
         due = sorted(filter(self._is_due, self._orders), key=lambda each: each.state != HELD)
         for done, order in enumerate(due):
@@ -124,7 +125,7 @@ class ItemCancellation:
         return Removal(order.number, order.state, order.customer, units, amount, len(kept))
 
     def _remove(self, order: Order, level: int) -> None:
-        """Change an order, or whatever has become of it since it was read."""
+        """Remove the items from an order, or from its replacement if it has been replaced."""
         for _ in range(_ATTEMPTS):
             if successor := _successor(order):
                 order = self._read(successor)
@@ -154,8 +155,11 @@ class ItemCancellation:
         self.remaining[order.number] = "it keeps changing"
 
     def _write(self, order: Order) -> OrderOutcome:
-        """A replacement gets a random key: a key is a credential, and the store would remember a
-        rejection under a repeated key."""
+        """Cancel the order, or replace it with an order of its other lines.
+
+        A replacement gets a random idempotency key, because a key is also a credential, and because
+        the store would repeat an earlier rejection if the key were reused.
+        """
         number, key, is_held = order.number, order.request_id, order.state == HELD
         if not (kept := self._kept(order)):
             return self._store.cancel(number, key, if_state=HELD if is_held else CONFIRMED)

@@ -1,4 +1,4 @@
-"""The items that use other items, such as the ticket types of a hall."""
+"""Finds the items that use another item's stock, as ticket types use the seats of a hall."""
 
 from __future__ import annotations
 
@@ -11,7 +11,8 @@ _MAX_NAMED: Final = 25
 
 
 def users_of(items: Iterable[str], stored: Iterable[ReadItem]) -> dict[str, set[str]]:
-    """Each other item that uses any of `items`, with those that it uses, in the stored order."""
+    """Map each other item that uses any of `items` to the IDs in `items` that it uses. The result
+    has the order of `stored`."""
     named = set(items)
     return {
         each.item: used
@@ -21,5 +22,5 @@ def users_of(items: Iterable[str], stored: Iterable[ReadItem]) -> dict[str, set[
 
 
 def listed(users: Sequence[str]) -> str:
-    """The first IDs, for a message."""
+    """Join the IDs for a message, and truncate a long list."""
     return " ".join(users[:_MAX_NAMED]) + " and others" * (len(users) > _MAX_NAMED)

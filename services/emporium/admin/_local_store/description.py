@@ -20,17 +20,17 @@ def preset_record(design: str | None) -> dict[str, str]:
 def check_same_store(
     existing: dict[str, Any] | None, requested: dict[str, Any], folder: StoreFolder
 ) -> None:
-    """Refuse data of other numbers of replicas, of another edition or of another design: voters and
-    items are in the logs. Raises LocalError."""
+    """Raise LocalError if the existing data has other replica counts or modes, or another edition
+    or preset. Options cannot override the voters and items that are already in the logs."""
     if existing is None:
         return
-    if existing.get("format") == store_files.FORMAT:  # it did not record the preset
+    if existing.get("format") == store_files.FORMAT:  # this old format did not record the preset
         existing = preset_record(requested.get("like")) | existing
     existing = {"like": "none"} | modes.as_record(modes.recorded(existing)) | existing
     different = [name for name in requested if existing.get(name) != requested[name]]
     if different:
         ways = []
-        if not {"edition", "like"} & set(different):  # otherwise no command makes it the same
+        if not {"edition", "like"} & set(different):  # no command can change these two
             ways = [modes.OTHER_MODE] if any(name.endswith("_mode") for name in different) else []
             ways += [
                 _way_to(folder, role, existing, requested) for role in GROUPS if role in different

@@ -39,8 +39,10 @@ def preset_environment(design: str) -> dict[str, str]:
 def check_settings(
     environ: Mapping[str, str], role: str, options: Mapping[str, str]
 ) -> settings.Settings:
-    """Check the settings of a process before it starts. `options` has the option that stands for a
-    setting, by the setting's name in the environment. Raises CommandLineError, which names it."""
+    """Validate the settings of a process before it starts. Raises CommandLineError.
+
+    `options` maps environment variables to the options that the error message names instead.
+    """
     try:
         return settings.read(environ, role)
     except SettingsError as error:

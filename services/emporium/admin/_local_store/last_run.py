@@ -1,7 +1,7 @@
-"""Compares a run of `up` with the last run: its settings, and the place of its data directory.
+"""Compares a run of `up` with the last run: its settings, and the location of its data directory.
 
-The record is part of settings.json. An earlier release drops it there, so after a rollback the
-last run is unknown rather than outdated.
+The record is part of settings.json. Earlier releases drop it when they rewrite that file, so after
+a downgrade the last run is unknown rather than outdated.
 """
 
 from __future__ import annotations
@@ -29,14 +29,14 @@ _DEFAULTS: Final = {each.variable: each.default for each in TABLE if each.derive
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """One run. `settings` has the values by the name that users see."""
+    """One run of `up`. `settings` is keyed by the names that users see in messages."""
 
     settings: dict[str, str]
     was_copied: bool  # before this run or any earlier one
     place: Place | None = None
 
     def record(self, folder: StoreFolder) -> dict[str, Any]:
-        """Its part of settings.json."""
+        """The entry for this run in settings.json."""
         return {_KEY: msgspec.to_builtins(replace(self, place=place_of(folder)))}
 
 
@@ -48,9 +48,12 @@ def next_run(
     names_archive: bool,
     existing: dict[str, Any] | None,
 ) -> tuple[Run, list[str]]:
-    """The run of this plan, and lines about how it differs from the last run. Raises
-    CommandLineError if a copy would archive to its original's target or to one that no option has
-    named. `existing` is the store.json of an existing store."""
+    """Describe the run of this plan, and list its differences from the last run.
+
+    Raises CommandLineError if a copied data directory would write to its original's archive, or to
+    an archive that `--archive` has not confirmed. `existing` is the store.json of an existing
+    store.
+    """
     last = _read(folder)
     before = last.settings if last else {}
     now = _settings(folder, plan) | {"--restart": str(restart).lower()}

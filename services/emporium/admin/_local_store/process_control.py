@@ -27,7 +27,8 @@ def start_and_wait(launcher: Launcher, names: list[str], say: Say) -> None:
 
 
 def rolling_restart(launcher: Launcher, names: list[str], say: Say, warn: Say) -> None:
-    """Restart the processes that are not serving, then each other one while its peers are ready."""
+    """Restart the processes that are not serving. Then restart the others one at a time, each only
+    once its peers are ready."""
     _check_can_start(launcher, names)
     serving = [name for name in names if _serves(launcher, name)]
     _restart(launcher, [name for name in names if name not in serving], say)
