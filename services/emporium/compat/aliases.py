@@ -1,4 +1,4 @@
-"""Where the modules of earlier releases are. All names are relative to `emporium`."""
+"""Maps the module paths of earlier releases to current modules, relative to `emporium`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Command functions of release c35b047, where `bench` and `evaluate` were separate programs."""
+"""CLI names of release 0.1.0 (c35b047), where `bench` and `evaluate` were separate programs."""
 
 from __future__ import annotations
 
