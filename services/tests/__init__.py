@@ -1,1 +1,1 @@
-"""Tests: unit, http, local, simulation and scenarios; test_tidy checks the repository itself."""
+"""The tests of the package. docs/internals/testing.md describes the suites."""

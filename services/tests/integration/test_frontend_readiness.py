@@ -1,23 +1,25 @@
 """A frontend leaves its load balancer for a fault of its own, but not for one of the store."""
 
-import time
 from contextlib import closing
 
 import pytest
 import requests
 
 from emporium.client.http_client import Recorded
+from emporium.contracts.roles import GROUPS
 from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.faults.runner import Deadlines, FaultRunner
 from emporium.lab.workload.store import Store
 from emporium.local.readiness import get_json, status_of
 from tests.support.shared_store import repaired
-from tests.support.waiting import eventually
+from tests.support.waiting import eventually, never
 
 pytestmark = pytest.mark.acceptance
 
 FRONTENDS = ("frontend-0", "frontend-1")
 CATALOG, ORDER = ([f"{role}-{each}" for each in range(3)] for role in ("catalog", "order"))
 LASTING_S = 1.5
+FAILBACK_S = 90
 
 
 @pytest.fixture(scope="module")
@@ -30,8 +32,11 @@ def shared():
 
 @pytest.fixture
 def store(shared):
-    """The shared store, without faults."""
+    """The shared store, without faults, and after the failback, which briefly changes readiness."""
     shared.heal()
+    repaired(shared.launcher)
+    for role in GROUPS:
+        FaultRunner(shared, Deadlines(FAILBACK_S, FAILBACK_S)).wait_for_failback(role, FAILBACK_S)
     repaired(shared.launcher)
     return shared
 
@@ -46,17 +51,9 @@ def ready(store):
 
 
 def expect_ready(store, *names):
-    """These frontends become and stay the ready ones. A change of leader, such as the failback
-    after a restart, briefly changes readiness too, and restarts the wait."""
-    since = None
-
-    def settled():
-        nonlocal since
-        now = time.monotonic()
-        since = (since or now) if ready(store) == names else None
-        return since is not None and now - since >= LASTING_S
-
-    eventually(settled, f"only {names} stay ready", 20, 0.1)
+    """These frontends become the ready ones, and then stay so without interruption."""
+    eventually(lambda: ready(store) == names, f"only {names} are ready", 20, 0.1)
+    never(lambda: ready(store) != names, f"readiness changes from {names}", LASTING_S, 0.1)
 
 
 def wait_for_outage(store, *names):

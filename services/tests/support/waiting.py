@@ -1,4 +1,4 @@
-"""Waiting in tests: for a fact and up to a deadline, never for a time (test_tidy)."""
+"""Waiting in tests: for a fact and up to a deadline, never for a time."""
 
 from __future__ import annotations
 
