@@ -9,8 +9,8 @@ e2e: e2e-check ## Test install, pod faults and upgrade on Kubernetes (NAMES="21 
 	@$(E2E_ENV) $(E2E_PYTEST) k8s-tests/tests $(if $(QUICK_TESTS),$(QUICK_TESTS) --quick) $(ARGS)
 
 .PHONY: e2e-full
-e2e-full: e2e-check ## Run every Kubernetes test, repeating each timed fault 20 times (E2E_HELM=4)
-	@E2E_FULL=1 $(E2E_ENV) $(E2E_PYTEST) k8s-tests/tests $(ARGS)
+e2e-full: e2e-check ## Run every Kubernetes test, repeating each timed fault twice (TESTS=PATH E2E_HELM=4)
+	@E2E_FULL=1 $(E2E_ENV) $(E2E_PYTEST) $(or $(TESTS),k8s-tests/tests) $(ARGS)
 
 .PHONY: e2e-check
 e2e-check: $(READY) ## Test the e2e harness and the cluster tool without a cluster

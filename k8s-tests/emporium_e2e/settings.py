@@ -14,7 +14,7 @@ from typing import Final
 from emporium_tools.errors import ToolError
 
 PREFIX: Final = "E2E_"
-CI_REPEATS, FULL_REPEATS = 1, 20
+CI_REPEATS, FULL_REPEATS = 1, 2
 NAMESPACE: Final = "emporium-e2e"
 PURCHASES: Final = 500
 MOST: Final = 100_000

@@ -134,10 +134,10 @@ def test_every_setting_has_a_variable() -> None:
     )
 
 
-def test_the_full_set_repeats_each_fault_twenty_times() -> None:
+def test_the_full_set_repeats_each_fault_twice() -> None:
     """Another number may be given."""
-    assert settings.read({"E2E_FULL": "1"}).repeats == 20
-    assert settings.read({"E2E_FULL": "1", "E2E_REPEATS": "2"}).repeats == 2
+    assert settings.read({"E2E_FULL": "1"}).repeats == 2
+    assert settings.read({"E2E_FULL": "1", "E2E_REPEATS": "20"}).repeats == 20
 
 
 @pytest.mark.parametrize(
@@ -211,7 +211,7 @@ def test_the_deadline_grows_with_the_faults() -> None:
     assert session.job_deadline_s(Settings(repeats=1)) == ci
     assert session.job_deadline_s(Settings(rounds=3)) == 3 * ci
     assert session.job_deadline_s(Settings(repeats=20)) >= ci + 17 * 60
-    full = session.job_deadline_s(Settings(full=True, repeats=20))
+    full = session.job_deadline_s(Settings(full=True, repeats=2))
     assert full == 4 * 3600
     assert session.job_deadline_s(Settings(full=True, repeats=40)) > full
 
