@@ -12,7 +12,7 @@ READY := $(VENV)/installed
 LOCAL_READY := $(VENV)/installed-local
 # The tests of a file stay on one worker, so that they can share a running store.
 PARALLEL = -n $(WORKERS) --dist loadfile --no-loadscope-reorder
-PYTEST = $(RUN) -m pytest $(PARALLEL)
+PYTEST = $(RUN) -m pytest $(PARALLEL) --durations=10
 PAGE_TESTS ?= not long
 REPOSITORY_TESTS := services/tests/repository
 REGULAR := not long and not slow and not acceptance and not planted
@@ -121,6 +121,11 @@ bench-rivals: $(READY) build/rivals/installed ## Compare throughput with Postgre
 bench-sale: $(READY) build/rivals/installed ## Compare only a ticket sale on simulated cloud disks (needs postgresql, cc, root)
 	@PYTHONPATH=build/rivals $(RUN) -m emporium bench sale $(ARGS)
 
+.PHONY: bench-packages
+bench-packages: ## Install Debian's wrk if it is missing; needs root
+	@command -v wrk >/dev/null || { echo "Installing wrk ..."; apt-get -qq update && \
+	  DEBIAN_FRONTEND=noninteractive apt-get -qq install -y --no-install-recommends wrk >/dev/null; }
+
 build/rivals/installed: requirements/rivals.txt $(READY)
 	@rm -rf build/rivals
 	@$(RUN) -m pip --disable-pip-version-check install --quiet --require-hashes \
@@ -202,7 +207,7 @@ test-long: $(READY) ## Run the tests that `make test` omits: more modes, sizes a
 	@$(PYTEST) -m "long or slow or acceptance" $(TESTS) $(ARGS)
 
 .PHONY: test-full
-test-full: ## Run everything in CI, plus the long tests and the full deployment suites
+test-full: ## Run every test, for several hours; `.ci/run --part NAME` runs one part
 	@.ci/run --full
 
 LOWEST_TESTS := unit/frontend unit/client unit/http integration/test_traces.py \
@@ -243,6 +248,15 @@ test-stripe: $(READY) ## Check the ticket shop's Stripe calls against stripe-moc
 	@GOBIN="$(CURDIR)/build/stripe" go install github.com/stripe/stripe-mock@$(STRIPE_MOCK_VERSION)
 	@STRIPE_MOCK="$(CURDIR)/build/stripe/stripe-mock" $(RUN) -m pytest -q -m slow -k stripe_mock \
 	  services/tests/integration/test_ticket_sale_payments.py $(ARGS)
+
+# Files that are older than the linter are exempt.
+JAVASCRIPT = $(filter-out $(shell cat services/tests/typescript/unlinted.txt), \
+  $(shell find docs services -name '*.js' -not -path '*/node_modules/*'))
+
+.PHONY: javascript-check
+javascript-check: build/typescript/installed ## Lint and check the format of new JavaScript files (needs npm; ARGS=--write fixes them)
+	@build/typescript/node_modules/.bin/biome check --error-on-warnings --indent-style=space \
+	  --line-width=120 $(ARGS) services/tests/typescript/package.json $(JAVASCRIPT)
 
 .PHONY: test-typescript
 test-typescript: $(READY) build/typescript/installed ## Compile a client generated from the OpenAPI document (needs npm)

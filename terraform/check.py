@@ -34,9 +34,13 @@ ROOT: Final = HERE.parent
 CHECK_S: Final = 1800
 """In CI, these checks get only the CPU time that other steps leave unused."""
 CHAIN_S: Final = 7200
-"""The full chain can take 50 minutes on two cores, and shares the machine with other checks."""
+"""All tests on mock AWS together can take 50 minutes on two cores."""
 WORKERS: Final = 2
-WITH_STAND_IN: Final = ("test_chain.py", "test_examples.py", "test_recovery.py", "test_round.py")
+CHAIN_TESTS: Final = ("test_chain.py", "test_examples.py")
+STATE_TESTS: Final = ("test_recovery.py", "test_round.py")
+WITH_STAND_IN: Final = (*CHAIN_TESTS, *STATE_TESTS)
+FULL_OPTIONS: Final = ("-n", str(WORKERS), "--dist", "worksteal", "--no-reattach")
+"""With `--no-reattach`, Terraform starts its own provider processes, as it does for users."""
 DOCUMENTED: Final = ("BEGIN_TF_DOCS", "END_TF_DOCS")
 LEFT_OUT: Final = (
     *("__pycache__", ".terraform*", "*.tfstate*"),
@@ -143,8 +147,13 @@ def check_short_chain() -> None:
 
 
 def check_chain() -> None:
-    """Run all tests on mock AWS, with Terraform starting its own provider processes."""
-    _pytest(*WITH_STAND_IN, "-n", str(WORKERS), "--dist", "worksteal", "--no-reattach")
+    """Run the make targets and the examples on mock AWS."""
+    _pytest(*CHAIN_TESTS, *FULL_OPTIONS)
+
+
+def check_states() -> None:
+    """Apply and destroy new, released and interrupted environments on mock AWS."""
+    _pytest(*STATE_TESTS, *FULL_OPTIONS)
 
 
 def _pytest(*words: str) -> None:
@@ -171,6 +180,7 @@ CHECKS: Final[dict[str, Callable[[], None]]] = {
 }
 FULL_CHECKS: Final = CHECKS | {
     "chain": check_chain,
+    "states": check_states,
     "documents": check_documents,
     "policies": check_policies,
 }

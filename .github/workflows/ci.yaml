@@ -1,15 +1,37 @@
 # Runs .ci/run on Linux, and `make demo` and `make up` on macOS.
-# For a version tag, also publishes the chart and the signed images, with SBOM and
+# Every week and for a version tag, also runs each part of the full suite.
+# For a version tag, then publishes the chart and the signed images, with SBOM and
 # provenance attestations, to ghcr.io/OWNER/REPOSITORY, and the Python packages as a GitHub release.
 name: CI
 on:
   push: {branches: [main], tags: ["v*"]}
   pull_request:
+  schedule: [{cron: "17 3 * * 0"}]
+  workflow_dispatch:
 permissions: {contents: read}
 jobs:
-  test:
+  plan:
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    outputs: {parts: "${{ steps.list.outputs.parts }}"}
+    steps:
+      - uses: actions/checkout@v7
+      - id: list
+        shell: bash
+        run: |
+          parts=$({ echo ci; [ "$FULL" = false ] || .ci/run --list-parts; } | jq -Rnc '[inputs]')
+          echo "parts=$parts" >>"$GITHUB_OUTPUT"
+        env:
+          FULL: >-
+            ${{ startsWith(github.ref, 'refs/tags/v') || github.event_name == 'schedule'
+            || github.event_name == 'workflow_dispatch' }}
+  test:
+    needs: plan
+    strategy:
+      fail-fast: false
+      matrix: {part: "${{ fromJSON(needs.plan.outputs.parts) }}"}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    env: {PYTHON: python3.11} # the oldest supported version; the images run 3.14
     steps:
       - uses: actions/checkout@v7
         with: {fetch-depth: 0}
@@ -34,11 +56,13 @@ jobs:
       - uses: hashicorp/setup-terraform@v4
         with: {terraform_wrapper: false}
       - run: .ci/run
-        env: {PYTHON: python3.11} # the oldest supported version; the images run 3.14
-      - run: >-
-          make chart-check-full terraform-check-full test-long test-planted test-lowest
-          test-page e2e fuzz MINUTES=1
-        if: startsWith(github.ref, 'refs/tags/v')
+        if: matrix.part == 'ci'
+      - name: Run the part as root, on the local cluster instead of kind
+        if: matrix.part != 'ci'
+        run: |
+          sudo rm -f "$(command -v kind)"
+          sudo env PATH="$PATH" PYTHON="$PYTHON" .ci/run --part "$PART"
+        env: {PART: "${{ matrix.part }}"}
   macos:
     runs-on: macos-latest
     timeout-minutes: 15

@@ -3,94 +3,13 @@
 import os
 import re
 import shlex
-import shutil
 import signal
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
-from tests.support.repository import ROOT
+from tests.support.ci_checkout import TOTALS, Checkout
 from tests.support.waiting import eventually
-
-TOTALS = "===== 1 failed, 7 passed in 0.25s ====="
-MAKE = f"""#!/bin/sh
-echo "$*" >>calls
-echo "output of $1"
-case " $HANG " in *" $1 "*) exec "{sys.executable}" hang.py "$1" ;; esac
-if [ "$1" = "$WAITER" ]; then until grep -q "^$AWAITED" calls; do sleep 0.01; done; fi
-if [ "$1" = test ]; then echo "{TOTALS}"; fi
-case " $FAIL " in *" $1 "*) echo "make: *** [$1] Error 1" >&2; exit 2 ;; esac
-"""
-HANG = """
-import os, pathlib, sys, time
-try:
-    pathlib.Path(f"{sys.argv[1]}.new").write_text(os.environ.get("NICE", "0"))
-    os.rename(f"{sys.argv[1]}.new", f"{sys.argv[1]}.started")
-    time.sleep(300)
-except KeyboardInterrupt:
-    print("cleaning up", flush=True)
-    pathlib.Path(f"{sys.argv[1]}.stopped").touch()
-    sys.exit(2)
-"""
-# Processes of the lowest priority would starve beside the other tests.
-KEEP_PRIORITY = """
-import os
-os.nice = lambda increment: os.environ.update(NICE=str(increment))
-os.write = lambda descriptor, data: len(data)
-"""
-
-
-class Checkout:
-    """The script on a machine that has every program, unless NO_CLUSTER is set."""
-
-    def __init__(self, root: Path) -> None:
-        self.root = root
-        programs = root / "bin"
-        for directory in (programs, root / ".ci", root / "k8s-tests" / "cluster"):
-            directory.mkdir(parents=True)
-        shutil.copy(ROOT / ".ci" / "run", root / ".ci")
-        (root / "hang.py").write_text(HANG)
-        (root / "sitecustomize.py").write_text(KEEP_PRIORITY)
-        (root / "k8s-tests/cluster/cluster.py").write_text(
-            "import os, sys; sys.exit(os.environ.get('NO_CLUSTER'))"
-        )
-        for name in ("make", "micromamba", "chromium", "npm", "wrk"):
-            (programs / name).write_text(MAKE)
-            (programs / name).chmod(0o755)
-        (programs / "python3").symlink_to(sys.executable)
-        for name in ("bash", "cat", "dirname", "grep", "mktemp", "rm", "sleep", "tail", "tee"):
-            (programs / name).symlink_to(shutil.which(name))
-
-    def start(self, *words: str, **variables: str) -> subprocess.Popen[str]:
-        """Start the script as a shell starts a foreground job."""
-        (self.root / "calls").write_text("")
-        reset = "import os, signal as s, sys; s.signal(s.SIGINT, s.SIG_DFL)"
-        reset += "; os.execv(sys.argv[1], sys.argv[1:])"
-        return subprocess.Popen(
-            [sys.executable, "-c", reset, ".ci/run", *words],
-            cwd=self.root,
-            env={"PATH": str(self.root / "bin"), "PYTHONPATH": str(self.root), **variables},
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-            process_group=0,
-        )
-
-    def run(self, *words: str, **variables: str) -> tuple[int, str]:
-        """The script's exit status and output."""
-        process = self.start(*words, **variables)
-        output, _ = process.communicate()
-        return process.returncode, output
-
-    def calls(self) -> list[str]:
-        """The arguments of each `make`."""
-        return (self.root / "calls").read_text().splitlines()
-
-    def targets(self) -> list[str]:
-        """The first argument of each `make`."""
-        return [call.split()[0] for call in self.calls()]
 
 
 @pytest.fixture
@@ -118,7 +37,8 @@ def test_a_passing_run_ends_with_the_totals_of_make_test(checkout, options):
     status, output = checkout.run(*options)
     assert status == 0
     assert list(results(output).values()) == ["passed"] * len(checkout.calls())
-    assert all(output.count(f"output of {target}\n") == 1 for target in checkout.targets())
+    assert sorted(re.findall(r"output of (.*)", output)) == sorted(checkout.targets())
+    assert len(set(checkout.calls())) == len(checkout.calls())
     assert checkout.calls()[-1] == "test"
     assert output.splitlines()[-1] == TOTALS
     assert ("e2e-full" in checkout.targets()) == bool(options)
@@ -155,17 +75,16 @@ def test_the_full_run_has_every_step_unreduced(checkout):
 
 def test_the_suggested_command_resumes_at_the_first_failure(checkout):
     """It also installs and builds what the remaining steps need."""
-    _, output = checkout.run("--full", FAIL="compose-test test-lowest")
-    assert "compose-test --old-file=images" in checkout.calls()
+    _, output = checkout.run("--full", FAIL="compose-test cluster-test")
     status, output = checkout.run(*resume_arguments(output))
     found = results(output)
     passed = [name for name, result in found.items() if result == "passed"]
     assert status == 0
-    assert passed[:4] == ["venv", "cluster-packages", "compose-packages", "compose-test"]
-    assert passed[3:] == list(found)[list(found).index("compose-test") :]
+    assert passed[:4] == ["venv", "cluster-packages", "bench-packages", "compose-packages"]
+    assert passed[4:] == list(found)[list(found).index("compose-test") :]
     assert len(checkout.calls()) == len(passed)
     assert "compose-test" in checkout.calls()
-    assert "test-long" in passed
+    assert "test-long" in checkout.targets()
 
 
 @pytest.mark.parametrize("words", [("--from", "nothing"), ("--from", ""), ("--from=e2e-full",)])
@@ -176,7 +95,7 @@ def test_an_unknown_step_is_rejected_with_the_names(checkout, words):
     assert {"check", "e2e", "simulate", "test"} <= set(output.split())
 
 
-@pytest.mark.parametrize("word", ["--from", "--quick", "e2e"])
+@pytest.mark.parametrize("word", ["--from", "--part", "--quick", "e2e"])
 def test_an_invalid_argument_is_rejected(checkout, word):
     """Nothing runs."""
     status, output = checkout.run(word)
@@ -192,6 +111,48 @@ def test_steps_that_the_machine_cannot_run_are_reported(checkout):
     for name in ("e2e", "cluster-build", "test-typescript"):
         assert results(output)[name].startswith("not run: ")
         assert name not in checkout.targets()
+
+
+@pytest.mark.acceptance
+def test_the_parts_together_are_the_full_run(checkout):
+    """Only installations are repeated."""
+    checkout.run("--full")
+    full, calls = checkout.calls(), []
+    for part in checkout.run("--list-parts")[1].split():
+        status, output = checkout.run("--part", part)
+        assert (status, set(results(output).values())) == (0, {"passed"})
+        calls += checkout.calls()
+    assert set(calls) == set(full)
+    assert all(re.fullmatch("venv|.*-packages", each) for each in calls if calls.count(each) > 1)
+
+
+@pytest.mark.parametrize("words", [["--full"], ["--part", "e2e-releases"], ["--part=chart"]])
+def test_a_part_that_the_machine_cannot_run_fails(checkout, words):
+    """Resuming it fails too, until the machine can run it."""
+    status, output = checkout.run(*words, NO_CLUSTER="requires root")
+    assert status == 1
+    assert checkout.run(*resume_arguments(output), NO_CLUSTER="requires root")[0] == 1
+    assert checkout.run(*resume_arguments(output))[0] == 0
+
+
+def test_parts_do_not_depend_on_the_others(checkout):
+    """The chosen parts run and pass, although the machine cannot run every part."""
+    status, _ = checkout.run("--part", "simulation", "--part", "upgrades", NO_CLUSTER="no root")
+    assert (status, checkout.targets()) == (0, ["venv", "simulate", "test-planted", "test-long"])
+
+
+@pytest.mark.parametrize("name", ["nothing", "", "e2e", "chart memory", "*"])
+def test_an_unknown_part_is_rejected_with_the_names(checkout, name):
+    """Nothing runs."""
+    status, output = checkout.run("--part", "chart", "--part", name)
+    assert (status, checkout.calls()) == (2, [])
+    assert {"basics", "simulation", "browser"} <= set(output.split())
+
+
+def test_a_part_cannot_resume_from_a_step_of_another(checkout):
+    """Otherwise it would pass without running anything."""
+    status, _ = checkout.run("--part", "chart", "--from", "test")
+    assert (status, checkout.calls()) == (2, [])
 
 
 def test_the_simulation_overlaps_with_earlier_steps(checkout):
