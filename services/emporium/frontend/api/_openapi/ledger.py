@@ -16,8 +16,7 @@ from emporium.frontend.api._openapi.blocks import (
     ref,
     with_headers,
 )
-from emporium.frontend.api._routes import clock as _clock
-from emporium.frontend.api._routes import resume_sales
+from emporium.frontend.api._routes import clock, resume_sales
 
 
 def paths() -> Document:
@@ -70,7 +69,7 @@ def _operators() -> Document:
     load = answers({202: body("The new load", "Load")}, 401, 409, 415)
     led = answers({200: body("The new leader", "LeaderOfGroup")}, 401, 409, 415)
     level = {200: body("The feature level", "UpgradeStatus")}
-    clock = answers({200: body("The effect of the reset", "ClockReset")}, 401, 409)
+    reset = answers({200: body("The effect of the reset", "ClockReset")}, 401, 409)
     missing = answers({200: body("Where the missing orders are", "MissingOrders")}, 401)
     return {
         "/v1/cluster/upgrade": {
@@ -91,10 +90,10 @@ def _operators() -> Document:
         },
         "/v1/cluster/clock": {
             "get": operation(
-                "previewClockReset", "Preview a clock reset (operator)", clock, security=OPERATOR
+                "previewClockReset", "Preview a clock reset (operator)", reset, security=OPERATOR
             ),
             "post": operation(
-                "resetClock", "Reset cluster time (operator)", clock, security=OPERATOR
+                "resetClock", "Reset cluster time (operator)", reset, security=OPERATOR
             ),
         },
         "/v1/cluster/resume-sales": {
@@ -145,7 +144,7 @@ def schemas() -> Document:
         responses.OrderLine,
         responses.Audit,
         responses.UpgradeStatus,
-        _clock.ClockReset,
-        _clock.AffectedSales,
+        clock.ClockReset,
+        clock.AffectedSales,
         resume_sales.MissingOrders,
     )

@@ -13,27 +13,25 @@ from emporium.frontend.api._openapi.blocks import (
     operation,
     with_headers,
 )
-from emporium.frontend.api._routes import availability as _availability
-from emporium.frontend.api._routes import item_export, order_reports
-from emporium.frontend.api._routes import sales as _sales
+from emporium.frontend.api._routes import availability, item_export, order_reports, sales
 from emporium.frontend.api._routes.order_reports import OrderHistory
 
 
 def paths() -> Document:
     """The OpenAPI operations, by path."""
-    availability = operation(
+    get_availability = operation(
         "showAvailability",
         "Get how many units can be bought now",
         answers({200: body("The availability", "AvailabilityList")}, 404, 409),
-        parameters=[declared(_availability.ITEMS) | {"required": True}],
+        parameters=[declared(availability.ITEMS) | {"required": True}],
         description="This says nothing about an idempotency key. Always send a retry to"
         " `POST /v1/orders`, because the first attempt may have taken the last unit.",
     )
-    sales = operation(
+    get_sales = operation(
         "showSales",
         "Get revenue, sales over time and sales by item (read token)",
         answers({200: body("The sales", "Sales")}, 401, 404, 409),
-        parameters=[declared(each) for each in _sales.PARAMETERS],
+        parameters=[declared(each) for each in sales.PARAMETERS],
         security=READER,
     )
     rows = {
@@ -66,8 +64,8 @@ def paths() -> Document:
     )
     return {
         item_export.ROUTE: {"get": items},
-        _availability.ROUTE: {"get": availability},
-        "/v1/sales": {"get": sales},
+        availability.ROUTE: {"get": get_availability},
+        "/v1/sales": {"get": get_sales},
         order_reports.CSV_ROUTE: {"get": export},
         "/v1/orders/{number}/history": {"get": history},
     }
@@ -77,8 +75,8 @@ def schemas() -> Document:
     """The schemas of the response bodies, by name."""
     return json_schemas.components(
         item_export.ItemExportPage,
-        _sales.Sales,
+        sales.Sales,
         responses.Item,
         OrderHistory,
-        _availability.AvailabilityList,
+        availability.AvailabilityList,
     )
