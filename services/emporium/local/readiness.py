@@ -133,17 +133,6 @@ def _records(content: Any) -> list[dict[str, Any]]:
     return [each for each in content or [] if isinstance(each, dict)]
 
 
-def _not_ready(launcher: Launcher) -> tuple[NotReady | None, dict[str, str]]:
-    """The first unready process that is not copying rows, and each copying replica's progress."""
-    fetching: dict[str, str] = {}
-    while (found := first_not_ready(launcher, fetching)) and found.name not in fetching:
-        how_far = fetches(status_of(launcher.plan.endpoint(found.name)))
-        if not how_far:
-            break
-        fetching[found.name] = how_far
-    return found, fetching
-
-
 def _check_halted(launcher: Launcher, name: str, *kinds: str) -> None:
     """Raise LocalError if the replica has halted for one of these reasons."""
     status = (name.startswith(GROUPS) and status_of(launcher.plan.endpoint(name))) or {}
@@ -187,15 +176,26 @@ def _check_exits(launcher: Launcher, *, reopening: bool) -> None:
         raise LocalError(describe_exit(launcher, (fatal or dead)[0]))
 
 
-def _unready_minority(launcher: Launcher) -> dict[str, str]:
-    """The unready replicas, each with its progress from `fetches`, if the store is ready without
-    them. Otherwise empty."""
+def _poll(
+    launcher: Launcher, *, reopening: bool
+) -> tuple[NotReady | None, dict[str, str], dict[str, str]]:
+    """Check the store once. Returns the first unready process that is not copying rows, the copying
+    replicas found before it, and the unready minority that a `reopening` store can start without.
+    Both dictionaries hold the progress from `fetches`."""
+    blocker: NotReady | None = None
+    fetching: dict[str, str] = {}
     absent: dict[str, str] = {}
     while found := first_not_ready(launcher, absent):
-        if found.name in absent or not _is_minority(launcher, [*absent, found.name]):
-            return {}
-        absent[found.name] = fetches(status_of(launcher.plan.endpoint(found.name)))
-    return absent
+        if found.name in absent:  # its group has no leader
+            return blocker or found, fetching, {}
+        absent[found.name] = progress = fetches(status_of(launcher.plan.endpoint(found.name)))
+        if progress and not blocker:
+            fetching[found.name] = progress
+            continue
+        blocker = blocker or found
+        if not (reopening and _is_minority(launcher, absent)):
+            return blocker, fetching, {}
+    return blocker, fetching, absent if blocker else {}
 
 
 def wait_until_answers(
@@ -218,8 +218,7 @@ def wait_until_answers(
     progress: dict[str, str] = {}
     while True:
         _check_exits(launcher, reopening=reopening)
-        found, fetching = _not_ready(launcher)
-        absent = _unready_minority(launcher) if reopening and found else {}
+        found, fetching, absent = _poll(launcher, reopening=reopening)
         now = time.monotonic()
         if found is None or absent:
             record_formed(launcher.folder)

@@ -189,3 +189,11 @@ def test_an_existing_store_that_cannot_sell_points_to_verify(store: Store, names
     with pytest.raises(LocalError, match=names.split(maxsplit=1)[0]) as raised:
         readiness.wait_until_answers(store, 0, reopening=True)
     assert store.folder.command("verify") in raised.value.hint
+
+
+def test_a_reopening_store_is_polled_once_per_round(store: Store) -> None:
+    """Two polls could disagree, and each waits for a replica that does not respond."""
+    store.folder.make()
+    store.statuses["catalog-1"] = LEARNS
+    assert readiness.wait_until_answers(store, 0, reopening=True) == {"catalog-1": ""}
+    assert store.looks == 1
