@@ -16,6 +16,7 @@ from http import HTTPStatus
 from pathlib import Path
 
 from emporium.admin._importing.counts import UnknownIds, reject
+from emporium.admin._importing.earlier_sales import is_room
 from emporium.admin._importing.import_plan import ImportPlan, ItemWrite
 from emporium.client.http_client import Client, ReadItem, RejectedError
 from emporium.contracts._messages.catalog_requests import MOST_STOCK
@@ -51,7 +52,7 @@ class Delivery:
             if before is None:
                 advice = "create a new item first, with `emporium add-item --stock 0`"
                 causes[line] = unknown.cause(name, item.title, advice)
-            elif getattr(before, "capacity", None) is not None:
+            elif is_room(before):
                 causes[line] = f"{name} has a capacity; see `emporium edit-item --capacity`"
             elif units > (room := min(QUANTITY_LIMIT, MOST_STOCK - before.stock - before.held)):
                 causes[line] = f"{name} can get at most {room:,} units, not {units:,}"

@@ -106,12 +106,12 @@ def overfull(item: Mapping[str, Any]) -> str:
 
 def is_room(item: ReadItem | None) -> bool:
     """Whether the item exists and has a capacity."""
-    return getattr(item, "capacity", None) is not None
+    return item is not None and item.capacity is not None
 
 
 def deducted(item: ReadItem) -> int:
     """The units that have left the item's stock for earlier orders."""
-    return getattr(item, "deducted_units", None) or 0
+    return item.deducted_units or 0
 
 
 def returning(used: Mapping[str, Any], added: int) -> int:

@@ -36,10 +36,9 @@ def after_write(
 ) -> list[str]:
     """The warnings for an item whose `fields` were written, except for those that are None."""
     values = {name: getattr(item, name) for name in RULES if fields.get(name) is not None}
-    uses = getattr(item, "uses", None)
     try:
-        if uses and values:
-            related = [item, *map(client.lookup, uses)]
+        if item.uses and values:
+            related = [item, *map(client.lookup, item.uses)]
         elif not is_new and (values.get("on_sale") is False or any(map(values.get, WINDOW))):
             related = client.items()  # the store has no query for an item's users
         else:

@@ -55,7 +55,7 @@ class OrderEffects:
         self._users: dict[str, list[int]] = defaultdict(list)
         self._leaving: dict[str, list[int]] = defaultdict(list)
         for name, line in lines.items():
-            old = getattr(stored.get(name), "uses", None)
+            old = stored[name].uses if name in stored else None
             for used in self._written.get(name, {}).get("uses", old) or ():
                 self._users[used].append(line)
         for name in self._effect.ordered:
@@ -67,7 +67,7 @@ class OrderEffects:
         """The seats that a unit takes in each room, before and after its change of `uses`."""
         return [
             Counter({used: n for used, n in (uses or {}).items() if used in self._plan.rooms})
-            for uses in (getattr(self._stored[name], "uses", None), self._written[name]["uses"])
+            for uses in (self._stored[name].uses, self._written[name]["uses"])
         ]
 
     def _fields(self, name: str) -> dict[str, Any]:
@@ -147,7 +147,7 @@ class OrderEffects:
         if name in self._converted:
             grows = free > item.stock
         else:
-            grows = guests and size > getattr(item, "capacity", 0)
+            grows = guests and size > (item.capacity or 0)
         if grows or name in self._leaving:
             return Returning(name, guests, item.stock, free, size)
         return None

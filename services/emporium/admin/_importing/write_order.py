@@ -34,7 +34,8 @@ def _moves(updates: Sequence[ItemWrite], rooms: Collection[str]) -> Iterator[Ste
     by_item, neighbors = {each.item: each for each in updates}, defaultdict(list)
     for each in updates:
         if "uses" in each.values:
-            for used in (*(each.values["uses"] or ()), *(getattr(each.before, "uses", ()) or ())):
+            former = each.before.uses if each.before else None
+            for used in (*(each.values["uses"] or ()), *(former or ())):
                 neighbors[used].append(each.item)
                 neighbors[each.item].append(used)
     seen = set()
@@ -60,4 +61,4 @@ def _rank(write: ItemWrite) -> tuple[bool, bool, bool]:
     nothing, and after its own users have left. Otherwise, updates come first."""
     if not write.values.get("uses"):
         return False, write.before is None, False
-    return True, write.before is None, not getattr(write.before, "uses", None)
+    return True, write.before is None, not (write.before and write.before.uses)
