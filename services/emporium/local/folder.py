@@ -41,6 +41,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from emporium.contracts._health.commands import FORCE_NEW
 from emporium.contracts._rules.price_decimals import decimals_in
 from emporium.contracts.roles import GROUPS
 from emporium.local import processes
@@ -505,7 +506,7 @@ def read_store(folder: StoreFolder) -> dict[str, Any] | None:
     if role := forced_role(folder):
         raise LocalError(
             f"the replacement of the {role} group in {folder.root} did not finish",
-            f"run {folder.command(f'group force-new {role}')} again",
+            f"run {folder.command(f'{FORCE_NEW} {role}')} again",
         )
     if exists(folder.restoring_file):
         raise LocalError(

@@ -22,6 +22,7 @@ from http import HTTPStatus
 from itertools import chain
 from typing import Any
 
+from emporium.contracts._health.commands import RECOVER_CATALOG
 from emporium.contracts._messages.bugs import CANNOT_APPLY
 from emporium.contracts._messages.replica_gauges import COPYING_LEDGER
 from emporium.contracts.roles import GROUPS
@@ -43,7 +44,6 @@ REPORT_S = 10.0
 _STOP_S = 20.0
 """How long a reopening store waits before it reports a conflicting history. This leaves time to
 elect a leader, which stops sales if it lacks the rows of a halted replica."""
-_RECOVER = "group force-new catalog"
 _DISK_FAULTS = tuple(
     text for kind in (JournalError, DiskFull, Corrupt) for text in (kind.title, kind.__name__)
 )
@@ -140,7 +140,7 @@ def _check_halted(launcher: Launcher, name: str, *kinds: str) -> None:
         return
     raise LocalError(
         f"{name} has halted: {status['halted_reason']}",
-        f"keep its data; with the store stopped, run {launcher.folder.command(_RECOVER)}",
+        f"keep its data; with the store stopped, run {launcher.folder.command(RECOVER_CATALOG)}",
     )
 
 

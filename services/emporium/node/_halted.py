@@ -10,6 +10,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable
 
+from emporium.contracts._health.commands import STOP_AND_RECOVER
 from emporium.contracts._health.leaders import NO_REPLICA
 from emporium.contracts._messages.failures import NotLeader
 from emporium.net.connection_manager import build_connections
@@ -68,11 +69,11 @@ class HaltedReplica:
         if self.kind == UNTRUSTED_JOURNAL:
             return (
                 f"halted until a leader can replace its journal: {self.reason}. If all replicas run"
-                " and none leads, stop the store and run `emporium group force-new catalog`"
+                f" and none leads, {STOP_AND_RECOVER}"
             )
         return (
             f"halted with a conflicting history: {self.reason}. Keep its data, which may have the"
-            " only copy of some orders. Stop the store and run `emporium group force-new catalog`"
+            f" only copy of some orders. {STOP_AND_RECOVER.capitalize()}"
         )
 
     def close(self) -> None:

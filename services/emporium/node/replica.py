@@ -19,6 +19,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
+from emporium.contracts._health.commands import RECOVER_CATALOG
 from emporium.contracts._messages.replica_gauges import PERIOD_MS, REFRESH_MS
 from emporium.contracts.edition import Edition
 from emporium.http._overload.request_queue import RequestPermits
@@ -608,7 +609,8 @@ def _core_settings(
     if settings.role == "catalog" and folder.had_journal:  # orders are rebuilt from the ledger
         _log.warning(
             "this replica lost its journal and is waiting to rejoin its group; if no catalog"
-            " replica has a journal left, run `emporium group force-new catalog`"
+            " replica has a journal left, run `emporium %s`",
+            RECOVER_CATALOG,
         )
         return replace(own, join_only=True)
     return settings.core(data()) if callable(data) else own

@@ -40,6 +40,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
+from emporium.contracts._health.commands import STOP_AND_RECOVER
 from emporium.ops import files
 from emporium.ops._paths import exists
 from emporium.ops.clock import SYSTEM, Clock
@@ -294,8 +295,8 @@ class DataFolder:
             "To rebuild the orders from the catalog, move that directory away (on Kubernetes,"
             " delete the pod and its volume claim)."
             if self._role == "order"
-            else "To recover what the disks still have, stop the store and run `emporium group"
-            " force-new catalog` (on Kubernetes, between `emporium pods pull` and `emporium pods"
+            else f"To recover what the disks still have, {STOP_AND_RECOVER}"
+            " (on Kubernetes, between `emporium pods pull` and `emporium pods"
             " place`). To return to a backup instead, run `emporium restore FILE`."
         )
         return JournalError(

@@ -27,6 +27,7 @@ from typing import IO, Any, Final, Protocol
 from emporium.admin._backup import in_pod
 from emporium.admin._inspect import quarantine
 from emporium.admin._inspect.survey import PULLED
+from emporium.contracts._health.commands import FORCE_NEW
 from emporium.contracts._rules.price_decimals import DEFAULT_DECIMALS, decimals_in, decimals_record
 from emporium.contracts.edition import COURSE
 from emporium.contracts.roles import GROUPS
@@ -522,7 +523,6 @@ def starting_states(folder: StoreFolder) -> dict[str, list[Path]]:
     if not found:
         raise LocalError(
             f"{folder.root} contains no unused bootstrap state",
-            f"run {folder.command('restore FILE')} or {folder.command('group force-new ROLE')}"
-            " first",
+            f"run {folder.command('restore FILE')} or {folder.command(f'{FORCE_NEW} ROLE')} first",
         )
     return found

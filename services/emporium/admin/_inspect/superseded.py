@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from emporium.admin._inspect.quarantine import outline, quarantined
+from emporium.contracts._health.commands import RECOVER_CATALOG
 from emporium.contracts.roles import GROUPS
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder
@@ -35,6 +36,6 @@ def require_current_majorities(folder: StoreFolder, store: Mapping[str, Any]) ->
     if names:
         raise LocalError(
             f"{outdated_text(names)}; as a majority, they could sell the same stock again",
-            f"keep every replica's directory, and run {folder.command('group force-new catalog')},"
+            f"keep every replica's directory, and run {folder.command(RECOVER_CATALOG)},"
             " which repairs both groups",
         )

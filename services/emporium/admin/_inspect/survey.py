@@ -22,6 +22,7 @@ from emporium.admin._inspect.placed import is_placed
 from emporium.admin._inspect.replay import ReplicaLog, UnsupportedState, choose_log
 from emporium.admin._inspect.salvage import salvage
 from emporium.admin._inspect.standalone import StandaloneFolder
+from emporium.contracts._health.commands import RECOVER_CATALOG
 from emporium.contracts._messages.missing_orders import source_text
 from emporium.local.errors import LocalError
 from emporium.local.folder import StoreFolder, read_json
@@ -76,9 +77,9 @@ def remedy(folder: StoreFolder) -> str:
     if is_pulled(folder):
         return (
             "delete no volume; scale the catalog to 0, then run `emporium pods pull`, `emporium"
-            " group force-new catalog` and `emporium pods place` with a new directory"
+            f" {RECOVER_CATALOG}` and `emporium pods place` with a new directory"
         )
-    force = folder.command("group force-new catalog")
+    force = folder.command(RECOVER_CATALOG)
     if isinstance(folder, StandaloneFolder):
         return f"delete nothing; stop all replicas, run {force}, and start them"
     return f"delete nothing; run {folder.command('down')}, {force} and {folder.command('up')}"

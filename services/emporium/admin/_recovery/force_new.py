@@ -30,6 +30,7 @@ from emporium.admin._recovery.recovered_state import (
 from emporium.admin._recovery.survivors import Remains, defect, read_remains
 from emporium.admin._recovery.unmerged import find_unmerged
 from emporium.catalog.state_machine import CatalogState
+from emporium.contracts._health.commands import FORCE_NEW, RECOVER_CATALOG
 from emporium.contracts._messages.bugs import PROCEDURE
 from emporium.contracts._rules.price_decimals import decimals_in
 from emporium.contracts.edition import COURSE
@@ -73,7 +74,7 @@ def make_plan(
     elif conflict:
         raise LocalError(
             f"a new order group alone would not help, because {conflict}",
-            f"run {folder.command('group force-new catalog')}, which repairs both groups",
+            f"run {folder.command(RECOVER_CATALOG)}, which repairs both groups",
         )
     else:
         plan = _plan_orders(folder, catalog, order)
@@ -215,9 +216,9 @@ def _has_majority(group: Remains, hint: str) -> LocalError:
 def _next(folder: StoreFolder, catalog: Remains, order: Remains) -> str:
     """The next step for a store in which the named group needs no replacement."""
     if not _is_complete(catalog, order):
-        return f"the catalog needs recovery; run {folder.command('group force-new catalog')}"
+        return f"the catalog needs recovery; run {folder.command(RECOVER_CATALOG)}"
     if order.survivors and not order.starts:
-        return f"the order group needs recovery; run {folder.command('group force-new order')}"
+        return f"the order group needs recovery; run {folder.command(f'{FORCE_NEW} order')}"
     step = f"run {folder.command('up')} to start it"
     if isinstance(folder, StandaloneFolder):
         step = "start the replicas"

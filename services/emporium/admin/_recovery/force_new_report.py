@@ -12,6 +12,7 @@ from emporium.admin._inspect.superseded import outdated_text
 from emporium.admin._recovery.force_new_plan import ForceNewPlan
 from emporium.admin._recovery.survivors import defect
 from emporium.catalog.state_machine import CatalogState
+from emporium.contracts._health.commands import FORCE_NEW
 from emporium.contracts._messages.events import EVENTS_LEVEL
 from emporium.contracts._messages.missing_orders import is_history, source_text
 from emporium.ops.terminal import plural
@@ -155,7 +156,7 @@ def _catalog_losses(plan: ForceNewPlan) -> Iterator[str]:
 
 def _other_group(plan: ForceNewPlan) -> str:
     other = "order" if plan.role == "catalog" else "catalog"
-    command = plan.folder.command(f"group force-new {other}")
+    command = plan.folder.command(f"{FORCE_NEW} {other}")
     if plan.with_orders:
         return "The order group would be replaced too, with a copy of the new ledger."
     if plan.other_is_empty:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from emporium.contracts._health.commands import FORCE_NEW
 from emporium.contracts._health.processes import Process, source_of_missing_orders
 from emporium.contracts._health.store_health import HealthProblem
 from emporium.contracts._messages.archive import ROLLED_BACK
@@ -181,7 +182,7 @@ class Remedies:
                 "Keep every volume. If the replicas can reach each other, form a new"
                 f" {' and a new '.join(roles)} group: see {_manual('Replacing a group')}."
             )
-        commands = " and ".join(f"`emporium group force-new {role}`" for role in roles)
+        commands = " and ".join(f"`emporium {FORCE_NEW} {role}`" for role in roles)
         return (
             f"Keep every replica's directory. Run `emporium down`, then {commands} (which shows"
             " its plan and how to confirm it), then `emporium up`."

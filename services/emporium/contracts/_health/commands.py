@@ -1,0 +1,10 @@
+"""The recovery command that the messages of replicas and tools recommend."""
+
+from __future__ import annotations
+
+from typing import Final
+
+FORCE_NEW: Final = "group force-new"
+RECOVER_CATALOG: Final = f"{FORCE_NEW} catalog"
+STOP_AND_RECOVER: Final = f"stop the store and run `emporium {RECOVER_CATALOG}`"
+"""The advice of a replica, which does not know the options that select its store."""
