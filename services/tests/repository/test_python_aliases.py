@@ -1,6 +1,7 @@
 """Released Python names behave like their current counterparts."""
 
 import importlib
+import pickle
 import subprocess
 import sys
 from dataclasses import replace
@@ -13,6 +14,7 @@ from emporium.compat.renames import NAMES
 from emporium.local import layout
 from emporium.ops.errors import SettingsError
 from emporium.order import wsgi
+from emporium_tools.releases import checkout
 
 
 def python(*arguments):
@@ -114,3 +116,35 @@ print(len(set(ThreadPoolExecutor(6).map(load, range(6)))))
 def test_threads_import_an_alias_concurrently():
     """Threads that wait for the first import also get the target's names."""
     assert python("-c", CONCURRENT_IMPORTS) == "1\n"
+
+
+PICKLE_CLASSES = """
+import importlib, pathlib, pickle, sys
+
+sys.path.insert(0, root := sys.argv[1])
+
+def classes_in(owner, module, prefix=""):
+    for name, each in list(vars(owner).items()):
+        if isinstance(each, type) and each.__module__ == module:
+            if each.__qualname__ == prefix + name:
+                yield each
+                yield from classes_in(each, module, f"{each.__qualname__}.")
+
+for package in sys.argv[2:]:
+    for path in sorted(pathlib.Path(root, "emporium", package).rglob("*.py")):
+        name = ".".join(path.relative_to(root).with_suffix("").parts).removesuffix(".__init__")
+        module = importlib.import_module(name)
+        assert module.__file__ == str(path)
+        for each in classes_in(module, name):
+            print(each.__qualname__, pickle.dumps(each).hex())
+"""
+
+
+@pytest.mark.acceptance
+def test_released_pickles_find_their_moved_classes():
+    """A pickle names a class by its module, even if that module is private."""
+    packages = ("cli", "catalog", "contracts", "frontend/api")
+    lines = python("-c", PICKLE_CLASSES, checkout("a25a3e3a") / "services", *packages).splitlines()
+    assert len(lines) > 200
+    for name, pickled in map(str.split, lines):
+        assert pickle.loads(bytes.fromhex(pickled)).__qualname__ == name  # noqa: S301
