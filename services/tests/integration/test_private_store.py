@@ -71,6 +71,7 @@ def test_every_route_needs_a_token(edition, tmp_path):
         read, sell = (store.folder.token_files[x].read_text().strip() for x in ("read", "sell"))
         items = [{"item": each, "price": 1, "stock": 9, "topic": "t"} for each in "ab"]
         assert send(frontend, "POST", "/v1/items", {"items": items}, operator)[0] == 201
+        assert '"reason":"private_store"' in send(frontend, "GET", "/v1/items", None, "")[1]
         hold = CART | {"hold_seconds": 600}
         assert send(frontend, "POST", "/v1/orders", hold, sell, CART_KEY)[0] == 201
         for endpoint in plan.endpoints:

@@ -18,7 +18,16 @@ if TYPE_CHECKING:
 
 OPEN_ROUTES: Final = frozenset({"/", "/page/<rest:file>", "/v1/access", "/v1/openapi.json"})
 NO_STORE: Final = ("Cache-Control", "no-store")
-_TITLE: Final = "Private store"  # the web UI asks for a sign-in when it gets this title
+
+
+class SignInRequired(errors.Unauthorized):
+    """The request has no valid token. The web UI recognizes its `reason`, and asks for a token."""
+
+    title = "Private store"  # the web UI of 0.5.0 matches the title instead
+
+    def members(self) -> dict[str, str | int]:
+        """The `reason`."""
+        return {"reason": "private_store"}
 
 
 def denies(limits: Limits, environ: WSGIEnvironment) -> bool:
@@ -34,9 +43,7 @@ def require_token(limits: Limits) -> None:
     if environ["PATH_INFO"] == ROWS_PATH:  # 404 tells the archiver that archiving is off
         access.require_archiver(limits)
     elif denies(limits, environ):
-        error = errors.Unauthorized("this store is private and requires a valid bearer token")
-        error.title = _TITLE  # type: ignore[misc]
-        raise error
+        raise SignInRequired("this store is private and requires a valid bearer token")
     elif environ["REQUEST_METHOD"] not in cross_site.SAFE_METHODS and not access.has(
         limits, access.SELL
     ):

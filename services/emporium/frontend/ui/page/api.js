@@ -14,7 +14,9 @@ export const storageName = (name) => `emporium${BASE === "/" ? "" : BASE}.${name
 const PROBLEM = "urn:emporium:problem:";
 const DEFAULT_TIMEOUT_MS = 5000; // the store's deadline, until the cluster document states it
 const NETWORK_MS = 10000;
-const PRIVATE = "Private store"; // the title of a problem; see http/_web/private_store.py
+
+/** See http/_web/private_store.py. A frontend of 0.5.0 sends only the title. */
+const needsSignIn = ({ reason, title }) => reason === "private_store" || title === "Private store";
 
 /** Set by access.js. `token()` is sent by default, and `renew(rejected)` waits for another token. */
 export const credentials = {};
@@ -98,7 +100,7 @@ export async function request(path, expected, { method = "GET", body, key, token
   const data = parse(text);
   if (response.ok && expected(data, response)) return { data, response, text };
   if (String(data.type).startsWith(PROBLEM) && data.status === response.status) {
-    if (token || data.title !== PRIVATE) throw new RequestError(describe(data), data);
+    if (token || !needsSignIn(data)) throw new RequestError(describe(data), data);
     await credentials.renew(sent);
     return request(path, expected, { method, body, key, timeoutMs });
   }
