@@ -11,7 +11,8 @@ LATE_S: Final = 5
 """An archive is expected to have every row within this time."""
 MAX_PROBLEM: Final = 200
 ROLLED_BACK: Final = "the store may be missing orders"
-"""The prefix of the archive problem that reports a rollback, which has its own remedy."""
+"""The prefix of the archive problem that reports a rollback, which has its own remedy. Other
+processes recognize the problem by this text, which must therefore never change."""
 
 
 class StoreInfo(Struct, frozen=True):

@@ -15,6 +15,7 @@ REQUEST_FAILED: Final = Unavailable("an internal error occurred; see the replica
 ENTRY_VERSION: Final = 10
 """The first message version that knows `EntryFailed`."""
 CANNOT_APPLY: Final = "cannot apply log entry"
+"""Commands recognize a replica's exit by this text in its log, so it must never change."""
 PROCEDURE: Final = 'see "An entry that cannot be applied" in docs/operating/recovery.md'
 
 

@@ -21,6 +21,7 @@ REFRESH_MS: Final = 1_000.0
 """The interval between reports while nothing changes. A frontend forgets a report after a few
 intervals."""
 COPYING_LEDGER: Final = "the order group is still copying the ledger"
+"""Commands recognize this health `reason` by its text, which must therefore never change."""
 
 
 class ReplicaGauges(Record, frozen=True):
