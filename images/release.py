@@ -41,7 +41,7 @@ from emporium_tools.programs import run  # noqa: E402
 VERSION: Final = re.compile(r"(0|[1-9]\d*)\.(0|[1-9]\d*)\.(0|[1-9]\d*)")
 PLACES: Final = {
     "pyproject.toml": r'(?m)^version = "(.*)"$',
-    "services/emporium/ops/telemetry/meanings.py": r'(?m)^VERSION: Final = "(.*)"$',
+    "services/emporium/ops/_version.py": r'(?m)^VERSION: Final = "(.*)"$',
     "charts/emporium/Chart.yaml": r'(?m)^(?:v|appV)ersion: "?([^"\s]+)',
     "images/docker-bake.hcl": r'variable "VERSION" \{\s+default = "(.*)"',
     "images/compose.https.yaml": r"\$\{VERSION:-(.*?)\}",

@@ -19,7 +19,7 @@ import yaml
 
 from emporium.client.http_client import Recorded
 from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
-from emporium.ops.telemetry.meanings import VERSION
+from emporium.ops._version import VERSION
 from emporium_e2e._s3 import SECRET, Bucket
 from emporium_e2e.client import wait_until
 from emporium_e2e.cluster import CONTEXT, Cluster, build_release_images

@@ -17,7 +17,7 @@ from emporium.lab.checkers._orders import in_full, terms
 from emporium.lab.scenarios.feed_consumer import FeedConsumer
 from emporium.lab.scenarios.flash_sale_checks import check_feed
 from emporium.lab.scenarios.items import LOAD_ITEMS
-from emporium.ops.telemetry.meanings import VERSION
+from emporium.ops._version import VERSION
 from emporium.replication import levels
 from emporium_e2e.checked_load import HELD_ITEM
 from emporium_e2e.client import ASK_S, wait_until

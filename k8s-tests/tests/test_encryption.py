@@ -16,8 +16,8 @@ import pytest
 from emporium import Client, Order
 from emporium.client.addresses import direct_request
 from emporium.contracts.roles import ROLES
+from emporium.ops._version import VERSION
 from emporium.ops.config._token_files import archive_token
-from emporium.ops.telemetry.meanings import VERSION
 from emporium_e2e._capture import capturing
 from emporium_e2e._manifests import RenderedShop
 from emporium_e2e._s3 import Bucket

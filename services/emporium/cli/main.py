@@ -17,7 +17,7 @@ from emporium.cli._shared.console import Console
 from emporium.cli._shared.usage import UsageParser
 from emporium.cli.commands import CommandSet
 from emporium.local.errors import LocalError
-from emporium.ops.telemetry.meanings import VERSION
+from emporium.ops._version import VERSION
 from emporium.ops.terminal import show_everything
 from emporium.replication import unsupported
 from emporium.replication.wire import Unsupported

@@ -238,6 +238,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "ops.files": {"write_whole": "replace_file"},
     "ops.telemetry.activity_log": {"OperationLog": "ActivityLog"},
     "ops.telemetry.logs": {"request": "traced", "current_request": "trace_id"},
+    "ops.telemetry.meanings": {"VERSION": "ops._version:VERSION"},
     "ops.telemetry.metrics": {
         "REQUEST_TIMEOUT_S": "http._process.health:REQUEST_TIMEOUT_S",
         "Health": "http._process.health:Health",

@@ -17,7 +17,7 @@ from emporium_images import next_version, source
 from emporium_images.source import ROLES, Source
 
 from emporium.http.serve import STARTER
-from emporium.ops.telemetry.meanings import VERSION
+from emporium.ops._version import VERSION
 from emporium.replication import wire
 from emporium_tools.errors import ToolError
 from tests.support import repository

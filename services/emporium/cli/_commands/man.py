@@ -7,7 +7,7 @@ import re
 
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands
-from emporium.ops.telemetry.meanings import VERSION
+from emporium.ops._version import VERSION
 
 _HEAD = f"""\
 .TH EMPORIUM 1 "" "Emporium {VERSION}" "User commands"

@@ -31,7 +31,7 @@ from emporium.lab.report.document import (
 from emporium.lab.report.results import FAILED, PASSED
 from emporium.lab.report.writer import element
 from emporium.lab.scenarios.run_timeline import purchase_bars
-from emporium.ops.telemetry.meanings import VERSION
+from emporium.ops._version import VERSION
 
 Plain = Mapping[str, Any]
 FILES: Final = ("report.html", "report.json", "junit.xml")

@@ -100,8 +100,6 @@ NAMES: Final = frozenset(
 )
 """Status fields that identify a process or its leadership, and are not exported. The first two are
 labels, and the replicas' `leading` and `epoch` metrics cover the rest."""
-VERSION: Final = "0.6.0"
-"""Repeats the version in pyproject.toml, because container images lack that file."""
 
 
 def meaning(name: str) -> tuple[str, bool] | None:

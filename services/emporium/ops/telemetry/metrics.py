@@ -18,12 +18,13 @@ from prometheus_client.metrics_core import CounterMetricFamily, GaugeMetricFamil
 from prometheus_client.registry import Collector
 
 from emporium.ops import _certificate_files, _watched_files
+from emporium.ops._version import VERSION
 from emporium.ops.telemetry import logs
 from emporium.ops.telemetry._best_effort import best_effort
 from emporium.ops.telemetry._histograms import BatchHistogram
 from emporium.ops.telemetry.deferred import DeferredUpdates
 from emporium.ops.telemetry.deprecated_metrics import ExportedMetrics, deprecated_gauges
-from emporium.ops.telemetry.meanings import VERSION, meaning
+from emporium.ops.telemetry.meanings import meaning
 from emporium.ops.telemetry.request_load import REQUEST_LOAD, RequestLoad
 
 SECONDS: Final = (0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10)

@@ -17,12 +17,12 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
+from emporium.ops._version import VERSION
 from emporium.ops.errors import SettingsError
 from emporium.ops.lifecycle import PROCESS
 from emporium.ops.telemetry import logs
 from emporium.ops.telemetry._best_effort import best_effort
 from emporium.ops.telemetry._key_digests import without_keys
-from emporium.ops.telemetry.meanings import VERSION
 
 if TYPE_CHECKING:
     from opentelemetry.sdk.trace import TracerProvider

@@ -15,7 +15,7 @@ from werkzeug import Response
 
 from emporium.cli.main import main
 from emporium.lab._check_lab import advice, gradebook, lesson
-from emporium.ops.telemetry.meanings import VERSION
+from emporium.ops._version import VERSION
 from tests.support.fake_server import serve
 from tests.support.student_store import ToyStore
 

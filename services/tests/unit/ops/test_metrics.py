@@ -17,6 +17,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from emporium.http._process import health
 from emporium.http._process.health import Health, HealthServer
 from emporium.ops import descriptors
+from emporium.ops._version import VERSION
 from emporium.ops.errors import FatalError
 from emporium.ops.permits import ConnectionPermits
 from emporium.ops.telemetry import meanings
@@ -301,7 +302,7 @@ def test_what_only_grows_is_a_counter_and_says_so(process: Process) -> None:
         (sample,) = families[name].samples
         assert (families[name].type, sample.value) == (kind, value)
         assert sample.name == name + ("_total" if kind == "counter" else "")
-    assert families["emporium_build_info"].samples[0].labels == {"version": meanings.VERSION}
+    assert families["emporium_build_info"].samples[0].labels == {"version": VERSION}
     assert {"emporium_id", "emporium_nobody_knows"}.isdisjoint(families)
     assert families["emporium_peak_memory_bytes"].samples[0].value > 1 << 20
     assert "process_open_fds" in families or sys.platform != "linux"

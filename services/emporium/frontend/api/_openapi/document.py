@@ -37,7 +37,7 @@ from emporium.http._server import malformed
 from emporium.http._web import documents
 from emporium.http._web.private_store import OPEN_ROUTES
 from emporium.ops import errors
-from emporium.ops.telemetry.meanings import VERSION
+from emporium.ops._version import VERSION
 
 _CONTROLS: Final = ("/v1/cluster/faults", "/v1/cluster/load", "/v1/scenarios")
 _OPEN_TEXT: Final = (

@@ -1,0 +1,8 @@
+"""The version of this release, which `make release` sets."""
+
+from __future__ import annotations
+
+from typing import Final
+
+VERSION: Final = "0.6.0"
+"""Repeats the version in pyproject.toml, because container images lack that file."""
