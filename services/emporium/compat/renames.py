@@ -64,6 +64,8 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "compat.verify": {"Members": "admin._inspect.verify:StoreMembers"},
     "contracts._messages.failures": {"NotReigning": "NotLeader"},
     "contracts._health.leaders": {"newest_reign": "newest_leader", "Reign": "LeaderWatch"},
+    "contracts._rules.attributes": {"CAPACITY_LEVEL": "EARLIER_SALES_LEVEL"},
+    "contracts._rules.extended": {"later_of": "order_attributes"},
     "editions": {
         "EDITIONS": "compat.editions:EDITIONS",
         "edition": "compat.editions:edition",

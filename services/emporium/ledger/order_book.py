@@ -30,7 +30,7 @@ from emporium.contracts._messages.events import (
     RowChange,
     _ExpiredBatch,
 )
-from emporium.contracts._rules.extended import later_of, with_later
+from emporium.contracts._rules.extended import order_attributes, with_later
 from emporium.contracts._rules.transitions import LATER_SLOTS
 from emporium.ledger import event_keys
 from emporium.ledger.event_keys import of_corrections, of_expiries, of_successor
@@ -327,7 +327,7 @@ class OrderBook:
     def as_of(self, placed: LedgerRecord, latest: LedgerRecord) -> Order:
         """The order in the state that the record `latest` gave it, including `replaced_by`."""
         change = order_change_of(latest)
-        order, successor = order_of(placed, change.state), later_of(change).replaced_by
+        order, successor = order_of(placed, change.state), order_attributes(change).replaced_by
         until = self._last if change.state == HELD else latest.number
         order = self._ledger.shifts.moved(order, placed.number, until)
         if change.state == EXPIRED and not successor:
@@ -338,7 +338,7 @@ class OrderBook:
         """The order that replaces this one, or 0."""
         for row in self._ledger.rows.matching_numbers(of_successor(number)):
             change = change_of(self._ledger.record(row))
-            if isinstance(change, OrderChange) and later_of(change).replaces == number:
+            if isinstance(change, OrderChange) and order_attributes(change).replaces == number:
                 return change.number if row <= self._last else 0
         return 0
 

@@ -21,7 +21,7 @@ from emporium.contracts._messages.events import (
     OrderStatus,
     RowChange,
 )
-from emporium.contracts._rules.extended import extended, later_of
+from emporium.contracts._rules.extended import extended, order_attributes
 from emporium.contracts._rules.used_items import ordered_lines
 
 _MAX_LINE_BYTES: Final = 110
@@ -55,7 +55,7 @@ def places_order(record: LedgerRecord) -> bool:
 
 def continues(record: LedgerRecord) -> bool:
     """Whether the record releases a replaced order, so that the next row places its replacement."""
-    return isinstance(record, LedgerEvent) and later_of(record.change).replaced_by > 0
+    return isinstance(record, LedgerEvent) and order_attributes(record.change).replaced_by > 0
 
 
 def order_count(record: LedgerRecord) -> int:
@@ -73,7 +73,7 @@ def order_of(placed: LedgerRecord, state: OrderStatus | None = None) -> Order:
     )
     if type(change) is OrderChange:
         return order
-    return extended(order, msgspec.structs.replace(later_of(change), used=()))
+    return extended(order, msgspec.structs.replace(order_attributes(change), used=()))
 
 
 def sale_of(placed: LedgerRecord) -> Sale:
@@ -128,5 +128,7 @@ def payload_bytes(record: LedgerRecord) -> int:
     if not isinstance(record, LedgerEvent):
         return 0
     if isinstance(record.change, OrderChange):
-        return _MAX_LINE_BYTES * (len(record.change.lines) + len(later_of(record.change).used))
+        return _MAX_LINE_BYTES * (
+            len(record.change.lines) + len(order_attributes(record.change).used)
+        )
     return len(msgspec.json.encode(record.change))

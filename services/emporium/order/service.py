@@ -32,7 +32,7 @@ from emporium.contracts._messages.order_requests import (
 )
 from emporium.contracts._messages.order_selection import SelectOrders
 from emporium.contracts._rules import shop_limits
-from emporium.contracts._rules.extended import later_of, released_type
+from emporium.contracts._rules.extended import order_attributes, released_type
 from emporium.contracts._rules.limits import purchase_problem
 from emporium.contracts.activity import ReplicaResynced
 from emporium.ledger._received_rows import ReceivedRow, rows_in
@@ -299,7 +299,7 @@ class OrderService(Prefetching):
         if isinstance(write, Purchase):
             return 1
         if isinstance(write, shop.PlaceOrder):
-            replaced = later_of(write).replaces
+            replaced = order_attributes(write).replaces
             return len(write.lines) + (self._lines_of(replaced) if replaced else 0)
         return self._lines_of(write.number)
 

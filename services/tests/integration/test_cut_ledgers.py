@@ -17,7 +17,7 @@ from emporium.contracts._messages import shop_requests as shop
 from emporium.contracts._messages.catalog_requests import Register, RegisterOrders, TakeConflict
 from emporium.contracts._messages.events import RELEASED
 from emporium.contracts._messages.housekeeping import ExpireBatch
-from emporium.contracts._rules.extended import attributes_of, later_of
+from emporium.contracts._rules.extended import attributes_of, order_attributes
 from emporium.contracts._rules.used_items import uses_of
 from emporium.ledger import event_keys
 from emporium.local.folder import StoreFolder, read_store
@@ -194,7 +194,7 @@ def test_a_ledger_that_is_cut_at_any_row_recovers_and_sells(tmp_path, seed, reco
     for cut, state in recover(sale, tmp_path):
         orders = orders_of(state)
         assert len(orders) == sale.state.ledger.orders_at(cut)
-        assert all(later_of(order).replaced_by <= len(orders) for order in orders)
+        assert all(order_attributes(order).replaced_by <= len(orders) for order in orders)
         if cut in sale.ends:
             assert (state.ledger.length, state.inventory.rows()) == (cut, sale.ends[cut])
         rows = records(state.ledger, 0, state.ledger.length)

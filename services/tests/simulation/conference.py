@@ -12,7 +12,7 @@ from emporium.contracts._messages.offers import Offers, ReadOffers
 from emporium.contracts._rules.extended import (
     batch_of,
     editing,
-    later_of,
+    order_attributes,
     with_item_values,
     with_later,
 )
@@ -145,7 +145,7 @@ class Attendee(Shopper):
 
     def _follow_up(self, request: object, answer: object) -> None:
         super()._follow_up(request, answer)
-        count, links = self.world.count, later_of(request)
+        count, links = self.world.count, order_attributes(request)
         match request, answer:
             case shop._ConditionalSettle(), shop.OrderResult(order=order):
                 count(f"cancel_if_{request.if_state}_got_{order.state}")

@@ -25,7 +25,7 @@ from emporium.contracts._messages.shop_requests import (
     PlaceOrder,
     SettleOrder,
 )
-from emporium.contracts._rules.extended import later_of
+from emporium.contracts._rules.extended import order_attributes
 from emporium.contracts._rules.used_items import as_ordered
 from emporium.ledger import event_feed
 from emporium.ledger.order_book import OrderBook
@@ -169,7 +169,7 @@ def _keeps_used_units(original):
 
 def _cancels_although_rejected(original):
     def place(self, index, request, cart, side):
-        outcome, old = original(self, index, request, cart, side), later_of(cart).replaces
+        outcome, old = original(self, index, request, cart, side), order_attributes(cart).replaces
         if old and getattr(outcome.fact, "reason", "") == OUT_OF_STOCK:
             cancelled = self.ordering.settle(index, self.stamp, SettleOrder("", old, CANCELLED))
             return type(outcome)(outcome.fact, cancelled.keys)

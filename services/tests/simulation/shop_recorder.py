@@ -18,7 +18,7 @@ from emporium.contracts._messages.events import (
     ItemState,
 )
 from emporium.contracts._messages.offers import Offers, ReadOffers
-from emporium.contracts._rules.extended import extended, extension, later_of
+from emporium.contracts._rules.extended import extended, extension, order_attributes
 from emporium.contracts._rules.used_items import as_ordered, used_lines
 from emporium.frontend.api._routes.availability import availability
 from emporium.lab.checkers.shop_history import (
@@ -126,7 +126,7 @@ def _lines(lines):
 def _order(order):
     expires_at = order.expires_at if order.state in (HELD, EXPIRED) else 0
     terms = (_lines(order.lines), order.customer, order.side, expires_at)
-    links = later_of(order)
+    links = order_attributes(order)
     return SeenOrder(order.number, order.state, *terms, links.replaces, links.replaced_by)
 
 

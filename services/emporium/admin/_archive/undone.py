@@ -19,7 +19,7 @@ from emporium.contracts._messages.events import (
     OrderChange,
     _ExpiredBatch,
 )
-from emporium.contracts._rules.extended import later_of
+from emporium.contracts._rules.extended import order_attributes
 from emporium.ledger.records import change_of, order_count, places_order
 from emporium.ledger.sales import decode_rows
 from emporium.ops.terminal import plural
@@ -69,6 +69,8 @@ def _steps(record: LedgerRecord) -> Iterator[tuple[int, str, int]]:
         yield from ((number, EXPIRED, 0) for number in change.orders)
     elif isinstance(change, OrderChange):
         if change.previous:
-            yield change.number, change.state, later_of(change).replaced_by
-        elif replaced := later_of(change).replaces:  # an expired hold gets no row of its own
+            yield change.number, change.state, order_attributes(change).replaced_by
+        elif replaced := order_attributes(
+            change
+        ).replaces:  # an expired hold gets no row of its own
             yield replaced, REPLACED, change.number

@@ -22,7 +22,7 @@ from emporium.contracts._messages.events import (
 )
 from emporium.contracts._rules.attribute_kinds import Attribute, time_text
 from emporium.contracts._rules.attributes import LATER_ORDER_ATTRIBUTES
-from emporium.contracts._rules.extended import extension, later_of, order_values, with_later
+from emporium.contracts._rules.extended import extension, order_attributes, order_values, with_later
 from emporium.contracts._rules.prices import format_price
 from emporium.contracts._rules.used_items import as_ordered
 from emporium.contracts.csv_table import Table, csv_lines
@@ -74,7 +74,7 @@ class OrderHistory:
                         values = msgspec.to_builtins(attributes)  # omits defaults
                         self._set.update(values)
                         self.is_ascii &= str(values).isascii()
-                    if replaced := later_of(record.change).replaces:
+                    if replaced := order_attributes(record.change).replaces:
                         self._successors[replaced] = record.change.number
                         self._set.add("replaced_by")
                 elif isinstance(record, LedgerEvent) and isinstance(record.change, _ExpiredBatch):

@@ -29,7 +29,7 @@ from emporium.contracts._messages.events import (
 )
 from emporium.contracts._messages.level_preparation import counting_levels
 from emporium.contracts._messages.shop_requests import ItemEdit
-from emporium.contracts._rules.attributes import CAPACITY_LEVEL
+from emporium.contracts._rules.attributes import EARLIER_SALES_LEVEL
 from emporium.contracts._rules.extended import attributes_of, editing, item_values
 from emporium.ledger import event_keys
 from emporium.ledger._live_orders import UsedUnits
@@ -88,7 +88,7 @@ def catch_up(
             for record in page:
                 applier.apply(record)
             applied(page)
-        if catalog.level >= CAPACITY_LEVEL:
+        if catalog.level >= EARLIER_SALES_LEVEL:
             _recount(catalog)
     for counting in counting_levels(catalog.level, level):
         if _lacks_counts(catalog, counting):

@@ -25,7 +25,7 @@ from emporium.catalog._items.inventory import Inventory, Item
 from emporium.contracts._messages.events import OrderChange
 from emporium.contracts._messages.shop_requests import ItemEdit
 from emporium.contracts._rules.attribute_kinds import MAX_USES
-from emporium.contracts._rules.attributes import CAPACITY_LEVEL, OCCUPANCY_LEVEL
+from emporium.contracts._rules.attributes import EARLIER_SALES_LEVEL, OCCUPANCY_LEVEL
 from emporium.contracts._rules.extended import editing
 from emporium.contracts._rules.used_items import uses_of
 from emporium.ledger._live_orders import UsedUnits
@@ -47,7 +47,7 @@ class Capacity:
     @property
     def enabled(self) -> bool:
         """Whether the store's feature level tracks balances."""
-        return self._level() >= CAPACITY_LEVEL
+        return self._level() >= EARLIER_SALES_LEVEL
 
     def order_changed(self, order: OrderChange, sign: int) -> None:
         """Note that an order took (1) or returned (-1) its units."""

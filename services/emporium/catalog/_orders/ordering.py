@@ -46,7 +46,7 @@ from emporium.contracts._messages.shop_requests import (
     SettleOrder,
 )
 from emporium.contracts._rules import shop_limits
-from emporium.contracts._rules.extended import extended, later_of, with_later
+from emporium.contracts._rules.extended import extended, order_attributes, with_later
 from emporium.contracts._rules.plain_purchases import is_cart
 from emporium.contracts._rules.transitions import NEW, TRANSITIONS
 from emporium.contracts._rules.used_items import positions
@@ -106,7 +106,7 @@ class Ordering:
         if old and old.order.state != EXPIRED:
             state: OrderStatus = EXPIRED if old.lapsed else CANCELLED
             updates = self._transition(index, stamp, old.placed, old.order.state, state, number)[1]
-            if later_of(cart).keep_deadline:  # the old hold is open, so some time is left
+            if order_attributes(cart).keep_deadline:  # the old hold is open, so some time is left
                 hold_ms = min(hold_ms, old.order.expires_at - stamp)
         items, lines = [], []
         for name, units in basket.needed.items():
@@ -125,7 +125,7 @@ class Ordering:
         if basket.uses or type(cart) is not PlaceOrder:
             used = positions(list(basket.needed), basket.uses)
             stored = replace(
-                later_of(cart),
+                order_attributes(cart),
                 replaces_request_id="",
                 require_on_sale=False,
                 keep_deadline=False,
@@ -293,7 +293,7 @@ class Ordering:
         if not added:
             return ()
         # Only releases and replacements can differ from the current `uses`.
-        if added > 0 or later_of(change).replaces:
+        if added > 0 or order_attributes(change).replaces:
             self._capacity.order_changed(change, -added)
         return tuple(
             [_item_updated(line.item, None, added * line.quantity) for line in change.lines]

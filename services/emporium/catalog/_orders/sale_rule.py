@@ -33,7 +33,7 @@ from emporium.contracts._messages.shop_requests import (
 )
 from emporium.contracts._rules import shop_limits
 from emporium.contracts._rules.attributes import NO_ITEM_ATTRIBUTES
-from emporium.contracts._rules.extended import attributes_of, later_of
+from emporium.contracts._rules.extended import attributes_of, order_attributes
 from emporium.contracts._rules.used_items import Use, uses_of
 from emporium.ledger.order_book import OrderBook
 from emporium.ledger.records import order_change_of
@@ -101,7 +101,7 @@ class SaleRule:
     def basket(self, cart: PlaceOrder, stamp: int) -> Basket:
         """The units that the cart would take at the cluster time `stamp`."""
         ordered = needed = shop_limits.summed(cart.lines)
-        replaces = 0 if type(cart) is PlaceOrder else later_of(cart).replaces
+        replaces = 0 if type(cart) is PlaceOrder else order_attributes(cart).replaces
         old = self._predecessor(replaces, stamp) if replaces else None
         uses: list[Use] = []
         if old or self._inventory.use_counts:
@@ -216,19 +216,26 @@ class SaleRule:
                 reason, line, value, "", item.sale_starts_at, item.sale_ends_at
             )
         if reason == ORDER_STATE:
-            successor = later_of(self._book.order(later_of(cart).replaces)).replaced_by
+            successor = order_attributes(
+                self._book.order(order_attributes(cart).replaces)
+            ).replaced_by
             return _ExplainedRejection(reason, line, value, replaced_by=successor)
         return rejection
 
 
 def _irreplaceable(cart: PlaceOrder, old: Predecessor | None) -> Rejection | None:
-    if old is None or later_of(cart).replaces_request_id not in ("", old.placed.request_id):
+    if old is None or order_attributes(cart).replaces_request_id not in ("", old.placed.request_id):
         return Rejection(UNKNOWN_ORDER)
     order = old.order
     unpaid = order.state == CONFIRMED and cart.hold_seconds  # expiry would release paid units
-    if unpaid or order.state == CANCELLED or order.side == SELL or later_of(order).replaced_by:
+    if (
+        unpaid
+        or order.state == CANCELLED
+        or order.side == SELL
+        or order_attributes(order).replaced_by
+    ):
         return Rejection(ORDER_STATE, value=ORDER_STATES.index(order.state))
-    if old.lapsed and later_of(cart).keep_deadline:
+    if old.lapsed and order_attributes(cart).keep_deadline:
         return Rejection(ORDER_STATE, value=ORDER_STATES.index(EXPIRED))
     return None
 
@@ -240,7 +247,7 @@ def _unoffered(
     old, window = basket.old, item.attributes
     price = price_of(item, old)
     is_kept = old and old.kept(item.item, basket.ordered[item.item])
-    if not item.on_sale and (not is_kept or later_of(cart).require_on_sale):
+    if not item.on_sale and (not is_kept or order_attributes(cart).require_on_sale):
         return Rejection(shop.NOT_ON_SALE, position)
     if not is_kept:
         if window is not NO_ITEM_ATTRIBUTES:

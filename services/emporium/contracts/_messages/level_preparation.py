@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from emporium.contracts._rules.attribute_kinds import EXTENDED_LEVEL
-from emporium.contracts._rules.attributes import CAPACITY_LEVEL, OCCUPANCY_LEVEL
+from emporium.contracts._rules.attributes import EARLIER_SALES_LEVEL, OCCUPANCY_LEVEL
 from emporium.replication.wire import Int64, Record
 
 COMPLETE: Final = 100  # percent
@@ -26,4 +26,6 @@ class CountProgress(Record, frozen=True):
 def counting_levels(former: int, level: int) -> list[int]:
     """The feature levels above `former`, up to `level`, that recount the existing orders. There are
     none if `former` predates `uses`."""
-    return [n for n in (CAPACITY_LEVEL, OCCUPANCY_LEVEL) if EXTENDED_LEVEL <= former < n <= level]
+    return [
+        n for n in (EARLIER_SALES_LEVEL, OCCUPANCY_LEVEL) if EXTENDED_LEVEL <= former < n <= level
+    ]

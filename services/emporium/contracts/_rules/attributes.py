@@ -26,7 +26,7 @@ from emporium.contracts._rules.attribute_kinds import (
     later,
 )
 
-CAPACITY_LEVEL: Final = 6
+EARLIER_SALES_LEVEL: Final = 6
 """The feature level that accounts for orders from before a change of `uses`."""
 OCCUPANCY_LEVEL: Final = 7
 """The feature level from which an item can have a `capacity`."""

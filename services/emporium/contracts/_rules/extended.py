@@ -106,14 +106,14 @@ def attributes_of(item: object) -> ItemAttributes:
     return getattr(item, "attributes", NO_ITEM_ATTRIBUTES)
 
 
-def later_of(order: object) -> OrderAttributes:
+def order_attributes(order: object) -> OrderAttributes:
     """The extended attributes of a cart, an order or a change of an order."""
     return getattr(order, "attributes", NO_ORDER_ATTRIBUTES)
 
 
 def with_later(order: R, **values: Any) -> R:
     """An order or a change of an order, with these extended attributes changed."""
-    return extended(order, replace(later_of(order), **values))
+    return extended(order, replace(order_attributes(order), **values))
 
 
 def with_item_values(item: R, values: Mapping[str, Any]) -> R:

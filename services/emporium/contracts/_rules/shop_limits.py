@@ -22,7 +22,7 @@ from emporium.contracts._messages.shop_requests import (
 )
 from emporium.contracts._rules import limits
 from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
-from emporium.contracts._rules.extended import attributes_of, later_of
+from emporium.contracts._rules.extended import attributes_of, order_attributes
 from emporium.contracts._rules.supply_rules import supply_problems
 from emporium.contracts._rules.text import RULE, is_text
 
@@ -73,7 +73,7 @@ def _order_problems(request: PlaceOrder) -> Iterator[Malformed]:
         yield invalid
     if not 0 <= request.hold_seconds <= MAX_HOLD_SECONDS:
         yield Malformed("hold_seconds", f"must be from 1 to {MAX_HOLD_SECONDS}")
-    if (later := later_of(request)).replaces_request_id and not later.replaces:
+    if (later := order_attributes(request)).replaces_request_id and not later.replaces:
         yield Malformed("replaces", "is required with replaces_request_id")
     if later.keep_deadline and not (later.replaces and request.hold_seconds):
         yield Malformed("keep_deadline", "requires replaces and hold_seconds")

@@ -34,7 +34,7 @@ from emporium.contracts._messages.shop_requests import (
     Rejection,
     SettleOrder,
 )
-from emporium.contracts._rules.extended import later_of
+from emporium.contracts._rules.extended import order_attributes
 from emporium.lab.checkers.conservation import SHOWN
 from emporium.lab.checkers.shop_history import (
     Call,
@@ -248,7 +248,7 @@ class _History:
         if ordered != sorted(quantities(cart.lines).items()):
             return f"the order does not have the requested lines: {order}"
         hold = (HELD, event.at + 1000 * cart.hold_seconds) if cart.hold_seconds else (CONFIRMED, 0)
-        replaces = later_of(cart).replaces
+        replaces = order_attributes(cart).replaces
         old = self._model.orders.get(replaces, positions[0])
         wanted = (cart.customer or (old.customer if old else ""), side, *hold, replaces)
         if (order.customer, order.side, order.state, order.expires_at, order.replaces) != wanted:

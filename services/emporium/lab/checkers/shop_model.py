@@ -43,7 +43,7 @@ from emporium.contracts._messages.events import (
 from emporium.contracts._messages.order_requests import Purchase
 from emporium.contracts._messages.shop_requests import CartLine, Rejection, _ExplainedRejection
 from emporium.contracts._rules.attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
-from emporium.contracts._rules.extended import extended, later_of, with_later
+from emporium.contracts._rules.extended import extended, order_attributes, with_later
 from emporium.contracts._rules.shop_limits import MAX_ITEMS, MAX_OPEN_HOLDS, MAX_RECOUNTED_LINES
 from emporium.lab.checkers.shop_history import Event, KeyedWrite, SeenOrder
 
@@ -325,7 +325,7 @@ class ShopModel:
     ) -> list[_Uses]:
         """The `uses` that may apply to a cart. A replacement can keep the `uses` of the old order,
         unless that is an expired hold (but see `level_5`)."""
-        old = self.orders.get(later_of(cart).replaces, position)
+        old = self.orders.get(order_attributes(cart).replaces, position)
         end = old.expires_at if old and old.state in (HELD, EXPIRED) else math.inf
         sources = [None] * (old is not None and times[1] >= end) + [old] * (
             self._level_5 or times[0] < end
@@ -394,8 +394,8 @@ class ShopModel:
         times: tuple[float, float],
         uses: _Uses,
     ) -> Iterator[Rejection]:
-        old = self.orders.get(later_of(cart).replaces, position)
-        if later_of(cart).replaces and (rejection := self._irreplaceable(cart, old)):
+        old = self.orders.get(order_attributes(cart).replaces, position)
+        if order_attributes(cart).replaces and (rejection := self._irreplaceable(cart, old)):
             yield rejection
             return
         holds = self._holds[position] - bool(old and old.state == HELD)
@@ -408,7 +408,7 @@ class ShopModel:
             if (item := self.items.get(line.item, position)) is None:
                 yield Rejection(UNKNOWN_ITEM, index)
                 continue
-            if later_of(cart).require_on_sale and not item.on_sale:
+            if order_attributes(cart).require_on_sale and not item.on_sale:
                 yield Rejection(shop.NOT_ON_SALE, index)
             for why, value in _offer_problems(item, line.price, ordered[line.item], old, times):
                 yield Rejection(why, index, value)
@@ -424,7 +424,7 @@ class ShopModel:
                     yield Rejection(why, index, value) if name == line.item else used
 
     def _irreplaceable(self, cart: shop.PlaceOrder, old: SeenOrder | None) -> Rejection | None:
-        named = later_of(cart).replaces_request_id
+        named = order_attributes(cart).replaces_request_id
         if old is None or named not in ("", self._placements[old.number][0]):
             return Rejection(shop.UNKNOWN_ORDER)
         states = (HELD, EXPIRED) if cart.hold_seconds else (HELD, EXPIRED, CONFIRMED)

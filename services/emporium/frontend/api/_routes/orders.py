@@ -33,7 +33,7 @@ from emporium.contracts._messages.shop_requests import (
     _ConditionalSettle,
     _ExplainedPurchaseRefused,
 )
-from emporium.contracts._rules.extended import later_of
+from emporium.contracts._rules.extended import order_attributes
 from emporium.contracts._rules.limits import LINEARIZABLE
 from emporium.contracts._rules.plain_purchases import as_order
 from emporium.frontend.api._bodies import fields, rejections, responses, write_requests
@@ -240,7 +240,7 @@ async def _place(
 async def _customer_changed(reader: Reader, cart: PlaceOrder) -> str:
     """Whether a replacement changed the order's customer, for the audit log: "yes", "no" or
     "unknown". The replacement has already succeeded, so a failed read must not fail the request."""
-    if not (cart.customer and (number := later_of(cart).replaces)):
+    if not (cart.customer and (number := order_attributes(cart).replaces)):
         return "no"
     with suppress(errors.EmporiumError):
         async with single_permit():
@@ -313,7 +313,7 @@ async def _settle(
         cause = "a sale to the store" if order.side == SELL else order.state
         detail = f"order {order.number} is {cause} and cannot be {change.state}"
         members: dict[str, str | int] = {"state": order.state}
-        if successor := later_of(order).replaced_by:
+        if successor := order_attributes(order).replaced_by:
             members["replaced_by"] = successor
             detail += f"; it was replaced by order {successor}"
         elif isinstance(change, _ConditionalSettle) and order.side != SELL:
