@@ -51,7 +51,7 @@ def build(settings: CacheSettings, edition: Edition) -> Flask:
     server.start()
     cache_client.start()
     connections.start()
-    limits = web.limits_of(settings)
+    limits = web.start_limits(settings)
     audit.start(limits, settings)
     return create_app(CacheDependencies(service, cache_client, limits, metrics), edition)
 

@@ -114,6 +114,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "HEADER_BYTES": "http._server.request_limits:HEADER_BYTES",
     },
     "http._web.web": {
+        "limits_of": "start_limits",
         "PROBLEM_TYPE": "http._web.documents:PROBLEM_TYPE",
         "SCOPE": "http._web.documents:SCOPE",
         "ROUTE": "http._web.request_spans:ROUTE",

@@ -106,7 +106,7 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
         supervisor = SupervisorClient(address, token, faults, observer.observe, observer.show_steps)
         supervisor.ticker.start()
         PROCESS.on_stop(supervisor.ticker.stop)
-    limits = web.limits_of(settings)
+    limits = web.start_limits(settings)
     audit.start(limits, settings)
     dependencies = FrontendDependencies(
         limits=limits,

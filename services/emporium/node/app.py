@@ -28,7 +28,7 @@ class ReplicaDependencies:
 
 def dependencies_of(settings: ReplicaSettings, replica: ReplicaHandle) -> ReplicaDependencies:
     """Build the route dependencies of a running replica, and start its audit log."""
-    limits = web.limits_of(settings)
+    limits = web.start_limits(settings)
     audit.start(limits, settings)
     timeout_ms = float(settings.request_timeout_ms + settings.store_delay_ms)
     return ReplicaDependencies(settings.role, replica, limits, timeout_ms, replica.metrics)

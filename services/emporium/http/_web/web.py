@@ -60,7 +60,7 @@ class Counted(Protocol):
         """Count an answered request."""
 
 
-def limits_of(settings: CommonSettings) -> Limits:
+def start_limits(settings: CommonSettings) -> Limits:
     """Build the `Limits` from the settings, and start watching the file of named tokens."""
     audit_log, named = AuditLog(settings.role, settings.replica, settings.output_dir), None
     if settings.tokens_file:

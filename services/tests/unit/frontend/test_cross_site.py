@@ -225,7 +225,7 @@ def test_the_names_of_a_shop_on_this_machine_are_those_of_its_settings(
 ) -> None:
     """And elsewhere, as in a pod, it answers to any: its users gave it the name."""
     environ = {"EMPORIUM_HOST": host, "EMPORIUM_FRONTEND": "here:8000"}
-    assert web.limits_of(read(environ, "frontend")).hosts == frozenset(names)
+    assert web.start_limits(read(environ, "frontend")).hosts == frozenset(names)
 
 
 @pytest.mark.parametrize("path", ["//v1//items", "//other.example/..", "/v1/items/", "//buy/1"])

@@ -68,7 +68,7 @@ def test_both_tokens_of_a_file_grant_its_scope(folder, rank):
     old = path.read_text().strip()
     path.write_text(f"{NEW}\r\n\n{old}\n")
     folder.make_secrets()
-    limits = web.limits_of(settings_of(folder))
+    limits = web.start_limits(settings_of(folder))
     headers = [f"Bearer {each}" for each in (NEW, old, NEW + old, "")]
     assert [access.token_of(limits, each) for each in headers] == [rank, rank, "", ""]
     scope = access.SELL if rank == "manage" else access.Scope[rank.upper()]
@@ -129,7 +129,7 @@ def test_a_backend_is_rate_limited_only_by_key(folder, rank, absent):
     token = folder.token_files[rank].read_text().strip()
 
     def order_twice(by):
-        limits = web.limits_of(settings_of(folder, PURCHASE_RATE=1, PURCHASE_RATE_BY=by))
+        limits = web.start_limits(settings_of(folder, PURCHASE_RATE=1, PURCHASE_RATE_BY=by))
         headers = {"Authorization": f"Bearer {token}"}
         with Flask(__name__).test_request_context(headers=headers):
             web.allow_purchase(limits, "ann:1")
@@ -142,5 +142,5 @@ def test_a_backend_is_rate_limited_only_by_key(folder, rank, absent):
 
 def test_reading_the_limits_writes_no_audit_line(folder, capsys):
     """Only a process that starts reports its tokens."""
-    web.limits_of(settings_of(folder))
+    web.start_limits(settings_of(folder))
     assert not capsys.readouterr().err
