@@ -76,7 +76,7 @@ MODULES: Final[dict[str, tuple[str, ...]]] = {
     "catalog._earlier_levels": ("catalog._replica.earlier_levels",),
     "catalog._figures": ("catalog._items.figures",),
     "catalog._item": ("catalog._items.item",),
-    "catalog._moved_units": ("catalog._items.moved_units",),
+    "catalog._moved_units": ("catalog._items.inventory",),
     "catalog._overflow": ("catalog._idempotency.overflow",),
     "catalog._queued_order": ("catalog._orders.queued_order",),
     "catalog._sale_rule": ("catalog._orders.sale_rule",),
