@@ -87,7 +87,7 @@ class ItemCancellation:
                 raise StoreError(f"order {order.number}: {response.get('detail')}")
             times = {each["state"]: each["at"] for each in response["history"]}
             if CONFIRMED in times:
-                details = times[CANCELLED], _successor(order), order.number not in own
+                details = times[CANCELLED], order.replaced_by, order.number not in own
                 found.append(Refund(order.number, order.customer, amount, *details))
         return sorted(found, key=lambda each: (not each.earlier, each.cancelled_at, each.order))
 
@@ -98,7 +98,7 @@ class ItemCancellation:
         for done, order in enumerate(cancelled):
             self._progress(f"Listing the refunds: {done:,} of {len(cancelled):,} orders")
             lost, amount = self._removal(order).amount, order.total
-            if number := _successor(order):
+            if number := order.replaced_by:
                 if number not in known:
                     page = scan(self._store, {"after": number - 1, "limit": _SUCCESSORS})
                     known |= {n["number"]: order_from(n) for n in islice(page, _SUCCESSORS)}
@@ -127,7 +127,7 @@ class ItemCancellation:
     def _remove(self, order: Order, level: int) -> None:
         """Remove the items from an order, or from its replacement if it has been replaced."""
         for _ in range(_ATTEMPTS):
-            if successor := _successor(order):
+            if successor := order.replaced_by:
                 order = self._read(successor)
                 continue
             if not self._is_due(order):
@@ -176,7 +176,3 @@ class ItemCancellation:
         if order is None or order.state == "unknown":
             raise StoreError(f"the state of order {number} is unavailable")
         return order
-
-
-def _successor(order: Order) -> int | None:
-    return getattr(order, "replaced_by", None)

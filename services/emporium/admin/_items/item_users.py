@@ -17,7 +17,7 @@ def users_of(items: Iterable[str], stored: Iterable[ReadItem]) -> dict[str, set[
     return {
         each.item: used
         for each in stored
-        if each.item not in named and (used := named.intersection(getattr(each, "uses", ()) or ()))
+        if each.item not in named and (used := named.intersection(each.uses or ()))
     }
 
 

@@ -29,7 +29,7 @@ def print_items(
         (
             each.item,
             str(each.stock),
-            str(getattr(each, "held", 0)),
+            str(each.held if isinstance(each, ReadItem) else 0),
             format_price(each.price, decimals),
             *texts_of(_values(each), SHOWN_ITEM_ATTRIBUTES),
             *(getattr(each, name) for name in texts),

@@ -119,7 +119,7 @@ def settle(arguments: argparse.Namespace, console: Console) -> int:
         cancel = partial(store.cancel, if_state=vars(arguments).get("if_state"))
         action = store.confirm if arguments.command == "confirm" else cancel
         outcome = action(arguments.number, arguments.key or "")
-    if isinstance(outcome, Order) and (successor := getattr(outcome, "replaced_by", None)):
+    if isinstance(outcome, Order) and (successor := outcome.replaced_by):
         raise LocalError(
             f"nothing was cancelled: order {outcome.number} was replaced by order {successor}",
             f"see `emporium orders {successor}`",

@@ -42,6 +42,6 @@ def show_items(arguments: argparse.Namespace, console: Console) -> int:
         console.line(json.dumps([dataclasses.asdict(each) for each in items], indent=1))
         return 0
     shop_output.print_items(console, items, decimals=decimals)
-    lacking = (each for each in items if getattr(each, "uncounted_units", None))
+    lacking = (each for each in items if each.uncounted_units)
     item_changes.warn(overfull(dataclasses.asdict(each)) for each in lacking)
     return 0
