@@ -37,7 +37,12 @@ MALFORMED: Final = 2
 
 
 class VoterChangeError(Exception):
-    """A membership change was rejected or timed out. The message gives the reason."""
+    """A membership change was rejected or timed out. The message gives the reason, and `status`
+    the HTTP status of a rejection."""
+
+    def __init__(self, *args: object, status: int = 0) -> None:
+        super().__init__(*args)
+        self.status = status
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +96,7 @@ class Group:
             if answer.status_code in ASK_AGAIN:
                 break
             if answer.status_code not in ASK_ANOTHER:
-                raise VoterChangeError(reason)
+                raise VoterChangeError(reason, status=answer.status_code)
         return [], reason
 
     def match(self, count: int, seconds: float) -> list[int]:

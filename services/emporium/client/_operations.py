@@ -189,7 +189,7 @@ class Operations(Call):
             if not responses.is_invalid(answer):
                 return judge(answer, request_id.strip())
             if is_open and answer.body.get("request_id") != request_id.strip():
-                return Unknown(request_id, responses.describe(answer))
+                return Unknown(request_id, responses.describe(answer), answer.status)
             return outcomes.refused(answer, request_id)
 
         outcome: Decision | Refused | Unknown | None
@@ -306,7 +306,7 @@ class Operations(Call):
             return order_from(answer.body)
         if responses.problem_of(answer) == "not-found" or answer.body.get("field") == "number":
             return None
-        raise StoreError(f"order {number}: {responses.describe(answer)}")
+        raise StoreError(f"order {number}: {responses.describe(answer)}", status=answer.status)
 
     async def orders(
         self,
@@ -352,9 +352,9 @@ class Operations(Call):
         # Retries do not wait again, which could exceed the deadline in a healthy store.
         answer = answer or await self._answer_to(path_to("/v1/events", **query))
         if answer.status == HTTPStatus.GONE:
-            raise CursorInvalidError(responses.detail_of(answer))
+            raise CursorInvalidError(responses.detail_of(answer), status=answer.status)
         if answer.status != HTTPStatus.OK:
-            raise StoreError(f"/v1/events: {responses.describe(answer)}")
+            raise StoreError(f"/v1/events: {responses.describe(answer)}", status=answer.status)
         return EventPage(list(map(event_from, answer.body["events"])), answer.body["next"])
 
     async def get(self, path: str, deadline_s: float | None = None) -> dict[str, Any]:
@@ -371,7 +371,7 @@ class Operations(Call):
         answer = await self._answer_to(path)
         if answer.status != HTTPStatus.OK:
             error = not_found if answer.status == HTTPStatus.NOT_FOUND else StoreError
-            raise error(f"{without_keys(path)}: {responses.describe(answer)}")
+            raise error(f"{without_keys(path)}: {responses.describe(answer)}", status=answer.status)
         return answer.body, answer.cached
 
     async def _answer_to(self, path: str, *, any_route: bool = False) -> HttpAnswer:
@@ -520,7 +520,8 @@ class Operations(Call):
         is_open = is_open and not (answer and answer.body.get("request_id") == key)
         if answer is None or (is_open and responses.is_invalid(answer)):
             error = NoAnswerError(
-                f"{subject} may or may not have been {verb} (idempotency key {key}): {reason}"
+                f"{subject} may or may not have been {verb} (idempotency key {key}): {reason}",
+                status=answer.status if answer else 0,
             )
             error.request_id = key
             raise error

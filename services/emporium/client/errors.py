@@ -13,7 +13,11 @@ from __future__ import annotations
 
 class StoreError(Exception):
     """The base class of the client's errors. It is raised directly if a read is rejected, or if the
-    response is not the store's."""
+    response is not the store's. `status` is the HTTP status of the store's rejection, or 0."""
+
+    def __init__(self, *args: object, status: int = 0) -> None:
+        super().__init__(*args)
+        self.status = status
 
 
 class NoAnswerError(StoreError):
@@ -38,8 +42,8 @@ class RejectedError(StoreError):
     offending item, if the store names one."""
 
     def __init__(self, message: str, reason: str = "", item: str = "", status: int = 0) -> None:
-        super().__init__(message)
-        self.reason, self.item, self.status = reason, item, status
+        super().__init__(message, status=status)
+        self.reason, self.item = reason, item
 
 
 class CursorInvalidError(StoreError):

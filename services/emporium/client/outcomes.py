@@ -79,15 +79,17 @@ class Refused:
 @dataclass(frozen=True, slots=True)
 class Unknown:
     """A write that may have succeeded. To find out, repeat the call with this `request_id`.
-    `reason` describes the last attempt. This is the only outcome whose `repr` shows the key."""
+    `reason` describes the last attempt. This is the only outcome whose `repr` shows the key.
+    `status` is the HTTP status if the store rejected that attempt as invalid, and otherwise 0."""
 
     request_id: str
     reason: str
+    status: int = field(default=0, compare=False, repr=False)
 
     def unwrap(self) -> NoReturn:
         """Raises NoAnswerError, which has the key."""
         error = NoAnswerError(f"the write may or may not have succeeded: {self.reason}")
-        error.request_id = self.request_id
+        error.request_id, error.status = self.request_id, self.status
         raise error
 
 

@@ -6,8 +6,10 @@ import argparse
 from collections.abc import Sequence
 from dataclasses import asdict
 from functools import partial
+from http import HTTPStatus
 from typing import Any
 
+from emporium.cli._selection.store_client import status_hint
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.parser import CommandParser
 from emporium.cli._status.table import ProcessReport
@@ -16,6 +18,7 @@ from emporium.cli.commands import CommandSet
 __all__ = [
     "_EDITIONS",
     "_MEASURES",
+    "_token_hint",
     "bench_main",
     "bench_parser",
     "evaluate_main",
@@ -39,6 +42,11 @@ def process_name(report: ProcessReport) -> str:
 def status_json(found: list[ProcessReport]) -> list[dict[str, Any]]:
     """The rows of `emporium status --json`."""
     return [asdict(report) | {"reigning": report.leading} for report in found]
+
+
+def _token_hint(message: str, arguments: argparse.Namespace | None = None) -> str:
+    """Advice for an error message that asks for a token, otherwise empty."""
+    return status_hint(HTTPStatus.UNAUTHORIZED, arguments) if " token" in message else ""
 
 
 def _parser(command: str) -> argparse.ArgumentParser:

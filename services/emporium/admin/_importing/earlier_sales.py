@@ -141,5 +141,8 @@ def sales_of(client: Client, names: list[str]) -> Iterator[dict[str, Any]]:
         if report.get("status") == HTTPStatus.CONFLICT:  # `uses` needs feature level 5
             return
         if "items" not in report:
-            raise StoreError(f"cannot count the earlier orders: {report.get('detail')}")
+            raise StoreError(
+                f"cannot count the earlier orders: {report.get('detail')}",
+                status=report.get("status", 0),
+            )
         yield from report["items"][: len(page)]

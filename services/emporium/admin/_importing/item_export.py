@@ -21,7 +21,9 @@ def exported_pages(client: Client) -> Iterator[tuple[str, int]]:
                 "upgrade the store, or use `emporium export DIR` on its data directory",
             )
         if "csv" not in page:
-            raise StoreError(f"cannot export the items: {page.get('detail')}")
+            raise StoreError(
+                f"cannot export the items: {page.get('detail')}", status=page.get("status", 0)
+            )
         yield page["csv"], page["count"]
         if not page["next"]:
             return

@@ -7,6 +7,7 @@ was read, and an order is cancelled or replaced at most once, so runs can repeat
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from http import HTTPStatus
 from itertools import islice
 from typing import Final, NamedTuple
 
@@ -84,7 +85,10 @@ class ItemCancellation:
         for order, amount in self._reductions():
             response = self._store.get(path_to("/v1/orders/{}/history", order.number))
             if "history" not in response:
-                raise StoreError(f"order {order.number}: {response.get('detail')}")
+                raise StoreError(
+                    f"order {order.number}: {response.get('detail')}",
+                    status=response.get("status", 0),
+                )
             times = {each["state"]: each["at"] for each in response["history"]}
             if CONFIRMED in times:
                 details = times[CANCELLED], order.replaced_by, order.number not in own
@@ -142,8 +146,14 @@ class ItemCancellation:
                 return
             match outcome := self._write(order):
                 case Unknown():
-                    raise StoreError(f"order {order.number} may have changed: {outcome.reason}")
-                case Refused(reason="unauthorized" | "unknown_order"):
+                    raise StoreError(
+                        f"order {order.number} may have changed: {outcome.reason}",
+                        status=outcome.status,
+                    )
+                case Refused(reason="unauthorized"):
+                    message = f"order {order.number}: {outcome.detail}"
+                    raise StoreError(message, status=HTTPStatus.UNAUTHORIZED)
+                case Refused(reason="unknown_order"):
                     raise StoreError(f"order {order.number}: {outcome.detail}")
                 case Refused() if outcome.reason != "order_state":
                     self.remaining[order.number] = outcome.detail

@@ -19,7 +19,9 @@ def read_page(store: Client, route: str, **query: object) -> dict[str, Any]:
     """One page of a list of orders. Raises StoreError, also if the query is rejected."""
     page = store.get(path_to(route, **query))
     if "orders" not in page:
-        raise StoreError(f"cannot list the orders: {page.get('detail')}")
+        raise StoreError(
+            f"cannot list the orders: {page.get('detail')}", status=page.get("status", 0)
+        )
     return page
 
 

@@ -6,6 +6,7 @@ import argparse
 import contextlib
 import re
 from collections.abc import Iterator
+from http import HTTPStatus
 
 from emporium.cli._selection.connection import frontends_of, token_source
 from emporium.cli._selection.options import Use, declare, given_urls
@@ -45,12 +46,12 @@ def operator_of(arguments: argparse.Namespace, retry_s: float = DEADLINE_S) -> I
         with _connect(arguments, retry_s) as client:
             yield client
     except StoreError as error:
-        raise LocalError(str(error), token_hint(str(error), arguments)) from None
+        raise LocalError(str(error), status_hint(error.status, arguments)) from None
 
 
-def token_hint(message: str, arguments: argparse.Namespace | None = None) -> str:
-    """Advice for an error message that asks for a token, otherwise empty."""
-    if " token" not in message:
+def status_hint(status: int, arguments: argparse.Namespace | None = None) -> str:
+    """Advice for an HTTP status that asks for a token, otherwise empty."""
+    if status != HTTPStatus.UNAUTHORIZED:
         return ""
     return rejection_hint(token_source(arguments) if arguments else "")
 

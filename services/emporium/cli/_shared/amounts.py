@@ -27,7 +27,7 @@ def decimals_of(store: Client) -> int:
             raise ValueError(cluster["detail"])  # noqa: TRY301
         return decimals_in(cluster)
     except ValueError as error:
-        raise StoreError(f"/v1/cluster: {error}") from None
+        raise StoreError(f"/v1/cluster: {error}", status=cluster.get("status", 0)) from None
 
 
 def minor_units(price: Decimal | int | None, decimals: int) -> int | None:

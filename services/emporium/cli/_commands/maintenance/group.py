@@ -13,7 +13,7 @@ from emporium.admin.upgrade import Frontends
 from emporium.admin.voters import Group, VoterChangeError
 from emporium.cli._selection.connection import frontends_of
 from emporium.cli._selection.options import Use, add_routes, declare, is_remote
-from emporium.cli._selection.store_client import token_hint
+from emporium.cli._selection.store_client import status_hint
 from emporium.cli._selection.stored_data import data_of, description_of
 from emporium.cli._shared.cluster_requests import operate
 from emporium.cli._shared.console import Console
@@ -120,7 +120,7 @@ def _change_voters(arguments: argparse.Namespace, console: Console, *, voter: bo
             voters = group.change(replica, group_size.CHANGE_S, voter=voter)
         except VoterChangeError as error:
             message = f"the {role} membership change did not complete: {error}"
-            raise LocalError(message, token_hint(message, arguments)) from None
+            raise LocalError(message, status_hint(error.status, arguments)) from None
     elif vars(arguments).get("token_file"):
         raise CommandLineError("--token-file needs --url or --namespace in this command")
     else:

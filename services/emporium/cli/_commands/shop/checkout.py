@@ -6,6 +6,7 @@ import argparse
 import sys
 from decimal import Decimal
 from functools import partial
+from http import HTTPStatus
 
 from emporium.cli._selection.advice import complete
 from emporium.cli._selection.options import add_routes
@@ -13,7 +14,7 @@ from emporium.cli._selection.store_client import (
     idempotency_key,
     nonempty_text,
     operator_of,
-    token_hint,
+    status_hint,
 )
 from emporium.cli._shared.amounts import amount, decimals_of, minor_units
 from emporium.cli._shared.attribute_options import add_options, values_of
@@ -136,11 +137,11 @@ def _report(
     arguments: argparse.Namespace,
 ) -> int:
     if isinstance(outcome, Unknown):
-        if outcome.reason.startswith(tuple(f"{status} " for status in MALFORMED_STATUSES)):
+        if outcome.status in MALFORMED_STATUSES:
             key = f" with the key {outcome.request_id}" if outcome.request_id else ""
             hint = f"an earlier attempt{key} may have taken effect; see `emporium orders`"
             raise LocalError(f"the request is invalid: {outcome.reason}", hint)
-        hint = "; ".join(filter(None, (token_hint(outcome.reason, arguments), retry)))
+        hint = "; ".join(filter(None, (status_hint(outcome.status, arguments), retry)))
         raise LocalError(f"the outcome is unknown: {outcome.reason}", hint)
     if isinstance(outcome, Refused):
         if outcome.price is not None:  # the store's message is in cents
@@ -151,7 +152,9 @@ def _report(
             )
             hint = rule if vars(arguments).get("replaces") else ""
             raise LocalError(f"item {outcome.item}: the price is now {price}", hint)
+        if outcome.reason == "unauthorized":
+            raise LocalError(outcome.detail, status_hint(HTTPStatus.UNAUTHORIZED, arguments))
         hint = "pass --customer ID" if outcome.reason == "customer_required" else ""
-        raise LocalError(outcome.detail, hint or token_hint(outcome.detail, arguments))
+        raise LocalError(outcome.detail, hint)
     print_order(console, outcome, as_json=arguments.json, decimals=decimals)
     return 0
