@@ -345,7 +345,7 @@ def test_a_finished_restore_outlasts_a_closed_output(tmp_path):
 
 
 def test_status_and_down_do_not_import_the_archive():
-    """Of the commands in their module, only `up` needs it."""
+    """The import would slow them down."""
     program = (
         "import sys; from emporium.cli._commands.store import down, status; print(*sys.modules)"
     )
