@@ -32,7 +32,8 @@ class Application(Responder):
     async def __call__(self, scope: Message, receive: Receive, send: Send) -> None:
         """Serve one request."""
         reply = await self.respond(environ_of(scope, (await receive()).get("body", b"")))
-        # ASGI messages cannot carry its viewer or callback.
+        # ASGI messages cannot carry a reply's event stream (`viewer`) or its `sent` callback, so
+        # the connection gets them directly, in a copy of the reply.
         scope[CONNECTION].reply = replace(reply)
         headers = [(name.encode(), value.encode("latin-1")) for name, value in reply.headers]
         await send({"type": "http.response.start", "status": reply.status, "headers": headers})
@@ -52,7 +53,8 @@ def environ_of(scope: Message, body: bytes) -> WSGIEnvironment:
 
 
 class GuardedProtocol(ClientConnection):
-    """Serves the ASGI application of uvicorn's `config`. Its responses are sent when complete."""
+    """A connection that serves the ASGI application in uvicorn's `config`. It buffers each response
+    until the application has returned."""
 
     def __init__(
         self,
@@ -61,7 +63,7 @@ class GuardedProtocol(ClientConnection):
         problem: Callable[[str, RequestRefused], Reply],
         **uvicorn_arguments: Any,
     ) -> None:
-        """`problem` builds the error response from the path and the rejection of a request."""
+        """`problem` builds the error response for a rejected request from its path and error."""
         self._app = uvicorn_arguments["config"].app
         loop = uvicorn_arguments.get("_loop") or asyncio.get_event_loop()
         responder = Responder.__new__(Responder)
@@ -113,4 +115,5 @@ class GuardedProtocol(ClientConnection):
         """Do nothing: `ConnectionTable.stop` ends connections."""
 
     def hold_body(self) -> None:
-        """Do nothing: a body counts as buffered until its request ends."""
+        """Do nothing: the current server always counts a request body as buffered input until the
+        request ends."""

@@ -28,7 +28,8 @@ class ClientTransport(asyncio.Transport):
     def __init__(self, transport: asyncio.Transport, on_close: Callable[[], None]) -> None:
         super().__init__()
         self._transport, self._on_close = transport, on_close
-        self._head: bytes | None = None  # empty until the headers are written; None once sent
+        # The held-back response headers: empty until uvicorn writes them, and None once sent.
+        self._head: bytes | None = None
         self._chunks_allowed = True
         self._unchunk = self._closed = False
         transport.set_write_buffer_limits(0)  # any unsent byte pauses the protocol
@@ -44,7 +45,7 @@ class ClientTransport(asyncio.Transport):
             self.write(b"")
 
     def shrink_buffer(self) -> None:
-        """Prepare for an event stream."""
+        """Shrink the kernel send buffer to the size that event streams use."""
         self._set_buffer(STREAM_BUFFER_BYTES)
 
     def write(self, data: Any) -> None:
@@ -99,7 +100,7 @@ def _capitalized(head: bytes) -> bytes:
     return b"\r\n".join([status, *map(_capitalized_line, lines), b"\r\n"])
 
 
-@lru_cache(64)  # most lines recur
+@lru_cache(64)  # most header lines are the same in many responses
 def _capitalized_line(line: bytes) -> bytes:
     name, colon, value = line.partition(b":")
     return (_SPELLINGS.get(name) or name.title()) + colon + value

@@ -1,6 +1,9 @@
 """The table of in-flight plain purchases from release 0.2.0.
 
 Deprecated: `Submissions` now tracks all orders.
+
+An order replica asks the catalog to deduct the stock for each purchase, and retries that request
+(the "deduction") until it learns the outcome.
 """
 
 from __future__ import annotations
@@ -27,9 +30,9 @@ class InFlightPurchase:
     attempts: int = 0  # stock deductions sent so far
     first: float = inf  # sequence number of the first deduction; infinity until it is sent
     newest: int = 0  # sequence number of the latest deduction
-    tried: int = 0  # the catalog leader that it was sent to, as numbered by `CatalogWatch`
+    tried: int = 0  # the catalog leader that got the latest deduction, numbered by `CatalogWatch`
     repeat_at: float = inf  # when to retry the deduction
-    taken: bool = False  # the catalog's sale has arrived, but the order is not recorded yet
+    taken: bool = False  # the catalog has deducted the stock, but the order is not recorded yet
     called_at: float = 0.0
     catalog_ms: float = 0.0
     numbers: list[int] = field(default_factory=list)  # sequence numbers of all its deductions

@@ -5,10 +5,12 @@ from __future__ import annotations
 from typing import Final
 
 PACKAGES: Final = frozenset({"bench", "client.scenarios", "runtime"})
-"""Released packages whose modules have all moved."""
+"""Packages of earlier releases whose modules have all moved. They are imported as empty
+packages."""
 
-# Released path -> the module that it imports and runs, followed by the modules that hold the rest
-# of its names. A module that stayed in place but lost names lists itself first.
+# Old module path -> current modules. Importing the old path, or running it with `python -m`, loads
+# the first module. A name that the first module lacks is looked up in the others. A module that
+# kept its path, but had some of its names moved elsewhere, lists itself first.
 MODULES: Final[dict[str, tuple[str, ...]]] = {
     "admin._archive": ("admin._archive", "admin._archive.layout"),
     "admin._archive_bases": ("admin._archive.bases",),

@@ -17,7 +17,7 @@ def topic(value: object) -> str:
 
 
 def read_level(value: object) -> str:
-    """Validate a read level; None means linearizable. Raises BadRequest."""
+    """Validate a read's consistency level; None means linearizable. Raises BadRequest."""
     return LINEARIZABLE if value is None else fields.READ.parse(value)
 
 

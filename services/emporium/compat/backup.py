@@ -1,4 +1,4 @@
-"""The functions of `runtime.backup` in release c35b047 whose contracts have changed since."""
+"""Preserves `runtime.backup.read_journal` of release 0.1.0, whose return type has since changed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The editions of release c35b047, where the only edition was the `bookstore` module."""
+"""Preserves the editions API of release 0.1.0, whose only edition was the `bookstore` module."""
 
 from __future__ import annotations
 
@@ -23,7 +23,8 @@ def edition(name: str) -> ModuleType:
 
 
 def first_items(name: str, items_file: str = "") -> tuple[InitialItem, ...]:
-    """The items in the file, or else the edition's own. Raises EditionError, FileError."""
+    """The initial items from `items_file`, or the edition's default items if no file is given.
+    Raises EditionError, FileError."""
     own = find_edition(name).items
     return read_items(items_file) if items_file else own
 

@@ -1,4 +1,4 @@
-"""Constants that `bench.failover` exported before its polling moved into the fault runner."""
+"""Polling intervals that `bench.failover` exported in earlier releases, kept for old imports."""
 
 __all__ = ["CHECK_S", "STATUS_S"]
 

@@ -2,7 +2,7 @@
 
 A "released" path or name is one that an earlier release exposed. An alias is the same module object
 as its target, so classes, exceptions and module state are shared. Targets are imported on demand,
-because each image contains only some of the packages.
+because each container image contains only some of the packages.
 """
 
 from __future__ import annotations
@@ -96,7 +96,8 @@ class _AliasLoader:
             alias_keywords(target, keywords)
         if self._others:
             _add_fallback(target, self._others)
-        # Threads that are waiting for this import already hold the placeholder.
+        # `module` is only a placeholder, but threads that are waiting for this import already hold
+        # a reference to it. Forward their attribute lookups to the target.
         vars(module)["__getattr__"] = partial(getattr, target)
         # The import system returns whatever is in sys.modules afterwards.
         sys.modules[module.__name__] = target
@@ -136,6 +137,7 @@ class _MovedNames:
 
 
 def install() -> None:
-    """Install the hook first, so that it wins over stale directories of an earlier checkout."""
+    """Put the hook at the front of `sys.meta_path`. Otherwise Python could import a directory that
+    an earlier checkout left behind at an old package path."""
     if AliasFinder not in sys.meta_path:
         sys.meta_path.insert(0, AliasFinder)

@@ -52,7 +52,8 @@ def write_problem(
     retry_after_ms: float = RETRY_AFTER_MS,
     form: Form | None = None,
 ) -> None:
-    """Send a problem document, converted by `form` if given. Socket errors are ignored."""
+    """Send an error response as a JSON problem document. `form`, if given, converts it to the
+    application's own error format. Socket errors are ignored."""
     parts = problem_parts(
         status, detail, definite=definite, retry_after_ms=retry_after_ms, form=form
     )

@@ -60,7 +60,7 @@ class LoadClient:
 
 
 def main() -> None:
-    """Run the task on standard input."""
+    """Read a load generator task as JSON from standard input, and run it."""
     generator.main("overload")
 
 

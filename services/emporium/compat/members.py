@@ -11,7 +11,7 @@ from typing import Any
 
 
 def alias_members(cls: type[Any], renames: Mapping[str, str]) -> None:
-    """Make each member available under its released name. Subclasses may override either name."""
+    """Make each renamed member available under its old name. Subclasses may override either."""
     for old, new in renames.items():
         method = getattr(cls, new, None)
         setattr(cls, old, method if isinstance(method, FunctionType) else _forward(new))
@@ -42,7 +42,8 @@ def _forward(name: str) -> object:
 
 
 def alias_keywords(module: ModuleType, renames: Mapping[str, str]) -> None:
-    """Let the module's public functions, methods and constructors accept released keywords."""
+    """Let the module's public functions, methods and constructors accept the old names of their
+    keyword arguments."""
 
     def visit(owner: object) -> None:
         for name, member in list(vars(owner).items()):
@@ -68,7 +69,8 @@ def _accepting(function: Callable[..., Any], renames: Mapping[str, str]) -> Call
 
     @functools.wraps(function)
     def translated(*arguments: Any, **keywords: Any) -> Any:
-        # The released keyword wins, because `dataclasses.replace` also passes the current one.
+        # If both names are passed, the old one wins: `dataclasses.replace(obj, old=value)` also
+        # passes the field's previous value under its current name.
         for old in used.keys() & keywords.keys():
             keywords[used[old]] = keywords.pop(old)
         return function(*arguments, **keywords)
@@ -78,7 +80,8 @@ def _accepting(function: Callable[..., Any], renames: Mapping[str, str]) -> Call
 
 
 def with_default_edition(build: Callable[..., Any]) -> Callable[..., Any]:
-    """Wrap a role's `build` so that a call with only the settings looks up the edition in them."""
+    """Wrap a role's `build` function so that it can still be called with only the settings. Such a
+    call uses the edition that the settings name."""
 
     @functools.wraps(build)
     def build_role(settings: object, *arguments: Any, **keywords: Any) -> Any:

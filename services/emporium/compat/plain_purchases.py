@@ -1,5 +1,7 @@
-"""Release b93e8d8's shortcut around Flask for simple purchases. Deprecated: the worker now runs the
-route itself on its event loop."""
+"""The fast path of release 0.1.1 that served plain purchases without going through Flask.
+
+Deprecated: the HTTP worker now runs the order route directly on its event loop.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,7 @@
-"""Released names and their current counterparts, by current module (relative to `emporium`).
+"""Maps the names that earlier releases exposed to their current names, for `importer.py`.
 
-A counterpart in another module is written `module:name` and is imported on first use.
+The tables are keyed by the current module path, relative to `emporium`. A name that is now in
+another module is written `module:name`, and is imported on first use.
 """
 
 from __future__ import annotations
@@ -266,7 +267,8 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "storage.journal_rows": {"State": "JournalState"},
 }
 
-# Methods and attributes, by class. `module:function` is a property; with `()` it is a method.
+# Methods and attributes, by class. A member that has become a function of the instance is written
+# `module:function` if it was a property, and `module:function()` if it was a method.
 MEMBERS: Final[dict[str, dict[str, dict[str, str]]]] = {
     "admin._inspect.digests": {"Digest": {"books": "inventory"}},
     "admin._inspect.replay": {
@@ -349,9 +351,9 @@ MEMBERS: Final[dict[str, dict[str, dict[str, str]]]] = {
     },
 }
 
-# Keyword arguments of every public function, method and constructor in the module. Translation
-# adds a call, so modules that serve requests are listed by their released path: only programs that
-# import this path are affected.
+# Keyword arguments of every public function, method and constructor in the module. They are
+# translated by a wrapper, which costs an extra call. Modules that serve requests are therefore
+# listed by their old path, so that only programs that import the old path get the wrapper.
 KEYWORDS: Final[dict[str, dict[str, str]]] = {
     "admin._inspect.digests": {"books": "inventory", "told": "answer"},
     "admin._recovery.force_new": {"old": "store"},
@@ -428,5 +430,5 @@ KEYWORDS: Final[dict[str, dict[str, str]]] = {
     "runtime.reigns": {"beats": "heartbeats"},
 }
 
-# In release c35b047, `build` of these modules took only the settings.
+# In release 0.1.0, `build` of these modules took only the settings.
 BUILDERS: Final = frozenset({"cache.wsgi", "catalog.wsgi", "frontend.wsgi", "order.wsgi"})

@@ -70,8 +70,8 @@ class RequestBuffer:
     """Buffers a connection's requests one at a time. Append bytes to `data`, then call `look`."""
 
     def __init__(self, parse: Parse, longest_body: int) -> None:
-        """`parse` parses the headers. `longest_body` is the body limit in bytes, except on the
-        routes in `batch_bodies.ROUTES`."""
+        """`parse` parses the headers. `longest_body` is the body limit in bytes. The routes in
+        `batch_bodies.ROUTES` have a limit of their own."""
         self.data = bytearray()
         self.head: Head | None = None
         self.body = bytearray()
@@ -114,7 +114,8 @@ class RequestBuffer:
         self._borrow(0)
 
     def _borrow(self, size: int) -> None:
-        """Set this connection's share of the budget. Raises RequestRefused."""
+        """Change this connection's reservation in the process-wide memory budget for large bodies
+        to `size` bytes. Raises RequestRefused if the budget is exhausted."""
         budget = batch_bodies.PROCESS
         if size - self._borrowed > budget.free:
             self.discard()
@@ -128,7 +129,8 @@ class RequestBuffer:
             return BufferState.PART
         whole = self._read_chunks() if self._length is None else self._read_counted(self._length)
         if self._longest > self._usual_limit:
-            # Count received bytes, so that headers alone cannot exhaust the budget.
+            # Reserve the bytes received, not the declared Content-Length. Otherwise a client could
+            # exhaust the budget by sending only headers.
             received = len(self.body) + (0 if whole else len(self.data))
             self._borrow(max(0, received - self._usual_limit))
         if whole:

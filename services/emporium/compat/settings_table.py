@@ -1,4 +1,4 @@
-"""`runtime.settings_table` of release c35b047, which had a constant for each setting."""
+"""`runtime.settings_table` of release 0.1.0, which had a constant for each setting."""
 
 from emporium.ops.config.setting_records import TABLE
 

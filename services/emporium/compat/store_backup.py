@@ -1,4 +1,4 @@
-"""`local.store_backup` of release c35b047, which held a whole backup in memory."""
+"""`local.store_backup` of release 0.1.0, which held a whole backup in memory."""
 
 from __future__ import annotations
 
@@ -46,5 +46,6 @@ def read_store_backup(path: Path) -> StoreBackup:
 
 
 def restore(folder: StoreFolder, backup: StoreBackup) -> list[str]:
-    """Restore into a stopped store. Returns a line for each replica. Raises LocalError."""
+    """Restore into a stopped store. Returns a status message for each replica. Raises
+    LocalError."""
     return store_backup.restore(folder, backup, {}, _silent)

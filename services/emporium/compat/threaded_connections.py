@@ -25,8 +25,8 @@ READ_BYTES: Final = 16 * 1024
 SEND_BUFFER_BYTES: Final = 128 * 1024
 """The kernel send buffer per connection. By default, it grows to megabytes for a stalled client."""
 VIEWER_BUFFER_BYTES: Final = 32 * 1024
-"""The kernel send buffer of an event stream. It is small, so that a slow viewer receives the latest
-state instead of a backlog of old states."""
+"""The kernel send buffer of an event stream. It is small, so that a slow viewer (the stream's
+client) receives the latest state instead of a backlog of old states."""
 UNSENT_BYTES: Final = 64 * 1024 * 1024
 """The limit on buffered response bytes across all connections."""
 
@@ -199,7 +199,7 @@ class Connection:
         self.sock.close()
 
     def end_viewer(self) -> None:
-        """End the event stream, and release the viewer's slot."""
+        """End the event stream, so that it no longer counts toward the limit on viewers."""
         if self.viewer is not None:
             self.viewer.leave()
             self.viewer = None

@@ -1,4 +1,4 @@
-"""The threaded gunicorn worker of release b93e8d8. Deprecated: roles use `AsgiWorker`.
+"""The threaded gunicorn worker of release 0.1.1. Deprecated: roles use `AsgiWorker`.
 
 gunicorn closes its listener first when it stops. But a replica must keep serving while it transfers
 its leadership, and a frontend must keep serving, while reporting that it is not ready, until the
@@ -11,6 +11,9 @@ of that without blocking. It buffers a request, submits it to the thread pool on
 and sends any part of the response that could not be sent at once. Only then does the connection's
 next request start. The polling thread also writes the event streams (`http/_web/feeds.py`), whose
 clients are called viewers. Connections that exceed their deadlines are closed.
+
+A request needs a concurrency permit before it calls another process. If no permit is free, it waits
+in a queue without holding a thread (`http/_overload/request_queue.py`).
 """
 
 from __future__ import annotations
@@ -46,14 +49,15 @@ from emporium.ops.telemetry import logs
 from emporium.ops.telemetry.request_load import REQUEST_LOAD
 
 ARRIVAL_MS = 10_000.0
-"""How long a request may take to arrive, from the connection or its first byte."""
+"""How long a request may take to arrive. The timer starts when the connection is accepted, and
+restarts at the request's first byte."""
 STOPPING_MS = 2_000.0
 """How long a stopping worker waits for requests that may already be in transit."""
 CLOSING_MS = 2_000.0
 """How long a closing connection is still read, so that its client gets the last response."""
 CLOSING_BYTES = 32 * 1024 * 1024
 """How much input a closing connection reads and discards. Many clients send all of an oversized
-batch before they read the 413."""
+request body before they read the 413."""
 LOOK_MS = 250.0
 """The interval between checks for timed-out connections."""
 LONGEST_POLL_S = 0.25
@@ -77,12 +81,14 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
         self._shutdown_thread: threading.Thread | None = None
         self._longest_body = 0
         self._patience_ms = 0.0
-        # Connections by state, in the order in which they entered it. `until` is their deadline.
+        # One ordered set of connections per state, oldest first. Each connection's deadline for
+        # leaving its state is `Connection.until`.
         self._coming: dict[Connection, None] = {}  # receiving a request
         self._going: dict[Connection, None] = {}  # sending a response, or closing
         self._queued: dict[Connection, None] = {}  # a complete request waits for a permit
         self._viewers: dict[Connection, None] = {}  # streaming events; no deadline
-        self._lines: dict[str, Line] = {}  # by request line: the queue in which it last waited
+        # For each HTTP request line, the permit queue (`Line`) in which such a request last waited.
+        self._lines: dict[str, Line] = {}
         self._resting_until = 0.0  # accepting is suspended until this time (ms)
         self._looked = 0.0
         self._stop_by = 0.0
@@ -236,9 +242,9 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
     # --- overload ---
 
     def _joins(self, conn: Connection, request: QueuedRequest) -> bool:
-        """Try to queue the request without using a thread, which is possible if the same request
-        line has had to wait for a permit before. Returns True if the request was queued, or was
-        rejected because the queue is full."""
+        """Try to queue the request for a permit without running it in a thread first. The right
+        queue is known only if a request with the same method and target has waited before. Returns
+        True if the request was queued, or was rejected because the queue is full."""
         line = self._lines.get(conn.request_line)
         reason = None if line is None else line.join(request)
         if reason is None:
@@ -263,7 +269,8 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
         because a reconnect would cost more than the response."""
         REQUEST_LOAD.refuse(reason)
         close = conn.buffered.head is None or conn.buffered.head.should_close()
-        line = self._lines.get(conn.request_line)  # a retry is futile until this queue has drained
+        # Retry-After is the queue's waiting time, because an earlier retry would be futile.
+        line = self._lines.get(conn.request_line)
         how = {"close": close, "retry_after_ms": line.wait_ms if line is not None else 0.0}
         status = HTTPStatus.SERVICE_UNAVAILABLE
         self._write_problem(conn, status, "the request queue is full", **how)
@@ -447,8 +454,8 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
             self._safely(conn.polled[1], conn)
 
     def _safely(self, what: Callable[[Connection], None], conn: Connection) -> None:
-        """Call `what`, and close the connection if that fails, for example for lack of memory or
-        threads. Otherwise its socket would keep waking the loop."""
+        """Call `what`, and close the connection if the call fails, for example for lack of memory
+        or threads. If the socket stayed open, its unhandled event would keep waking the loop."""
         try:
             what(conn)
         except Exception:  # noqa: BLE001 (logged)
@@ -456,7 +463,7 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
             self._drop(conn)
 
     def _forget(self, conn: Connection) -> None:
-        """Remove the connection from its state and from the poller."""
+        """Remove the connection from the per-state sets and from the poller."""
         for table in (self._coming, self._going, self._queued, self._viewers):
             table.pop(conn, None)
         if conn.polled is not None:

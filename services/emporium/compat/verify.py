@@ -1,4 +1,5 @@
-"""The functions of `local.verify` in release c35b047 whose contracts have changed since."""
+"""Preserves the functions of `local.verify` in release 0.1.0 whose interfaces have since
+changed."""
 
 from __future__ import annotations
 

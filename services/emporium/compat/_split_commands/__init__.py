@@ -1,7 +1,9 @@
-"""Released command modules that have since been split into several modules.
+"""Keeps imports of CLI modules working that were split into several modules after release 0.5.0.
 
-A current module's `register` adds only its own commands. Each released path therefore leads to a
-module of this package, whose `register` adds all the commands that it added in release 0.5.0.
+A CLI module has a `register` function, which adds its commands to the argument parser. For example,
+`cli.store.register` added `up`, `status` and `down`, which are now in three modules.
+`compat/aliases.py` redirects the old import path to a module of this package, whose `register`
+still adds all three commands.
 """
 
 from __future__ import annotations
