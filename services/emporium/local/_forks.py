@@ -4,9 +4,11 @@ This is only an optimization, for Linux: whenever it fails, the launcher starts 
 instead. A program keeps its fork server until it ends, so that further stores start without any
 import.
 
-A restart executes the installed code, so that an upgrade takes effect. Forks share one hash seed,
-so only restarts and the simulation would expose a dependence on set order. The settings of a fork
-are not in /proc/PID/environ.
+A process that is restarted always uses exec, so that it picks up upgraded code.
+
+Forking has two side effects. All forks share the server's hash seed, so a bug in which replicas
+depend on the iteration order of a set shows only after a restart, or in the simulator. Also,
+/proc/PID/environ shows the server's environment, without the fork's settings.
 """
 
 from __future__ import annotations
@@ -29,13 +31,15 @@ from typing import Final
 from emporium.local import processes
 from emporium.ops.config.setting_kinds import PREFIX
 
-# Must be longer than any role's command line, because a fork overwrites it in place with its own.
+# This command line must be longer than that of any role. A fork sets the title that `ps` shows by
+# overwriting the inherited command line in place.
 COMMAND: Final = (sys.executable, "-P", "-m", "emporium.http._process.fork_server")
 RESPONSE_S: Final = 30.0
 
 
 class Gate:
-    """Holds a fork back: it runs its role after a write, and exits if the gate is closed first."""
+    """Makes a new fork wait until the launcher lets it run. The fork starts its role after `write`,
+    and exits if `close` is called first."""
 
     def __init__(self, channel: socket.socket) -> None:
         """The gate never fully closes `channel`, because the exit code arrives on it later."""
@@ -68,14 +72,16 @@ class Fork:
         self.returncode: int | None = None
 
     def poll(self) -> int | None:
-        """The exit code, once the server has reported it. A server that was killed never does."""
+        """The exit code, or None until the fork server has reported it. If the fork server was
+        killed, the result stays None."""
         with contextlib.suppress(OSError):
-            if report := self._channel.recv(32, socket.MSG_PEEK):  # other threads may poll too
+            # Only peek, so that the message stays available to other threads that poll.
+            if report := self._channel.recv(32, socket.MSG_PEEK):
                 self.returncode = int(report.removeprefix(b"exit "))
         return self.returncode
 
     def wait(self, timeout: float | None = None) -> int | None:
-        """Wait for the server's report. Raises TimeoutExpired."""
+        """Wait until the fork server reports the exit code. Raises TimeoutExpired."""
         with selectors.PollSelector() as selector:
             selector.register(self._channel, selectors.EVENT_READ)
             if not selector.select(timeout):
@@ -101,13 +107,16 @@ class ForkServer:
     def __init__(self, inherited: Mapping[str, str], command: Sequence[str] = ()) -> None:
         """Start the server with the environment `inherited`. Raises OSError."""
         self._requests, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
-        os.register_at_fork(after_in_child=self._requests.close)  # else a child keeps it running
+        # The server exits when this socket is closed. If this program forks, the child's copy of
+        # the socket must not keep the server running.
+        os.register_at_fork(after_in_child=self._requests.close)
         with theirs:
             self._process = subprocess.Popen(
                 command or COMMAND,
                 stdin=theirs.fileno(),
                 stdout=subprocess.DEVNULL,
-                stderr=subprocess.DEVNULL,  # the exec fallback will report the same error
+                # If the server fails, the roles are started with exec, and log the same error.
+                stderr=subprocess.DEVNULL,
                 env=inherited,
                 cwd="/",
                 start_new_session=True,

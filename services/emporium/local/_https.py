@@ -50,7 +50,9 @@ def check(plan: Plan, folder: StoreFolder, environ: Mapping[str, str]) -> None:
             f" {folder.root}",
         )
     for name in found.keys() - dict(plan.settings).keys():
-        if os.lstat(found[name]).st_uid != os.geteuid():  # the processes would ignore it
+        # The store's processes ignore a certificate or key that they find in the data directory if
+        # it belongs to another user.
+        if os.lstat(found[name]).st_uid != os.geteuid():
             raise CommandLineError(f"{found[name]} must belong to user ID {os.geteuid()}")
     cert, key = (found[name] for name in _FILES)
     try:

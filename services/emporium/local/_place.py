@@ -17,7 +17,8 @@ _APPEND_MS: Final = 2_000  # the maximum delay between an event's timestamp and 
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """A directory's location. Unlike the identity in run.json, it is kept after the store stops."""
+    """The location of a data directory. It stays recorded after the store stops, unlike the path
+    and inode in run.json, which is then deleted."""
 
     machine: str
     path: str
@@ -36,10 +37,12 @@ def place_of(folder: StoreFolder) -> Place:
 
 
 def may_be_copy(folder: StoreFolder, before: Place | None) -> bool:
-    """Whether `folder` may be a copy of the directory in which the store last ran, at `before`.
+    """Whether `folder` may be a copy of the directory in which the store last ran.
 
-    A rename changes only the path, and a reboot only the device. A mounted snapshot changes both. A
-    move to another file system cannot be distinguished from a copy whose original is not visible.
+    `before` is the location recorded at that run. A different machine or inode indicates a copy.
+    Renaming the original changes only its path, and a reboot may change only its device number. A
+    mounted file system snapshot keeps the inode, but changes both path and device. A directory that
+    was moved to another file system looks like a copy, and is reported as one.
     """
     if before is None:
         return _events_were_rewritten(folder)
@@ -56,8 +59,11 @@ def is_occupied(place: Place) -> bool:
 
 
 def _events_were_rewritten(folder: StoreFolder) -> bool:
-    """Detect a copy of a store from before 0.5.0, which recorded no location. In the original, the
-    event file's ctime is the time of its last event, and copying cannot preserve a ctime."""
+    """Detect a copy of a store from before 0.5.0, which recorded no location.
+
+    In the original directory, the event file's ctime is the time of its last event. Copying always
+    sets a new ctime, so a later ctime indicates a copy.
+    """
     reader = EventReader(folder.events_file)
     reader.look()
     if not reader.events:

@@ -1,8 +1,8 @@
 """Keeps older releases, which ignore the setting PRIVATE, from serving a private store publicly.
 
 Those releases reject a settings.json with an unknown `format`, so a private store uses a format of
-its own. This also protects backups and archives, because their `restore` copies all saved settings
-into that file, including `format`.
+its own. This also protects backups and archives, because an older release's `restore` copies all
+saved settings into settings.json, including `format`.
 """
 
 from __future__ import annotations

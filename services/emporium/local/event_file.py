@@ -1,7 +1,8 @@
 """A log file of the kills, starts, pauses and resumes of a running store's processes.
 
-All of these actions go through `Launcher`, which appends a line, whichever command it runs in. The
-supervisor (`emporium up`) forwards the lines to the frontends for their cluster event history.
+All of these actions go through `Launcher`, which appends a line for each, so the file covers every
+CLI command. The supervisor (`emporium up`) forwards the lines to the frontends for their cluster
+event history.
 """
 
 from __future__ import annotations
@@ -19,7 +20,8 @@ KEPT = 256
 
 @dataclass(frozen=True, slots=True)
 class ProcessEvent:
-    """An action on a process. `at` is the Unix time in ms, and `number` its 1-based line."""
+    """An action on a process. `at` is the Unix time in ms, and `number` the event's line number in
+    the file, counted from 1."""
 
     number: int
     at: int
@@ -28,7 +30,8 @@ class ProcessEvent:
 
 
 def add_event(path: Path, what: str, name: str) -> None:
-    """Append an event. A write error (a full disk) loses it, but does not fail the action."""
+    """Append an event. If the write fails, for example on a full disk, the event is dropped
+    silently, so that the kill or start that it describes still succeeds."""
     line = json.dumps({"at": SYSTEM.stamp_ms(), "what": what, "name": name}) + "\n"
     with contextlib.suppress(OSError), path.open("a", encoding="utf-8") as file:
         file.write(line)
@@ -55,7 +58,8 @@ class EventReader:
         for line in lines:
             self._position += len(line)
             self._lines += 1
-            with contextlib.suppress(ValueError, TypeError):  # another program wrote into the file
+            # Skip malformed lines, which another program may have written.
+            with contextlib.suppress(ValueError, TypeError):
                 self.events.append(ProcessEvent(self._lines, **json.loads(line)))
         return bool(lines)
 

@@ -1,9 +1,9 @@
 """The data directory of a local store: its layout, permissions and metadata files.
 
     store.json        the store's edition and numbers of replicas; stays after `down`
-    formed            the catalog has served, so it must not start from the initial stock again
+    formed            marks that the catalog has run, so it must not return to the initial stock
     restoring         `restore` or `group force-new` has not finished replacing the journals
-    archive-target    the target that the archiver has written to
+    archive-target    the S3 URL or directory that the archiver has written to
     archive-result    the archive's state when the store stopped, which `down` prints
     settings.json     the options that `up` remembers
     run.json          the run file: settings and processes of the store while it runs
@@ -19,7 +19,7 @@
     items             the initial items, if they differ from the edition's defaults
     replicas/NAME/    journal and durability marker of catalog-0, order-2 …; or NOT_PULLED
     logs/NAME.log     standard output and error of a process
-    output/           the activity logs
+    output/           the activity logs: each role's operations, in the course designs' format
 
 The default for `--data` is `emporium` in `$XDG_STATE_HOME`, or in `~/.local/state` if it is unset.
 That location belongs to the user and survives a reboot, on both Linux and macOS.
@@ -57,7 +57,8 @@ from emporium.ops.files import PATH_BYTES, fits, replace_file
 
 FOLDERS = ("logs", "output", "replicas")
 NOT_PULLED = "NOT_PULLED"
-"""Marks a replica's directory whose journal was not copied from its volume, which still exists."""
+"""A marker file that takes the place of a journal that could not be copied from a Kubernetes pod.
+The pod's volume may still hold the journal, so recovery must not treat the journal as lost."""
 FORCED_ROLE = "force_new"
 """The key in `restoring` that names the group of an unfinished `group force-new`."""
 FORMAT = 2
@@ -132,7 +133,7 @@ class StoreFolder:
 
     @property
     def formed_file(self) -> Path:
-        """Exists once the catalog has served."""
+        """A marker file that exists once the catalog group has formed and become ready."""
         return self.root / "formed"
 
     @property
@@ -142,7 +143,7 @@ class StoreFolder:
 
     @property
     def archive_state_file(self) -> Path:
-        """Names the target that the archiver has written to."""
+        """Names the S3 URL or directory that the archiver has written to."""
         return self.root / "archive-target"
 
     @property
@@ -177,7 +178,7 @@ class StoreFolder:
 
     @property
     def token_files(self) -> dict[str, Path]:
-        """The token files by rank, highest first."""
+        """The token files by privilege level, most privileged first."""
         return {
             "operator": self.token_file,
             "manage": self.root / "manage-token",
@@ -187,7 +188,7 @@ class StoreFolder:
 
     @property
     def secret_file(self) -> Path:
-        """The secret of the internal port."""
+        """The shared secret with which the processes authenticate on their internal ports."""
         return self.root / "secret"
 
     @property
@@ -448,9 +449,10 @@ def read_run_file(path: Path) -> dict[str, Any] | None:
 
 
 def directory_identity(root: Path) -> dict[str, str]:
-    """The path and inode that tie a run file to its directory. Both differ in a copy."""
+    """The path and inode of a data directory, as recorded in its run file. If both differ from the
+    recorded values, the run file was copied from another directory."""
     identity = {"path": os.path.realpath(root)}
-    with contextlib.suppress(OSError):  # deleted meanwhile
+    with contextlib.suppress(OSError):  # the directory may have been deleted
         found = root.stat()
         identity["inode"] = f"{found.st_dev}:{found.st_ino}"
     return identity
@@ -459,7 +461,8 @@ def directory_identity(root: Path) -> dict[str, str]:
 def _is_copied(content: dict[str, Any], path: Path) -> bool:
     if isinstance(recorded := content.get("directory"), dict):
         return all(recorded.get(key) != own for key, own in directory_identity(path.parent).items())
-    # Earlier releases record no directory, but their processes run in it.
+    # The run file of an earlier release has no "directory". A store's processes use its data
+    # directory as their working directory, so compare with that instead.
     for process in content["processes"].values():
         key = processes.ProcessKey(process["pid"], process["started"])
         with contextlib.suppress(OSError):
@@ -478,8 +481,8 @@ def _is_key(entry: object) -> bool:
 
 
 def _replica_files(folder: StoreFolder) -> set[str]:
-    """The file names in the replicas' directories. Raises LocalError if missing permissions hide
-    all of them: the store must not be mistaken for empty."""
+    """The file names in the replicas' directories. Raises LocalError if no file is found and a
+    directory is unreadable, so that an unreadable store is not mistaken for an empty one."""
     replicas = folder.root / "replicas"
     try:
         return {each.name for each in replicas.glob("*/*")} or {

@@ -68,8 +68,9 @@ class Launcher:
 
     @classmethod
     def running(cls, folder: StoreFolder, *, any_format: bool = False) -> Launcher:
-        """A launcher for the store that runs in `folder`. Raises LocalError when none runs, or when
-        its run file has an old format: such a store can only be stopped."""
+        """A launcher for the store that runs in `folder`. Raises LocalError if no store runs there.
+        Also raises it for a run file in an earlier release's format, unless `any_format` is set:
+        this release can only stop such a store."""
         launcher, content = cls.recorded(folder), read_run_file(folder.run_file) or {}
         if launcher is None or not _alive_names(content):
             raise _no_store(folder)
@@ -87,7 +88,8 @@ class Launcher:
         content = read_run_file(folder.run_file)
         if content is None:
             return None
-        # Processes run this installation's code, so they need its interpreter and dependencies.
+        # The recorded command may name another installation's Python. New processes run this
+        # installation's code, so use this interpreter, which has the matching dependencies.
         command = SERVE if tuple(content["command"][1:]) == SERVE[1:] else content["command"]
         return cls(folder, Plan.from_json(content["plan"]), command)
 
@@ -159,7 +161,8 @@ class Launcher:
             self.plan = Plan.from_json(content["plan"])
 
     def keys(self) -> dict[str, ProcessKey]:
-        """The newest process of each endpoint by name, dead or alive."""
+        """The most recently started process for each endpoint name, whether or not it still
+        runs."""
         recorded = self._read_run_file().get("processes", {})
         return self._started | {name: _key_from_json(each) for name, each in recorded.items()}
 
@@ -168,9 +171,8 @@ class Launcher:
         return set(self._read_run_file().get("killed", []))
 
     def _read_run_file(self) -> dict[str, Any]:
-        """Read the run file. A launcher that has started processes tolerates an unusable file,
-        because it must still watch and stop them after a user deletes or overwrites it. Otherwise
-        raises LocalError."""
+        """Read the run file. Raises LocalError if it is unusable, unless this launcher has started
+        processes: it must still watch and stop them after a user has overwritten the file."""
         try:
             return read_run_file(self.folder.run_file) or {}
         except LocalError:
@@ -245,11 +247,14 @@ class Launcher:
             **{
                 f"{rank.upper()}_TOKEN_FILE": str(path)
                 for rank, path in self.folder.token_files.items()
-                # The manage token is found at its default path. After a rollback, release 0.2.0
-                # would exit on the unknown setting.
+                # The processes find the manage token next to the operator token, so it needs no
+                # setting. Release 0.2.0 does not know that setting, and would exit on it after a
+                # rollback.
                 if rank != "manage"
             },
-            "LOCK_WAIT_MS": "0",  # only a running replica can hold the lock here
+            # Do not wait for a locked data directory. In a local store, the lock can only be held
+            # by a replica that is still running.
+            "LOCK_WAIT_MS": "0",
             **{role.upper(): _addresses(self.plan.of(role)) for role in ROLES},
             **dict(self.plan.settings),
         }
@@ -282,8 +287,11 @@ class Launcher:
         if endpoint.role == "catalog":
             lost_data.check_catalog(self.folder)
         self.check_ports([endpoint])
-        self.folder.make_scoped_tokens()  # an earlier release may have started the store
-        if self.unsupported_data(endpoint.name):  # log a line that supersedes the old exit message
+        # An earlier release may have started the store without creating these tokens.
+        self.folder.make_scoped_tokens()
+        # `exit_message` reads the end of the log file. Add a newer line, so that the previous run's
+        # exit message is not attributed to this run.
+        if self.unsupported_data(endpoint.name):
             self.log_event(endpoint.name, "starting again after unsupported data")
         elif self.exit_message(endpoint.name, CANNOT_APPLY):
             self.log_event(endpoint.name, "starting again after a failed log entry")
@@ -297,7 +305,7 @@ class Launcher:
             self._write({"processes": processes_json, "killed": killed})
             gate.write(b"go\n")
         except BaseException as error:
-            gate.close()  # the gate exits, and the role has never run
+            gate.close()  # the waiting child reads EOF, and exits without running its role
             child.wait()
             if isinstance(error, OSError):
                 raise LocalError(f"cannot start {endpoint.name}: {error}") from None
@@ -382,7 +390,8 @@ class Launcher:
         key = self.keys().get(name)
         if child is None or (key and key.pid != child.pid):
             return None
-        if key and not processes.runs(key):  # the fork server reports the code a moment later
+        # The fork server reports an exit code shortly after the process has ended, so wait for it.
+        if key and not processes.runs(key):
             with contextlib.suppress(subprocess.TimeoutExpired):
                 child.wait(KILL_WAIT_S)
         return child.returncode
@@ -424,7 +433,7 @@ class Launcher:
     def rotate_logs(self) -> None:
         """Rotate every log that exceeds `LOG_BYTES`."""
         for endpoint in self.plan.endpoints:
-            with contextlib.suppress(OSError):  # the process hasn't written yet
+            with contextlib.suppress(OSError):  # the log file may not exist yet
                 files.cut_off(self.folder.log(endpoint.name), LOG_BYTES, LOGS_KEPT)
 
     # --- signalling ---

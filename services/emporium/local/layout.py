@@ -78,7 +78,8 @@ class Endpoint:
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """A local store's configuration. `settings` has extra settings, named without `EMPORIUM_`."""
+    """A local store's configuration. `settings` has further environment variables for its
+    processes, named without the `EMPORIUM_` prefix."""
 
     edition: str
     cache_mode: str
@@ -92,7 +93,7 @@ class Plan:
         return tuple(endpoint for endpoint in self.endpoints if endpoint.role == role)
 
     def endpoint(self, name: str) -> Endpoint:
-        """The endpoint called role-id. Raises LocalError, with the names of all endpoints."""
+        """The endpoint with a name such as catalog-0. Raises LocalError if there is none."""
         for endpoint in self.endpoints:
             if endpoint.name == name:
                 return endpoint

@@ -14,19 +14,23 @@ from emporium.ops._paths import exists
 from emporium.ops.files import JOURNAL, REJOIN, RESTORE
 
 TRACKED = "tracks_formed"
-"""A key in store.json. If it is present, the store writes the `formed` marker, so a missing marker
-means that its first start never finished."""
+"""A key in store.json that is set by releases that write the `formed` marker file. If the key is
+present and the marker is missing, the store's first start never finished."""
 
 
 def record_formed(folder: StoreFolder) -> None:
-    """Record that the catalog has served, or was restored. Raises LocalError."""
+    """Write the `formed` marker file, after the catalog has become ready or was restored. Raises
+    LocalError."""
     if exists(folder.store_file) and not _formed(folder) and _group_has_data(folder, "catalog"):
         write_private(folder.formed_file, "")
 
 
 def check_catalog(folder: StoreFolder, *, stopped: bool = False) -> None:
-    """Raise LocalError if the catalog has served and none of its journals is left. Earlier releases
-    wrote no marker, so in a `stopped` store the order group's data counts as evidence too."""
+    """Raise LocalError if the catalog group has formed before, but none of its journals is left.
+
+    Earlier releases wrote no `formed` marker. If such a store is `stopped`, the existence of an
+    order journal is taken as proof that the catalog had formed.
+    """
     store = read_json(folder.store_file) if stopped else None
     has_orders = store is not None and TRACKED not in store and _group_has_data(folder, "order")
     if (_formed(folder) or has_orders) and not _group_has_data(folder, "catalog"):
@@ -55,5 +59,5 @@ def _group_has_data(folder: StoreFolder, role: str) -> bool:
 def _has_data(replica: Path) -> bool:
     try:
         return exists(replica / JOURNAL) or exists(replica / RESTORE)
-    except OSError:  # inaccessible, not lost: the replica reports the cause
+    except OSError:  # an unreadable journal is not lost; the replica reports the error at startup
         return True

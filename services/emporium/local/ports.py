@@ -22,8 +22,8 @@ systems use for outgoing connections (from 32768 on Linux, 49152 on macOS)."""
 USES = 3_000
 """The size of a span of ports: 1,000 public ports, then their internal and health ports."""
 BLOCK, BLOCKS = 100, 5
-"""The public ports per block, which serves one store, and the blocks per range. A process locks a
-range by binding the last port of its first block."""
+"""A block is the `BLOCK` consecutive public ports for one store, and a range is `BLOCKS`
+consecutive blocks. A process locks a range by binding the last port of the range's first block."""
 RANGES = [
     base + beginning
     for base in range(FIRST, LAST, USES)
@@ -65,10 +65,10 @@ def _bind_error(host: str, port: int) -> OSError | None:
 class PortBlocks:
     """Allocates blocks of free ports to the stores that this process starts.
 
-    Another process could take a free port before a store's server listens on it (which takes a
-    second), or while that server is down. Each process therefore locks whole ranges for its
-    lifetime, by keeping one port of each range bound. It hands out its blocks round-robin, so a
-    block is reused as late as possible.
+    Another process could take a free port before a store's server has started and listens on it, or
+    while that server is down. Each process therefore locks whole ranges for its lifetime, by
+    keeping one port of each range bound. It hands out its blocks round-robin, so a block is reused
+    as late as possible.
     """
 
     def __init__(self, ranges: Sequence[int] = (), size: int = BLOCK, count: int = BLOCKS) -> None:
@@ -121,7 +121,7 @@ def free_base(host: str, offsets: Iterable[int]) -> int:
 
 
 def owner(port: int) -> str:
-    """The listener as `pid 123 (command)`; empty when the system doesn't show it."""
+    """The process that listens on the port, as `pid 123 (command)`; empty if it is unknown."""
     pid = _owner_pid(port)
     if pid is None:
         return ""

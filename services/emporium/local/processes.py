@@ -2,8 +2,9 @@
 
 A process is identified by its pid **and** its start time, which includes the boot ID where
 available. Both are compared before every signal. Each role leads a process group of its own (the
-gunicorn master and its worker), so that one kill ends all of it. The kernel does not reuse the id
-of a process group that still has members.
+gunicorn master and its worker), so that one kill ends both. The kernel does not reuse the id of a
+process group that still has members, so the group can be signaled safely even after its leader has
+exited.
 
 The start time does not come from psutil. Its `create_time()` changes when the wall clock is set,
 and the run file must identify a process to later commands, including those of later releases.
@@ -60,7 +61,8 @@ def _linux_stat(pid: int) -> tuple[str, str]:
     return fields[0], f"{_boot()}:{fields[19]}"
 
 
-@lru_cache(maxsize=256)  # safe: `psutil.Process` objects are unequal if the pid was reused
+# Caching is safe despite pid reuse, because `psutil.Process` equality includes the creation time.
+@lru_cache(maxsize=256)
 def _ps_start_time(process: psutil.Process, *, local_time: bool = False) -> str:
     """The start time as ps formats it, which depends on the time zone and locale."""
     environ = None if local_time else os.environ | {"TZ": "UTC0", "LC_ALL": "C"}
@@ -72,7 +74,8 @@ def _ps_start_time(process: psutil.Process, *, local_time: bool = False) -> str:
 
 
 def _matches(process: psutil.Process, key: ProcessKey) -> bool:
-    """Whether `key` identifies `process`. Older releases recorded the ps time in local format."""
+    """Whether `key` identifies `process`. Outside Linux, older releases recorded the start time in
+    the user's time zone and locale, so that form is accepted too."""
     if _start_time(process) == key.started:
         return True
     return not LINUX and _ps_start_time(process, local_time=True) == key.started
@@ -150,7 +153,7 @@ def paused(key: ProcessKey) -> bool:
 
 
 def process_state(key: ProcessKey) -> str:
-    """`up`, `paused` or `dead`. On Linux, the usual case takes one read."""
+    """`up`, `paused` or `dead`. On Linux, a running process costs only one read from /proc."""
     with contextlib.suppress(OSError):
         if LINUX and _linux_stat(key.pid) in (("S", key.started), ("R", key.started)):
             return "up"

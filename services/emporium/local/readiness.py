@@ -1,14 +1,14 @@
 """Checks and waits for a local store's readiness, using health ports and client requests.
 
 A store is ready when three conditions hold. Every process reports ready on its health port. Each
-group has one leader, all its replicas are serving, and every replica whose id is in the voter set
-is a voter. Every frontend shows both leaders in `/v1/cluster`, and gets a response from both
+group has one leader, all its replicas are serving, and no replica in the configured voter set is
+still a learner. Every frontend shows both leaders in `/v1/cluster`, and gets a response from both
 groups. These probes create no cache entries and no activity log lines.
 
 A replica that has lost its disk may need minutes to copy a large store's ledger rows. The store can
 sell meanwhile, so it counts as ready without that replica, and a wait does not time out while the
-copy makes progress. An existing store also reopens without a minority of replicas that have a disk
-fault or do not become ready.
+copy makes progress. When `up` starts an existing store ("reopening"), it also tolerates a minority
+of replicas that have a disk fault or do not become ready.
 """
 
 from __future__ import annotations
@@ -42,8 +42,12 @@ FETCHES_S = 5.0
 they finish within this time."""
 REPORT_S = 10.0
 _STOP_S = 20.0
-"""How long a reopening store waits before it reports a conflicting history. This leaves time to
-elect a leader, which stops sales if it lacks the rows of a halted replica."""
+"""How long a reopening store waits before it fails because of a conflicting history.
+
+A replica halts with a conflicting history if it has committed entries that its group lacks. The
+wait lets the group elect a leader. If that leader lacks ledger rows of the halted replica, it stops
+sales, and the store starts read-only instead of failing.
+"""
 _DISK_FAULTS = tuple(
     text for kind in (JournalError, DiskFull, Corrupt) for text in (kind.title, kind.__name__)
 )
@@ -145,14 +149,16 @@ def _check_halted(launcher: Launcher, name: str, *kinds: str) -> None:
 
 
 def lacks_orders(launcher: Launcher) -> bool:
-    """Whether the store has stopped its sales because orders are missing."""
+    """Whether the catalog has stopped selling because it found that its ledger lacks orders."""
     return any(
         (status_of(each) or {}).get("missing_orders") for each in launcher.plan.of("catalog")
     )
 
 
 def _check_conflicts(launcher: Launcher, names: Collection[str]) -> None:
-    """Raise LocalError for a conflicting history, unless the store only serves reads."""
+    """Raise LocalError if one of these replicas has halted with committed entries that its group
+    lacks. If the catalog has already stopped selling, the store may start, and serves only
+    reads."""
     if names and not lacks_orders(launcher):
         for name in names:
             _check_halted(launcher, name, CONFLICTING_HISTORY)
@@ -179,14 +185,19 @@ def _check_exits(launcher: Launcher, *, reopening: bool) -> None:
 def _poll(
     launcher: Launcher, *, reopening: bool
 ) -> tuple[NotReady | None, dict[str, str], dict[str, str]]:
-    """Check the store once. Returns the first unready process that is not copying rows, the copying
-    replicas found before it, and the unready minority that a `reopening` store can start without.
-    Both dictionaries hold the progress from `fetches`."""
+    """Check the store once, and return (blocker, fetching, absent).
+
+    `blocker` is the first unready process that is not copying rows, or None. `fetching` has the
+    replicas that are copying rows and were checked before `blocker`. `absent` has the unready
+    replicas if they are a minority that a `reopening` store can start without, and is otherwise
+    empty. Both dictionaries map replica names to the progress text from `fetches`.
+    """
     blocker: NotReady | None = None
     fetching: dict[str, str] = {}
     absent: dict[str, str] = {}
     while found := first_not_ready(launcher, absent):
-        if found.name in absent:  # its group has no leader
+        # An ignored replica is only reported again if its group has no leader.
+        if found.name in absent:
             return blocker or found, fetching, {}
         absent[found.name] = progress = fetches(status_of(launcher.plan.endpoint(found.name)))
         if progress and not blocker:
@@ -229,7 +240,9 @@ def wait_until_answers(
         elif now >= stopped_by:
             _check_conflicts(launcher, [found.name])
         reason = found or NotReady(min(fetching), "is copying data from a peer")
-        if fetching != progress:  # a migration may take longer than `seconds`
+        # Progress extends the deadline, because copying rows or migrating a journal may take longer
+        # than `seconds`.
+        if fetching != progress:
             deadline, progress = now + seconds, fetching
         if migrating := [name for name, text in fetching.items() if text.startswith("migrating")]:
             reason = NotReady(migrating[0], f"is {fetching[migrating[0]]}")
@@ -283,7 +296,7 @@ def describe_exit(launcher: Launcher, name: str) -> str:
 
 
 def _log_end(launcher: Launcher, name: str) -> str:
-    """The end of a process's log. It is part of the error, since the logs of an `up` that fails at
-    its first start are removed."""
+    """The end of a process's log file, for an error message. The message must quote it, because
+    `up` deletes a new store's directory, including the logs, if the first start fails."""
     tail = launcher.log_tail(name)
     return f"; last log lines:\n{tail}" if tail else "; its log is empty"
