@@ -31,7 +31,8 @@ from emporium.local.errors import LocalError
 from emporium.local.readiness import status_of
 
 FULL, QUICK = (64, (100_000, 1_000_000)), (2, (10_000,))
-"""The number of round pairs (archiver off and on), and the order counts of the restored stores."""
+"""For a full and a quick run: the number of pairs of rounds (one with the archiver, one without),
+and the number of orders in each store that is restored."""
 CLIENTS, SECONDS = 256, 3
 POLL_S, TIMEOUT_S = 0.2, 600.0
 EMPORIUM: Final = (sys.executable, "-m", "emporium")
@@ -86,7 +87,8 @@ def _leader(cluster: LocalCluster) -> dict[str, Any]:
 
 
 def _catch_up(cluster: LocalCluster, archiver: psutil.Popen, *, verified: bool = False) -> float:
-    """Wait until the archive is current, or `verified`. Returns the archiver's peak RSS in MiB."""
+    """Wait until the archive has every ledger row or, with `verified`, until the archiver has read
+    the archive back and checked it. Returns the archiver's peak RSS in MiB."""
     sizes = []
 
     def done() -> bool:
@@ -144,7 +146,7 @@ def _restore(
         items=ITEMS,
         progress=lambda _: None,
         holds_per_item=orders // len(ITEMS),
-        hold_seconds=0,  # confirmed at once
+        hold_seconds=0,  # place confirmed orders instead of holds
     )
     counts = {"frontend": 1, "catalog": 3, "order": 3}
     with (

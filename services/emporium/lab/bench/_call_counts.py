@@ -1,4 +1,7 @@
-"""Counts Python calls per order by role and function, to show changes too small to time."""
+"""Counts the Python function calls that a store makes per order, by role and function.
+
+Call counts reveal performance changes that are too small to show in timings.
+"""
 
 from __future__ import annotations
 
@@ -113,7 +116,8 @@ def _line(role: str, cells: Sequence[str]) -> str:
 
 
 def _source(version: str, directory: Path) -> Path:
-    """The directory that contains a version's package."""
+    """The directory that contains the `emporium` package of `version`, which is `WORKING_TREE` or a
+    git revision. A revision is first extracted into `directory`."""
     if version == WORKING_TREE:
         return Path(emporium.__file__).resolve().parents[1]
     command = ["git", "archive", "--format=zip", "--", version, "services/emporium"]
@@ -130,7 +134,8 @@ def _source(version: str, directory: Path) -> Path:
 
 @contextmanager
 def _store(source: Path, directory: Path, cache_mode: str) -> Iterator[LocalCluster]:
-    """Start a store with the version's own `emporium up`, which knows that version's settings."""
+    """Start a store with the `emporium up` of the code in `source`, because that version may need
+    other settings than the current launcher passes."""
     plan = temporary_plan({"frontend": 1, "catalog": 3, "order": 3}, cache_mode=cache_mode)
     config = "".join(f"{each.role},{each.address}\n" for each in plan.endpoints)
     (directory / "config").write_text(config, "utf-8")

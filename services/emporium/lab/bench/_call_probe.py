@@ -1,7 +1,7 @@
 """Counts the Python calls of a process.
 
-A copy of this file named `sitecustomize` runs in every process of a store. That store may run any
-commit, so this module imports nothing from the package.
+A copy of this file named `sitecustomize` runs in every process of a store. That store may run the
+code of any git commit, so this module imports nothing from `emporium`.
 """
 
 from __future__ import annotations

@@ -17,6 +17,6 @@ def buckets(histogram: str, processes: Iterable[Mapping[str, float]]) -> Counter
 
 
 def longest_ms(counts: Counter[str]) -> float:
-    """The upper bound of the last bucket that has a sample."""
+    """The upper bound, in ms, of the bucket that contains the longest duration."""
     total = max(counts.values())
     return 1000 * min(float(bound) for bound, count in counts.items() if count == total)

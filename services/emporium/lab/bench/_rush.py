@@ -173,8 +173,11 @@ def _figures(crowd: Crowd, kill: tuple[float, float] | None) -> dict[str, float 
 
 
 def _downtime_s(crowd: Crowd, killed_s: float, dead_s: float) -> float:
-    """The write downtime between the kill and the first response that cannot have come from the
-    dead leader."""
+    """The write downtime caused by the leader kill, in seconds.
+
+    It is measured up to the first response to a write that was sent after `dead_s`, when the old
+    leader was certainly dead. An earlier write may still have been served by that leader.
+    """
     resumed_s = next((at for sent, at in crowd.writes if sent > dead_s), crowd.now())
     return longest_gap((at for _, at in crowd.writes), killed_s, resumed_s)
 

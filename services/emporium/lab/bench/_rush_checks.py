@@ -19,8 +19,8 @@ CHART_LIMITS_MIB = {"frontend": 512, "cache": 256, "catalog": 1280, "order": 384
 
 @dataclass(frozen=True, slots=True)
 class Stored:
-    """The store after the rush. `elections` is the increase of each group's epoch, in which the
-    failover counts once."""
+    """The store's state after the rush. `elections` is the increase of each group's epoch, except
+    that the failover after the leader kill counts as 1, even if it took several epochs."""
 
     orders: Sequence[Order]
     stock: int
@@ -36,8 +36,9 @@ def check(tickets: int, purchases: Sequence[Purchase], stored: Stored) -> list[F
 
 
 def check_sale(tickets: int, stored: Stored, wrong: Sequence[str], asked: str) -> list[Finding]:
-    """The checks shared by the API rush and the page rush. `wrong` describes the incorrect
-    outcomes, and `asked` summarizes the requests, for example "100 visitors"."""
+    """The checks shared by the rush on the store's API and the rush on the example shop's web page.
+    `wrong` describes the incorrect outcomes, and `asked` summarizes the requests, for example "100
+    visitors"."""
     bought: Counter[str] = Counter()
     for order in stored.orders:
         if order.state == CONFIRMED:

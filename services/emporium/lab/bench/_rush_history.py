@@ -1,4 +1,8 @@
-"""Runs the shop checker on a rush's history, to verify every stock level reported to a buyer."""
+"""Verifies every stock level that a buyer saw during the ticket rush benchmark.
+
+The buyers' requests and responses are converted into a history for `lab.checkers.shop`, which
+compares them with the store's event feed.
+"""
 
 from __future__ import annotations
 

@@ -4,8 +4,9 @@ The leader is killed once a quarter of the tickets is confirmed. It stays down u
 are counted, because failback would be a second election. It is then restarted for the audit, which
 is inconclusive without every replica.
 
-The failover counts as one election, although it can take three epochs: if the preferred survivor
-lacks the dead leader's last entries, it loses the vote, and the winner then hands over to it.
+The failover counts as one election, although it can take three epochs. For example, replica 0 dies,
+and replica 1 is the preferred successor but lacks the last entries. Replica 1 loses its campaign,
+replica 2 wins the next one, and replica 2 then transfers the leadership to replica 1.
 """
 
 from __future__ import annotations
@@ -62,7 +63,8 @@ class Sale:
         self._epochs, self._leader = _epochs(shop), primary(shop, "catalog")
 
     def run(self, buy: Callable[[Action], None], before_kill: Action = lambda: None) -> None:
-        """Run the sale. `buy` runs the buyers, and must call the callback it receives often."""
+        """Run the sale. `buy` runs the buyers, and must frequently call its argument, a callback
+        that reports progress and triggers the leader kill."""
         crowd, shown_s = self._crowd, 0.0
         killing: list[Future[None]] = []
 
@@ -78,7 +80,9 @@ class Sale:
                     f" {crowd.confirmed:,} tickets confirmed"
                 )
 
-        gc.disable()  # collecting with a million buyers frees nothing, and stalls for up to 1 s
+        # With a million buyer objects, a garbage collection frees nothing, and stalls the load
+        # generator for up to 1 s.
+        gc.disable()
         try:
             with ThreadPoolExecutor(1) as pool:
                 buy(tick)
@@ -117,7 +121,8 @@ def _epochs(shop: LocalCluster) -> dict[str, int]:
 
 
 def _audit(client: Client) -> bool | None:
-    """The first conclusive result, or None after READ_S."""
+    """Poll the store's audit until it is conclusive, and return whether it passed. Returns None if
+    it is still inconclusive after `READ_S`."""
     deadline = time.monotonic() + READ_S
     while (good := client.get("/v1/audit", READ_S)["good"]) is None and time.monotonic() < deadline:
         time.sleep(INTERVAL_S)

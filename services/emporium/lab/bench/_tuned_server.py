@@ -1,4 +1,4 @@
-"""Runs the tuned baseline's application under uvicorn."""
+"""Runs `tuned_app`, the HTTP application of the tuned PostgreSQL baseline, under uvicorn."""
 
 from __future__ import annotations
 

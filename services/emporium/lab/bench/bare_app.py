@@ -47,7 +47,7 @@ class BareServer(BaseApplication):  # type: ignore[misc]
         super().__init__(prog="bare")
 
     def load_config(self) -> None:
-        """Set the options of a role, without its worker and logger classes."""
+        """Apply the gunicorn options of the store's roles, except the worker and logger classes."""
         for name, value in serve.options(self.found).items():
             if name not in {"worker_class", "logger_class"}:
                 self.cfg.set(name, value)

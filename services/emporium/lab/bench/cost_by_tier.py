@@ -1,9 +1,10 @@
 """Measures latency per tier with and without a cache, and the cost of cache invalidation.
 
 The course designs ask for these measurements. Three stores that differ only in their cache mode run
-at the same time as a bare endpoint. They are measured alternately, in several batches, so that
-background noise affects all of them. The requests use the bookstore's routes, and the time per tier
-comes from the `Server-Timing` response header.
+at the same time as a minimal Flask server (the "bare endpoint"), which is the baseline. They are
+measured alternately, in several batches, so that background noise affects all of them. The requests
+use the bookstore's routes, and the time per tier (frontend, cache, order, catalog) comes from the
+`Server-Timing` response header.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ BARE = "bare"
 PORTIONS = 4
 WARM = 10
 LEAST_ROUNDS = 10
-ROUNDS_SHARE = 5  # one invalidation cycle is measured per this many requests
+ROUNDS_SHARE = 5  # the number of invalidation cycles is the request count divided by this
 
 
 @dataclass(frozen=True, slots=True)

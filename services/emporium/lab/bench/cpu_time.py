@@ -1,4 +1,4 @@
-"""CPU time of process trees, and the roles to which it is attributed."""
+"""Measures the CPU time of process trees, and labels a store's processes by role."""
 
 from __future__ import annotations
 
@@ -30,8 +30,8 @@ def tree_ms(pid: int) -> float:
 
 
 def role_labels(roles: Mapping[str, str], leaders: Collection[str]) -> dict[str, str]:
-    """A label such as `catalog follower 2` for each process name, in the order of a request's path.
-    `roles` maps the names to roles, with at most one frontend and one cache."""
+    """A label such as `catalog follower 2` for each process name, sorted by `ROLE_ORDER`. `roles`
+    maps the names to roles, with at most one frontend and one cache."""
     labels: dict[str, str] = {}
     for role in ROLE_ORDER:
         names = sorted(name for name in roles if roles[name] == role)

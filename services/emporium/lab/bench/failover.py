@@ -70,7 +70,7 @@ def _pause(heartbeat_ms: int) -> Fault:
 
 
 def _ends(mode: str) -> tuple[Fault, Fault]:
-    """A kill and a graceful stop in one mode."""
+    """The faults that end the leader's process, SIGKILL and SIGTERM, for one election mode."""
     return (
         Fault(
             signal.SIGKILL,
@@ -190,7 +190,8 @@ def _inject(cluster: LocalCluster, fault: Fault, role: str) -> Injection:
         time.sleep(BEFORE_S)
         leader = _leader(cluster, role)
         with runner.outage(_kind(cluster, fault.number), leader, wait=False) as outage:
-            with contextlib.suppress(DeadlinePassedError):  # the whole wait counts as downtime
+            # If the store does not recover in time, the whole wait is reported as downtime.
+            with contextlib.suppress(DeadlinePassedError):
                 runner.wait_failover(outage)
                 wait_until(lambda: _sells(cluster), TAKEOVER_S, "a purchase succeeds")
             time.sleep(AFTER_S)
@@ -204,8 +205,8 @@ def _inject(cluster: LocalCluster, fault: Fault, role: str) -> Injection:
 
 def _kind(cluster: LocalCluster, number: signal.Signals) -> kinds.FaultKind:
     if number == signal.SIGSTOP:
-        return kinds.pause(cluster)  # the master and its worker
-    # After SIGTERM, the restart has to wait until the process has exited.
+        return kinds.pause(cluster)  # pauses both the gunicorn master and its worker
+    # A process takes a while to exit after SIGTERM, so `bring_back` waits before it restarts it.
     return kinds.per_process(partial(cluster.kill, signal=number), partial(bring_back, cluster))
 
 
@@ -222,7 +223,8 @@ def _leader(cluster: LocalCluster, role: str) -> MemberStatus:
 
 
 def _sells(cluster: LocalCluster) -> bool:
-    """Whether a purchase succeeds now. The buyers must not stop before the downtime has ended."""
+    """Whether a purchase succeeds now. The caller keeps the buyers running until it does, so that
+    they observe the whole downtime."""
     for address in systems_under_test.frontends_of(cluster):
         connection = LoadConnection(address, BUY_S)
         status, _ = connection.send(buy(systems_under_test.BOOKS[0]))

@@ -1,4 +1,7 @@
-"""Writes the data directory of a store with open holds for each item, as if it were restored."""
+"""Generates the data directory of a store with open holds for each item.
+
+The directory has the form that a restore from a backup leaves.
+"""
 
 from __future__ import annotations
 

@@ -145,8 +145,8 @@ def _largest_carts(cluster: LocalCluster, items: Sequence[InitialItem]) -> Scale
 
 
 def _idle(cluster: LocalCluster, seconds: float) -> ScaleFigure:
-    """The idle CPU usage of the busiest replica. It is the median of several rounds, because one
-    round may include the CSV update for the last orders."""
+    """The idle CPU usage of the busiest replica. It is the median of several rounds, because during
+    one round a replica may still be writing the latest orders to its CSV file."""
     replicas = [each.name for each in cluster.replicas()]
     rounds = [
         process_costs.during(cluster, lambda: time.sleep(seconds)) for _ in range(IDLE_ROUNDS)
@@ -162,5 +162,6 @@ def _replica_metrics(cluster: LocalCluster) -> list[dict[str, float]]:
 
 
 def _steps(cluster: LocalCluster) -> Counter[str]:
-    """The cumulative histogram of all replicas' steps, by the upper bound of their CPU time."""
+    """The cumulative histogram of CPU time per step (one iteration of a replica's main loop),
+    summed over all replicas."""
     return buckets("emporium_step_processor_seconds", _replica_metrics(cluster))

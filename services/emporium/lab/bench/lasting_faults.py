@@ -156,5 +156,5 @@ def _hogs() -> Iterator[None]:
 
 
 def epoch_sum(cluster: LocalCluster) -> int:
-    """The sum of both groups' newest epochs."""
+    """The sum of both groups' newest epochs. Callers count elections by its increase."""
     return sum(max(each.epoch for each in cluster.replicas(role)) for role in GROUPS)

@@ -1,7 +1,8 @@
 """Measures the CPU overhead per request of metrics and of disabled tracing.
 
-Requests go to the bare endpoint, in this process and without a socket. A real request does more
-work, so its relative overhead is smaller. Rounds with and without each feature alternate.
+Requests go to the minimal Flask app in `bare_app.py`, in this process and without a socket. A real
+request does more work, so its relative overhead is smaller. Rounds with and without each feature
+alternate.
 """
 
 from __future__ import annotations

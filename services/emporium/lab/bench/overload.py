@@ -21,7 +21,9 @@ from emporium.local.errors import LocalError
 from emporium.ops.terminal import plural
 
 CLIENTS = (1, 4, 9, 32, 128, 512)
-WARM_S, POINT_S = 3.0, 4.0  # longer than the queue timeout, so that each point is a steady state
+# The warm-up and the measurement for each client count. Both last longer than the frontend's queue
+# timeout, so that its request queue is in a steady state.
+WARM_S, POINT_S = 3.0, 4.0
 ROUNDS, QUICK_ROUNDS = 5, 2
 PLOT = "overload.svg"
 AIM = Aim(0.9, ">= 0.9x of the peak")

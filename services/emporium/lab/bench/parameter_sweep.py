@@ -1,9 +1,10 @@
 """Measures latency by trade probability, with and without a cache, and during replica failures.
 
-These are the experiments of the course designs 002 to 004. The stores run at the same time, and
-simulated customers alternate between them (A B A B), so that background noise affects all stores.
-Then the first store's order replicas are killed and restarted while customers buy. With one attempt
-per request, the customers notice every failure that the store does not mask.
+These are the experiments of the course designs 002 to 004. A simulated customer looks up an item,
+and then orders it with the trade probability `p`. The stores run at the same time, and simulated
+customers alternate between them (A B A B), so that background noise affects all stores. Then the
+first store's order replicas are killed and restarted while customers buy. Customers that do not
+retry notice every failure that the store does not mask.
 """
 
 from __future__ import annotations
@@ -148,7 +149,9 @@ def _measure_in_turns(
 
 def _fresh(asked: ParameterSweep, cache: str) -> AbstractContextManager[LocalCluster]:
     sizes = {"CACHE_ITEMS": asked.cache_items, "STORE_DELAY_MS": asked.store_delay_ms}
-    if asked.store_delay_ms:  # each delayed request holds a thread; a queued one would time out
+    # Each delayed request occupies a thread. Provide a thread per customer, because a request that
+    # had to queue for a thread would time out.
+    if asked.store_delay_ms:
         sizes["THREADS"] = min(asked.visits.clients + SPARE_THREADS, MAX_THREADS)
     return LocalCluster.fresh(
         COUNTS,
@@ -218,7 +221,8 @@ def _compare_replicas(cluster: LocalCluster, file: str) -> Finding:
         found[:] = [Digest.of(name, "order", cluster.digest(name)) for name in names]
         return replicas_equal(found).passed
 
-    with contextlib.suppress(DeadlinePassedError):  # the finding names the difference
+    # A timeout is not an error here: `finding` below reports how the replicas differ.
+    with contextlib.suppress(DeadlinePassedError):
         wait_until(equal, EQUAL_S, "the order replicas are equal")
     finding = replicas_equal(found)
     if not finding.passed:

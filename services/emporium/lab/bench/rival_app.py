@@ -75,7 +75,7 @@ def create_app() -> Flask:
 
 
 class RivalServer(BareServer):
-    """Serves this app with the bare endpoint's gunicorn configuration."""
+    """Serves this app with the gunicorn configuration of `BareServer`."""
 
     def load(self) -> Any:
         """Create the app, in the worker."""

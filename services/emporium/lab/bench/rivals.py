@@ -74,7 +74,8 @@ class Nodes:
     def __init__(
         self, folder: Path, bin_dir: Path, prefix: Sequence[str] = (), settings: Sequence[str] = ()
     ) -> None:
-        """`prefix` wraps each command, and runs as the caller. `settings` are NAME=VALUE."""
+        """`prefix` is prepended to each command, and runs before the switch to the user `postgres`.
+        `settings` are PostgreSQL settings, each as NAME=VALUE."""
         self._prefix, self._settings = prefix, settings
         self._folder, self._bin = folder, bin_dir
         self._user = "postgres" if os.geteuid() == 0 else None
@@ -86,7 +87,9 @@ class Nodes:
         prefix, user = self._prefix, self._user
         if prefix and user:
             prefix, user = (*prefix, "setpriv", f"--reuid={user}"), None
-        with tempfile.TemporaryFile("w+") as output:  # a started server would keep a pipe open
+        # Capture the output in a file. A server started by pg_ctl would inherit a pipe and keep it
+        # open, so `subprocess.run` would never return.
+        with tempfile.TemporaryFile("w+") as output:
             done = subprocess.run(
                 [*prefix, self._bin / program, *words],
                 user=user,
@@ -168,7 +171,8 @@ def background(*command: str, **settings: str) -> Iterator[int]:
         env=environment,
         stdin=subprocess.DEVNULL,
         stdout=subprocess.DEVNULL,
-        start_new_session=True,  # gunicorn acts on a hangup even under nohup
+        # Detach from the terminal, because gunicorn handles SIGHUP even under nohup.
+        start_new_session=True,
     )
     try:
         yield process.pid

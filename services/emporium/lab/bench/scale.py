@@ -47,7 +47,8 @@ PATIENCE_S: Final = 120.0
 SALES_A_SECOND: Final = 2_000  # the slowest rebuild rate that the timeout allows for
 MIB: Final = 1 << 20
 SLOW_STEP: Final = "0.05"
-"""The bucket of the step histograms for 50 ms."""
+"""The label of the 50 ms bucket in the histograms of step durations. A step is one iteration of a
+replica's main loop."""
 SOLD, EMPTY = "sold", "empty"
 BEHIND, QUICK_BEHIND = 10_000, 1_000  # entries that a paused replica misses
 CROWD: Final = 64  # the number of clients that generate those entries
@@ -152,8 +153,8 @@ def _figures(
 
 
 def _finalize(cluster: LocalCluster) -> bool:
-    """Try to raise the generated store from the first feature level to the newest level, at which
-    the empty store starts. Returns whether that succeeded."""
+    """Try to raise the generated store from the first feature level to the newest, so that it is
+    comparable with the empty store, which starts at the newest. Returns whether that succeeded."""
     url = f"http://{systems_under_test.frontends_of(cluster)[0]}/v1/cluster/finalize"
     headers = {"Authorization": f"Bearer {cluster.operator_token()}"}
     return direct_request("POST", url, headers=headers, timeout=PATIENCE_S).ok
@@ -226,7 +227,8 @@ def _catch_up(cluster: LocalCluster, entries: int, progress: Progress) -> float:
     )
     cluster.pause(name)
     try:
-        # Poll only the leader: the paused replica would have to serve all polls when it resumes.
+        # Poll only the leader. Status requests to the paused replica would pile up, and serving
+        # them after it resumes would add to its catch-up time.
         wait_until(
             lambda: _status(cluster, leader).commit >= last,
             PATIENCE_S + entries / 50,
@@ -390,7 +392,8 @@ def run_command(root: Path, data: Path, progress: Progress, *words: str) -> Iter
 def _run(words: list[str], output: Path) -> float:
     """Run a command. Returns its peak memory in MiB. Raises LocalError."""
     with output.open("wb") as file:
-        # Use a small intermediate process, because a child's peak RSS includes its parent's memory.
+        # A child's peak RSS includes the memory that its parent had at the fork. The command is
+        # therefore started by a small intermediate process, instead of by this large one.
         arguments = [sys.executable, "-c", _MEASURED, sys.executable, "-m", "emporium", *words]
         environment = systems_under_test.environment()
         code = subprocess.run(arguments, env=environment, stdout=file, check=False).returncode

@@ -80,7 +80,7 @@ def place_replicas(
 
 
 def _changed(head: str, **fields: Any) -> str:
-    """The snapshot `head` with its timestamp and the given fields replaced."""
+    """Return the JSON snapshot `head`, with its timestamp and the given fields replaced."""
     return dump(json.loads(head) | {"stamp": STAMP} | fields)
 
 
@@ -107,5 +107,6 @@ def _rows(sales: int, base: str, progress: Progress) -> Iterator[str]:
 
 
 def _keys(_previous: str, texts: Sequence[str]) -> list[str]:
-    """Extract the rows' idempotency keys, without verifying the hashes that were just computed."""
+    """Extract the rows' idempotency keys. The hash chain is not verified, because `_rows` has just
+    computed it."""
     return [text.split('"', 2)[1] for text in texts]

@@ -1,4 +1,4 @@
-"""Starts the processes of a benchmark: the bare endpoint, stores and the load generator.
+"""Starts the processes of a benchmark: a minimal Flask server, stores and the load generator.
 
 Each runs separately from the benchmark's own process, and is stopped afterwards. The servers listen
 on free loopback ports.
@@ -179,7 +179,8 @@ def bare_endpoint(threads: int = 16) -> Iterator[str]:
                 stdout=subprocess.DEVNULL,
                 stderr=subprocess.DEVNULL,
                 env=environment(ROLE="client", HOST=HOST, PORT=str(port), THREADS=str(threads)),
-                start_new_session=True,  # gunicorn acts on a hangup even under nohup
+                # Detach from the terminal, because gunicorn handles SIGHUP even under nohup.
+                start_new_session=True,
             )
             stack.callback(_stop, process)
         deadline = time.monotonic() + START_S
@@ -227,7 +228,7 @@ def all_of(*contexts: Any) -> Iterator[list[Any]]:
 
 
 def machine() -> dict[str, str]:
-    """The properties of this machine that affect a ratio."""
+    """The properties of this machine that affect benchmark results."""
     return {
         "cores": str(os.cpu_count() or 1),
         "system": f"{platform.system()} {platform.machine()}",

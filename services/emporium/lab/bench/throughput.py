@@ -1,5 +1,7 @@
 """Measures lookup and purchase throughput, relative to a bare endpoint and between configurations.
 
+The bare endpoint is a minimal Flask server with a constant response (`bare_app.py`).
+
 All systems of a comparison run at the same time and are measured in turn, round by round. Each
 round gives one ratio per system; the figure is their median, with the range.
 """
@@ -22,7 +24,7 @@ CLIENTS = (1, 9)
 WARM = 30  # warm-up requests per client before the first round
 BARE = "bare endpoint"
 LOOKUPS, BUYS = {"get": [LOOKUP]}, {"buy": systems_under_test.BOOKS}
-ONE_EVENT = "1"  # one event per step disables group commit
+ONE_EVENT = "1"  # as STEP_EVENTS, it disables group commit: each event gets its own transaction
 CACHED_AIM = Aim(1.2, ">= 1.2x")
 UNCACHED_AIMS = {1: Aim(0.4, ">= 0.4x"), 9: Aim(0.6, ">= 0.6x")}
 REPLICATED_AIM = Aim(0.5, ">= 0.5x of 1 replica")

@@ -1,4 +1,4 @@
-"""The tuned baseline: a plain ASGI application over asyncpg, served by uvicorn.
+"""A minimal shop on PostgreSQL (ASGI and asyncpg), which benchmarks use as the tuned baseline.
 
 It implements only the requests of `wrk_workloads` and `_cloud_sale`, and does not validate them.
 """
@@ -27,7 +27,8 @@ OUT_OF_STOCK: Reply = (409, {"detail": "out of stock"})
 
 
 async def _skip_reset(_connection: object) -> None:
-    """Save the round trip with which asyncpg resets a released connection."""
+    """Do nothing. This replaces the reset query that asyncpg sends when a connection returns to the
+    pool, and so saves a round trip."""
 
 
 async def _read_body(receive: Receive) -> bytes | None:
@@ -46,8 +47,9 @@ class TunedApp:
     def __init__(self) -> None:
         self._asyncpg = importlib.import_module("asyncpg")
         self._pool: Any = None
-        # Limiting concurrent holds leaves connections for confirmations. Unlike the pool, the
-        # semaphore serves waiters in order.
+        # Limit the concurrent hold requests, so that some pool connections stay free for
+        # confirmations. Unlike asyncpg's pool, the semaphore serves its waiters first in, first
+        # out.
         self._holds = asyncio.Semaphore(int(os.environ.get(sale_sql.HOLD_CONNECTIONS, POOL_SIZE)))
 
     async def __call__(self, scope: Json, receive: Receive, send: Send) -> None:

@@ -96,8 +96,11 @@ def _measure(system: System, scenario: Scenario, seconds: int) -> Round:
 
 
 def drain(address: str) -> None:
-    """Queue an order behind the requests that wrk abandoned, and wait for its response. Otherwise
-    they would use CPU time during the next system's turn."""
+    """Wait until the server has finished the requests that were in flight when wrk exited.
+
+    This sends one more purchase, which queues behind those requests. Without the wait, they would
+    use CPU time while the next system is being measured.
+    """
     try:
         direct_request(
             "POST",

@@ -1,4 +1,4 @@
-"""Rounds, ratios and CPU time per operation in the comparison with the tuned baseline.
+"""Computes throughput ratios and CPU time per operation for the store and tuned PostgreSQL.
 
 An operation is an order, or a read in the read scenario. A hold and its confirmation are one order.
 """
@@ -20,7 +20,8 @@ TARGET_CACHE_MODE = "frontend"
 
 @dataclass(frozen=True, slots=True)
 class Scenario:
-    """A workload at one concurrency. `target` is the minimum ratio in `TARGET_CACHE_MODE`."""
+    """A workload at one client count. `target` is the minimum ratio of the store's throughput to
+    the baseline's, and applies only in the cache mode `TARGET_CACHE_MODE`."""
 
     name: str
     workload: Workload

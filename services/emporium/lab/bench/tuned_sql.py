@@ -3,8 +3,8 @@
 Each request is one statement, and therefore one round trip and one commit. A reused idempotency key
 violates a unique index, which rolls back the stock deduction too.
 
-The baseline stores less than Emporium does, so that any doubt favours it: there are no prices, a
-cart is a single row, and no index or job exists to expire holds.
+The baseline stores less than Emporium does, so that the comparison errs in PostgreSQL's favor:
+there are no prices, a cart is a single row, and no index or job exists to expire holds.
 """
 
 from __future__ import annotations

@@ -39,7 +39,9 @@ class Audience:
         """Open `count` event streams. Raises OSError."""
         host, _, port = address.rpartition(":")
         self._selector = selectors.DefaultSelector()
-        self._tails: dict[socket.socket, bytes] = {}  # a match may span two reads
+        # The last bytes read from each socket, because the text that `read` looks for may be split
+        # across two reads.
+        self._tails: dict[socket.socket, bytes] = {}
         for _ in range(count):
             sock = socket.create_connection((host, int(port)), PATIENCE_S)
             sock.sendall(ASK % address.encode())

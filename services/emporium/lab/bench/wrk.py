@@ -19,12 +19,14 @@ from emporium.local.errors import LocalError
 
 PROGRAM = "wrk"
 TIMEOUT_S = 30
-"""wrk omits slower responses from its percentiles, so its default of 2 s would understate p99."""
+"""wrk's request timeout. wrk omits responses that exceed it from its percentiles, so the default of
+2 s would understate p99."""
 _MARKER = "totals: "
 
-# A workload that needs several requests per operation counts operations in the global `completed`.
-# Error responses that it counts in `expected_errors` are not failures. It adds to `follow_ups` for
-# each later request of an operation, which a fixed rate does not delay.
+# Lua code that precedes every workload's script. The script may update three counters. `completed`
+# counts operations, for a workload that does not complete one with each successful response.
+# `expected_errors` counts error responses that are not failures. `follow_ups` counts pending
+# requests that continue an operation, such as a hold's confirmation; `_PACING` does not delay them.
 _PRELUDE = """
 local key_prefix, key_count, worker, follow_ups = "", 0, nil, 0
 
@@ -103,7 +105,7 @@ def run(
 ) -> WrkResult:
     """Load `address` from one thread with `clients` connections. A `rate` limits the operations
     per second. Raises LocalError."""
-    # Keys ascend within and across runs, which is the best case for a B-tree index.
+    # Idempotency keys ascend within and across runs, which is the best case for a B-tree index.
     key_prefix = f"k{time.time_ns()}{secrets.token_hex(5)}"
     options = ("-t1", f"-c{clients}", f"-d{seconds}s", f"--timeout={TIMEOUT_S}s")
     url = f"{scheme}://{address}{workload.path}"

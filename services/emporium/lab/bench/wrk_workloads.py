@@ -10,7 +10,8 @@ from dataclasses import dataclass
 
 ITEM_COUNT = 100
 STOCK = 9_000_000
-"""Units per item. Even the hot item lasts for a full run at 500,000 orders per second."""
+"""Units per item. This is enough for a full run at 500,000 orders per second, even if every order
+is for the same item (`HOT_ORDER`)."""
 ITEMS_FILE = "".join(f"init,{item},{STOCK},10,books,a book\n" for item in range(1, ITEM_COUNT + 1))
 SOLD_OUT_ITEM = "init,0,0,10,books,a book\n"
 CART_LINES = 10
@@ -64,8 +65,9 @@ function request()
 end
 """
 
-# wrk has no state per connection, so the next free connection confirms each hold. Like a backend,
-# it sends the sell token: a confirmation by key alone would write an audit line.
+# A wrk script has no state per connection, so the next free connection confirms each hold. The
+# confirmation carries the sell token, as it would from a shop's backend. If only the order's
+# idempotency key authorized it, the frontend would write an audit log line for each confirmation.
 _CONFIRMING = """
 local confirmations = {}
 completed = 0
@@ -92,7 +94,8 @@ local function hold()
 end
 """
 
-# As in the guide to a ticket sale: a random key, a new customer, and a hall with a limit.
+# A checkout as in docs/selling/ticket-sale.md: each hold has a random idempotency key and a new
+# customer, and its tickets take seats from a hall that has a limit per customer.
 _CHECKOUT = """
 local confirm_path, random = "/v1/orders/%s/confirm?request_id=%s", io.open("/dev/urandom", "rb")
 

@@ -35,7 +35,7 @@ class Cgroup:
         if self.version == 1:
             _write(group / f"blkio.throttle.{direction}_iops_device", f"{device} {iops}")
             _write(group / f"blkio.throttle.{direction}_bps_device", f"{device} {bytes_per_s}")
-        else:  # keys that a write omits keep their values
+        else:  # writing one direction's limits to io.max leaves the other direction unchanged
             letter = direction[0]
             _write(group / "io.max", f"{device} {letter}iops={iops} {letter}bps={bytes_per_s}")
 
@@ -79,7 +79,8 @@ def _v1_parent(controller: str) -> Path | None:
         _, controllers, path = line.split(":", 2)
         if controller in controllers.split(","):
             own = ROOT / controller / path.lstrip("/")
-            return own if own.is_dir() else ROOT / controller  # a container mounts only its group
+            # In a container, that path may not exist: the caller's group is mounted as the root.
+            return own if own.is_dir() else ROOT / controller
     return None
 
 

@@ -103,7 +103,9 @@ class CloudDisks:
                 _require_root()
                 self._cgroup.limit_memory(memory_mib)
         with self._attempt(UNDELAYED):
-            _require_root()  # the ordinary disk has its own latency
+            # Without root, the volumes are directories on the real disk, whose syncs already have a
+            # latency of their own.
+            _require_root()
             source = self._library.with_suffix(".c")
             source.write_text(SYNC_DELAY, "ascii")
             _run("cc", "-shared", "-fPIC", f"-DSYNC_MS={SYNC_MS}", "-o", self._library, source)
@@ -115,8 +117,8 @@ class CloudDisks:
         return *self._cgroup.prefix(), *preload
 
     def mount(self, path: Path, size_gib: int) -> Volume:
-        """Create an empty volume. It occupies memory as it fills, or at once under a memory limit
-        with cgroup v2."""
+        """Create an empty volume. Its image normally takes memory as the volume fills. Under a
+        memory limit with cgroup v2, the whole image is allocated at once."""
         path.mkdir(parents=True)
         volume = Volume(path)
         with self._attempt(UNLIMITED), shielded():
@@ -126,7 +128,8 @@ class CloudDisks:
                 image.truncate(size_gib << 30)
                 _run("mkfs.ext4", "-qF", "-E", "lazy_itable_init=0,lazy_journal_init=0", image.name)
                 if self._memory_mib and self._cgroup.version != 1:
-                    # Otherwise, the image's new pages would count against the writer's limit.
+                    # Allocate the image now. Pages allocated later would count against the memory
+                    # limit of the benchmarked process that writes to the volume.
                     os.posix_fallocate(image.fileno(), 0, size_gib << 30)
                 _run("mount", "-o", "loop", image.name, path)
             self._stack.callback(_run, "umount", "--lazy", path)
@@ -137,9 +140,12 @@ class CloudDisks:
         return volume
 
     def throttle(self) -> Limits:
-        """Flush and limit the volumes, and probe the first one. If reads or memory are limited,
-        their files are evicted from the page cache, where they would count against neither
-        limit."""
+        """Flush and throttle the volumes, and measure the effective limits on the first volume.
+
+        If reads or memory are limited, the volumes' files are also evicted from the page cache.
+        Pages that are already cached need no disk read and are not charged to the cgroup, so they
+        would escape both limits.
+        """
         probed: dict[str, float] = {}
         if UNLIMITED not in self._problems:
             with self._attempt(UNLIMITED):

@@ -71,7 +71,8 @@ def reporting_errors() -> Iterator[None]:
 
 
 def run_one(start: Start, options: Options, progress: Progress) -> Run:
-    """Start a system on new volumes, apply the steady and the peak load, and remove it."""
+    """Start a system on new volumes, apply a fixed-rate (steady) and then an unlimited (peak) load,
+    and remove the system."""
     with cloud_disks() as disks, start(options, disks) as system:
         first_epochs = {"elections": system.epochs()} if system.epochs else {}
         limits = disks.throttle()
@@ -110,6 +111,6 @@ def _figures(checkouts: buyers.Checkouts, used: Figures) -> Figures:
     if latencies:
         found |= {name: percentile(latencies, share) for name, share in PERCENTILES.items()}
         found |= {name: total / len(latencies) for name, total in used.items()}
-    if "elections" in used:  # not per checkout
+    if "elections" in used:  # report elections as a total, not per checkout
         found["elections"] = used["elections"]
     return found

@@ -1,7 +1,7 @@
-"""Generates a store with past sales: one confirmed order per customer, under random keys.
+"""Generates a store with past orders, each with a random customer and idempotency key.
 
-The catalog places the first order, and the others are copies of its row. That is several times as
-fast as placing them all, and needs no memory for them.
+Only the first order goes through the catalog's state machine. The others are modified copies of its
+ledger row. That is several times as fast as placing every order, and keeps none of them in memory.
 """
 
 from __future__ import annotations
@@ -28,11 +28,14 @@ from emporium.storage.restore import write_rows
 from emporium.storage.row_table import RowsOfFile
 
 ITEM: Final = "earlier"
-FINGERPRINT: Final = "0" * 16  # no earlier order is ever retried
+# A request's fingerprint is only compared when the request is retried. These orders never are, so a
+# dummy value is enough.
+FINGERPRINT: Final = "0" * 16
 
 
 def write_store(folder: StoreFolder, orders: int, progress: Progress) -> None:
-    """Write a store with one replica per group, as if it were restored. Raises OSError."""
+    """Write the data directory of a store with one replica per group, in the form that a restore
+    from a backup leaves. Raises OSError."""
     folder.make()
     path = folder.root / "table"
     table = RowsOfFile(path)

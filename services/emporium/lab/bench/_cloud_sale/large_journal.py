@@ -1,4 +1,4 @@
-"""Benchmarks the sale on journals that exceed the Helm chart's memory limits.
+"""Benchmarks a ticket sale on journals that exceed the Helm chart's memory limits.
 
 Disk reads are throttled as well as writes. Each group has one replica, whose page cache is empty at
 the start.
@@ -30,7 +30,8 @@ FULL: Final = replace(SALE, orders=10_000_000)
 
 
 def run(options: Options, progress: Progress) -> list[ScaleFigure]:
-    """Apply the peak load. Raises LocalError, also if a limit cannot be simulated."""
+    """Run as many checkouts as possible. Raises LocalError if the run fails, or if a disk or memory
+    limit cannot be simulated."""
     with reporting_errors(), ExitStack() as stack:
         temporary = stack.enter_context(tempfile.TemporaryDirectory(prefix="emporium-sale-"))
         source = Path(options.earlier_store or temporary).absolute()

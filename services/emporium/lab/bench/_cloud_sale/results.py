@@ -17,7 +17,7 @@ TOTALS: Final = ("failed", "elections")  # summed, because a median would hide a
 COMPARED: Final = ("per_s", "p50_ms", "p99_ms", "cpu_ms")
 
 Figures = dict[str, float]
-"""The figures of one load. A figure that could not be measured is absent."""
+"""The figures of one load phase (`STEADY` or `PEAK`), without any that could not be measured."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,7 +72,7 @@ class Result:
         }
 
     def mismatches(self) -> list[str]:
-        """The runs whose units do not match their checkouts."""
+        """A message for each run in which the units sold do not match the number of checkouts."""
         return [
             f"{label} sold {run.sold} in {run.checkouts} checkouts of {QUANTITY} units"
             for label, run in self.numbered()

@@ -1,10 +1,12 @@
-"""PostgreSQL's schema and settings for the sale. The statements of `tuned_sql` work on it too.
+"""PostgreSQL's schema and settings for the ticket sale benchmark.
 
-A row stays locked until its commit has reached a standby, so a single row for the hall would allow
-one hold per two syncs. Each item's stock is therefore spread over several rows.
+Every ticket also takes a seat from one shared item, the hall. A row stays locked until its commit
+has reached a standby, so a single row for the hall would allow one hold per two disk syncs (the
+primary's and a standby's). Each item's stock is therefore spread over several rows.
 
-As in `tuned_sql`, there are no prices, and no index or job expires holds. A confirmation thus
-changes no indexed column, and is a heap-only (HOT) update.
+The cart statements of `tuned_sql` also work on this schema. As in that module, there are no prices,
+and no index or job expires holds. A confirmation thus changes no indexed column, and is a heap-only
+(HOT) update.
 """
 
 from __future__ import annotations
@@ -19,12 +21,13 @@ from emporium.lab.bench._cloud_sale.workload import (
     TICKET,
 )
 
-HOLD_CONNECTIONS: Final = "TUNED_HOLD_CONNECTIONS"  # an environment variable of the application
+# The environment variable that limits how many database connections `tuned_app` uses for holds.
+HOLD_CONNECTIONS: Final = "TUNED_HOLD_CONNECTIONS"
 SETTINGS: Final = (
     "shared_buffers=512MB",  # holds a million orders with their indexes
-    "max_wal_size=4GB",  # only the timer starts a checkpoint
+    "max_wal_size=4GB",  # large enough that WAL growth never triggers a checkpoint
     "min_wal_size=1GB",  # recycle WAL segments, like a long-running server
-    "commit_delay=500",  # microseconds, and only if five other transactions are active
+    "commit_delay=500",  # in microseconds; applies only while five other transactions are active
     "wal_sync_method=fdatasync",  # open_datasync would bypass the simulated latency
 )
 PLACE_CART: Final = "SELECT place_cart($1, $2, $3, $4, $5, $6)"

@@ -52,7 +52,8 @@ class System:
 
 
 def ensure_earlier_store(path: Path, orders: int, progress: Callable[[str], None]) -> None:
-    """Generate a store with confirmed orders under random keys, unless `path` has a store."""
+    """Generate a store with confirmed orders under random idempotency keys, unless `path` has a
+    store."""
     folder = StoreFolder(path)
     if folder.store_file.exists():
         return
@@ -115,7 +116,7 @@ def store_on(
 
 def _sold_in_store(shop: LocalCluster, client: Client) -> dict[str, int]:
     """The confirmed units of each item. Raises DeadlinePassedError if a replica lags, because the
-    work that it has skipped would inflate the result."""
+    store would then look faster than it is: it has not done all the replication work."""
 
     def caught_up() -> bool:
         replicas = [each for role in GROUPS for each in shop.replicas(role)]
@@ -129,13 +130,14 @@ def _sold_in_store(shop: LocalCluster, client: Client) -> dict[str, int]:
 
 @contextmanager
 def postgres(bin_dir: Path, options: Options, disks: CloudDisks) -> Iterator[System]:
-    """Run three nodes with quorum commit and the earlier orders, behind the tuned application."""
+    """Run three PostgreSQL nodes with quorum commit, preloaded with `options.orders` past orders,
+    and the HTTP application `tuned_app` in front of them."""
     nodes = rivals.Nodes(disks.root, bin_dir, disks.prefix(), sql.SETTINGS)
     for name in NODES:
         path = disks.mount(disks.root / name, options.volume_gib).path
         shutil.chown(path, disks.root.stat().st_uid)
         path.chmod(0o700)
-    # Further connections would only compete for the same rows.
+    # Each hold locks a stock row, so more connections than rows would only wait for those locks.
     pool = min(max(options.stock_rows, MIN_HOLD_CONNECTIONS), MAX_HOLD_CONNECTIONS)
     with (
         nodes.group(

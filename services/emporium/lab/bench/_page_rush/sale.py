@@ -27,7 +27,8 @@ from emporium.local.ports import free_base
 from emporium.ops.config._token_files import token_to_send
 
 PRIVATE: Final = (("PRIVATE", "true"),)
-# The fake keeps its state in one process, and waits for each webhook in a thread.
+# gunicorn's arguments for the fake Stripe server. It must be a single process, because its state is
+# in memory. It needs many threads, because each webhook call blocks one until the shop responds.
 FAKE: Final = ("fake_stripe:app", "--threads", "256", "--worker-connections", "4096")
 
 

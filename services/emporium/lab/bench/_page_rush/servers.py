@@ -53,7 +53,8 @@ def serving(address: int | str, *command: str, **settings: str) -> Iterator[int]
 
 @contextmanager
 def nginx(site: str, port: int, folder: Path) -> Iterator[int]:
-    """Serve a site that is written for port 80. Yields the process id."""
+    """Run nginx with the site configuration `site`, changed to listen on `port` instead of 80.
+    Yields the process id."""
     site = re.sub(r"listen \[::\]:80.*", "", site).replace("listen 80", f"listen {HOST}:{port}")
     (folder / "site.conf").write_text(site, "utf-8")
     user = "user root;" if os.geteuid() == 0 else ""  # the workers must be able to use `folder`
@@ -66,8 +67,8 @@ def nginx(site: str, port: int, folder: Path) -> Iterator[int]:
 def shop_behind_nginx(
     example: Path, settings: Mapping[str, str], *edits: tuple[str, str]
 ) -> Iterator[dict[str, int]]:
-    """Serve the example at the settings' SHOP_URL, with text replacements in its nginx.conf.
-    Yields the process ids by name."""
+    """Serve the example shop at the settings' SHOP_URL. `edits` are (old, new) text replacements
+    for its nginx.conf. Yields the process ids by name."""
     url = urlsplit(settings["SHOP_URL"])
     with tempfile.TemporaryDirectory(prefix="emporium-") as folder:
         site, address = (example / "nginx.conf").read_text("utf-8"), f"{folder}/cart.sock"

@@ -31,7 +31,7 @@ HEADERS: Final = {"Accept-Encoding": "gzip"}
 VIEW: Final = ("GET", "/", None, HEADERS)
 COOKIE: Final = re.compile(r"(?i)\r\nset-cookie: *([^=]+)=([^;\r]*)")
 BUSY: Final = {0, HTTPStatus.TOO_MANY_REQUESTS, HTTPStatus.SERVICE_UNAVAILABLE}
-CLOSE_TAB: Final = 0.05  # the fraction of payers who do not return
+CLOSE_TAB: Final = 0.05  # the fraction of paying buyers who close the tab on the payment page
 TIMEOUT_S: Final = 200.0
 RETRY_S: Final = (3.0, 10.0)  # the range of delays after which the "busy" page reloads itself
 
@@ -63,7 +63,7 @@ class Page(HTMLParser):
             self.options[self._select] += 1
 
 
-_page = lru_cache(64)(Page)  # a million responses have few distinct bodies
+_page = lru_cache(64)(Page)  # most responses are identical, so parse each distinct body only once
 
 
 @dataclass(slots=True)
@@ -75,7 +75,9 @@ class Buyer:
     session: str = ""
     has_paid: bool = False
     states: list[str] = field(default_factory=list)  # the order states on their last page
-    closes_tab: bool = False  # after paying, so that only the webhook can confirm the order
+    # Whether the buyer closes the tab after paying, instead of returning to the shop. Only Stripe's
+    # webhook can then confirm the order.
+    closes_tab: bool = False
     cookies: dict[str, str] = field(default_factory=dict)
 
 
@@ -130,7 +132,8 @@ class Visitors:
             began = self.now()
             response = yield from self._exchange(connection, VIEW)
             self.views_ms.append(1000 * (self.now() - began))
-            if response is not seen:  # the connection reuses the object for identical bytes
+            # Skip an unchanged page, for which the connection returns the same response object.
+            if response is not seen:
                 seen, page = response, self._public_page(response, connection.body())
             if page.options and page.options[TICKET] > (units := self._random.randint(1, LIMIT)):
                 connection.close()  # nginx would close the idle connection during the checkout
@@ -165,7 +168,7 @@ class Visitors:
                 _, page = yield from self._open(buyer, f"{self._shop}/orders")
                 form = page.forms.get("/release", {})
                 _, page = yield from self._open(buyer, f"{self._shop}/release", form)
-            else:  # the buyer leaves, and Stripe would close the page after half an hour
+            else:  # the buyer leaves; expire the session now, as Stripe would after half an hour
                 url = f"{self._stripe}/v1/checkout/sessions/{buyer.session}/expire"
                 yield from self._open(buyer, url, {}, Authorization=f"Bearer {self._stripe_key}")
         buyer.states = page.states
