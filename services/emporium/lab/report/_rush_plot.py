@@ -30,7 +30,8 @@ def _plot(pyplot: Any, result: Result) -> Any:
         fontsize=13,
         fontweight="bold",
     )
-    # Intervals without a response stay flat in the total, and are gaps in the latency.
+    # Fill in the intervals in which no buyer got a response. They repeat the previous total, and
+    # have NaN latencies, which matplotlib draws as gaps.
     rows = {row[0]: row for row in result.answers}
     answers = [(0.0, 0, math.nan, math.nan)]
     while (at := len(answers) * INTERVAL_S) <= max(rows, default=0):

@@ -1,4 +1,4 @@
-"""The tables of the sale on simulated cloud disks."""
+"""Formats the result tables of the ticket sale benchmark on simulated cloud disks."""
 
 from __future__ import annotations
 
@@ -54,7 +54,8 @@ def ratios(result: Result) -> Table:
 
 
 def notes(result: Result) -> list[str]:
-    """The legend, the causes of failures, and whether the units and the disks were as intended."""
+    """The notes for the tables: the legend, the causes of failures, whether the units sold match
+    the checkouts, and whether the simulated disk limits were effective."""
     runs = result.numbered()
     lines = [*LEGEND, f"PostgreSQL's stock rows per item: {result.options.stock_rows}."]
     lines += [f"Failures in {label}: {run.failures}" for label, run in runs if run.failures]

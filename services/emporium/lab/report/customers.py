@@ -166,7 +166,8 @@ def summary(report: CustomerReport) -> list[Block]:
 
 
 def document(edition: str, reports: Mapping[float, CustomerReport]) -> str:
-    """The Markdown report of one run for each trade probability."""
+    """The Markdown report of several runs. `reports` is keyed by the probability `p` with which a
+    customer orders an item after looking it up."""
     rows = [
         [f"{p:.0%}", *row]
         for p, report in reports.items()

@@ -14,7 +14,8 @@ from emporium.admin._inspect.findings import Finding
 
 @dataclass(frozen=True, slots=True)
 class Span:
-    """Styled text. Colors and links, to a section's anchor or to a file, appear only in HTML."""
+    """Styled text. `link` is the anchor of a section to link to, and `path` a file to link to.
+    Colors and links appear only in HTML."""
 
     text: str
     style: Literal["", "strong", "code"] = ""

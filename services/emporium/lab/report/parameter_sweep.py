@@ -1,4 +1,8 @@
-"""The report of a parameter sweep: tables, plots, and answers to the course designs' questions."""
+"""Builds the report of `emporium sweep`: tables, plots and conclusions.
+
+The sweep measures latency by cache mode and by `p`, the probability that a customer orders an item
+after looking it up. The conclusions answer the evaluation questions of the course assignments.
+"""
 
 from __future__ import annotations
 
@@ -88,8 +92,9 @@ def _standard_error(reports: Sequence[CustomerReport]) -> float:
 
 
 def _helps(own: float, without: float, error: float) -> str:
-    """A short verdict on the mean latency with a cache (`own`) and `without`. `error` is the
-    standard error of their difference, and a difference below twice that may be chance."""
+    """A short verdict on the mean latency with a cache (`own`) and without a cache (`without`).
+    `error` is the standard error of their difference, and a difference below two standard errors
+    may be due to chance."""
     small, chance = HARDLY * without, 2 * error
     if abs(own - without) < max(small, chance):
         return NEGLIGIBLE if chance <= small else INCONCLUSIVE
@@ -106,7 +111,7 @@ def _hits_and_misses(reports: Sequence[CustomerReport]) -> str:
 
 
 def _saved(own: float, without: float) -> str:
-    """The latency with a cache relative to the latency without, such as "20% less"."""
+    """The latency with a cache relative to the uncached latency, such as "20% less"."""
     return f"{abs(1 - own / without):.0%} {'less' if own <= without else 'more'}"
 
 

@@ -1,4 +1,4 @@
-"""The results of a scenario or kill loop run, and their output as JSON, Markdown and HTML."""
+"""The results of a run of test scenarios or `emporium kill-loop`, as JSON, Markdown and HTML."""
 
 from __future__ import annotations
 
@@ -38,7 +38,8 @@ class ScenarioResult:
     @property
     def verdict(self) -> str:
         """`FAILED` if the run or a check failed, or if there were no checks. `NOT_SHOWN` if all
-        checks passed but the evidence of the fault did not. Otherwise `PASSED`."""
+        checks passed but the `evidence` does not prove that the injected fault took effect.
+        Otherwise `PASSED`."""
         if self.error or not all(check.passed for check in self.checks) or not self.checks:
             return FAILED
         return PASSED if all(found.passed for found in self.evidence) else NOT_SHOWN

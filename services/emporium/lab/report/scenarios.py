@@ -46,7 +46,7 @@ def page(report: Mapping[str, Any]) -> str:
 
 
 def text(report: Mapping[str, Any]) -> str:
-    """The report as Markdown, with the verdict last because it is read at the end of a log."""
+    """The report as Markdown. The verdict is last, so that it shows at the tail of a log."""
     results = report["results"]
     blocks: list[Block] = [
         DataTable(OVERVIEW, [[*_row(each), _evidence(each)] for each in results]),

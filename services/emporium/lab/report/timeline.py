@@ -149,7 +149,8 @@ def _lane(name: str, events: Sequence[Mapping[str, Any]], span: int, x: Any, y: 
 
 
 def _check(check: Mapping[str, Any], x: Any, y: float) -> list[str]:
-    """Draw a lab check's lane: a box while it runs, and a marker at the time of any violation."""
+    """Draw the lane of one check of `emporium check-lab`: a box while the check runs, and a marker
+    at the time of any violation."""
     name, left, middle = check["title"], x(check["at"]), y + LANE / 2
     kind = {"passed": "e3", "failed": "silence"}.get(check["verdict"], "e0")
     parts = [

@@ -32,7 +32,8 @@ from emporium.lab.report.document import (
 from emporium.lab.report.stylesheet import STYLE
 
 _NUMERIC: Final = re.compile(r"-?|[-+]?[\d.,]+(%| m?s)?( \(.*\))?")
-# Markdown is also read unrendered, in pod logs, so `a_b`, `[1]` and `<= 3` are left alone.
+# The characters to escape in Markdown. Reports are also read unrendered, in pod logs, so harmless
+# text such as `a_b`, `[1]` and `<= 3` is not escaped.
 _INLINE_MARKUP: Final = re.compile(r"[\\*`~]|(?<![^\W_])_|<(?=[\w/!?])|\](?=[(:])|&(?=#?\w+;)")
 _BLOCK_MARKUP: Final = re.compile(r"^(\d+(?=[.)] )|(?=[#>]|[-+] |---))")
 
@@ -82,7 +83,8 @@ def write_json(path: Path, content: Any, indent: int = 1) -> None:
 
 
 def write_csv(path: Path, header: Sequence[str], rows: Iterable[Sequence[str]]) -> None:
-    """Write a CSV file as in RFC 4180, in which no cell is a formula. Raises OSError."""
+    """Write a CSV file as in RFC 4180. Cells that a spreadsheet would evaluate as formulas are
+    escaped. Raises OSError."""
     lines = (csv_lines([map(_csv_cell, row)]).removesuffix("\n") for row in (header, *rows))
     write_text(path, "".join(f"{line}\r\n" for line in lines))
 
