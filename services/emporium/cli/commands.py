@@ -72,7 +72,8 @@ _WIDTH: Final = 80
 
 
 def _all_modules() -> list[str]:
-    """The modules in the order of `emporium man`, which has two commands earlier than the help."""
+    """All command modules, in the sequence of `emporium man`. It follows `--help`, except that
+    `verify` and `export` come before `backup`."""
     names = list(MODULE_OF)
     position = names.index("backup")
     names[position:position] = ["verify", "export"]
@@ -91,8 +92,8 @@ class CommandSet:
         self.choices: dict[str, argparse.ArgumentParser] = self._subparsers.choices
 
     def load(self, command: str) -> None:
-        """Register what `command` needs, or everything if it is unknown. Importing all modules
-        takes longer than most commands run."""
+        """Import and register only the module of `command`, because importing all modules takes
+        longer than most commands run. `completion`, `man` and unknown commands load all modules."""
         alone = command in MODULE_OF and command not in _DESCRIBE_ALL
         for module in [MODULE_OF[command]] if alone else _all_modules():
             importlib.import_module(f"emporium.cli.{module}").register(self)

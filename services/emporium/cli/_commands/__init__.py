@@ -1,1 +1,1 @@
-"""The commands, each in the file of its name or noun. `cli/commands.py` lists them."""
+"""The subcommands, in modules named after a command or its subject. See `cli/commands.py`."""

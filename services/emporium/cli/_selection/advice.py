@@ -28,8 +28,8 @@ _running = [argparse.Namespace()]
 def about(arguments: argparse.Namespace) -> Iterator[None]:
     """Make `complete` use these store options during a `with` block.
 
-    The options are ignored for a command without `--url`, because it may work on a copy of the
-    store that its advice is about.
+    The options are ignored if the running command has no `--url` option. Its `--data` may then name
+    an offline copy, while the recommended command must reach the live store.
     """
     _running.append(arguments if "url" in arguments else argparse.Namespace())
     try:
@@ -39,7 +39,7 @@ def about(arguments: argparse.Namespace) -> Iterator[None]:
 
 
 def without_tunnels(text: str) -> str:
-    """Replace each tunnel's address with its destination."""
+    """Replace the loopback address of each Kubernetes tunnel with the name of its store or pod."""
     if tunneled := vars(_running[-1]).get("tunneled"):
         for name, url in tunneled.urls.items():
             text = text.replace(url, name).replace(url.removeprefix("http://"), name)

@@ -1,4 +1,4 @@
-"""The addresses and the token for the chosen store's routes. Functions raise LocalError."""
+"""Finds the URLs and the token for requests to the chosen store. Functions raise LocalError."""
 
 from __future__ import annotations
 
@@ -19,7 +19,8 @@ from emporium.ops.config._token_files import token_to_send
 
 
 def frontends_of(arguments: argparse.Namespace, role: str = "frontend") -> Frontends:
-    """The store's frontends, or the replicas of `role`. Tunnels last until the command ends."""
+    """The URLs and token of the store's frontends, or of the replicas of `role`. With
+    `--namespace`, this opens port-forwarding tunnels that last until the command ends."""
     source = token_source(arguments)
     if not is_remote(arguments):
         folder = folder_of(arguments)
@@ -63,7 +64,8 @@ def _tunneled(arguments: argparse.Namespace, role: str, source: str) -> Frontend
     store = release.find(arguments)
     pods = release.running_pods(store, role)
     by_name, failures = {}, []
-    # One tunnel serves all frontends. Each replica needs its own, because any may be the leader.
+    # Any frontend can serve a request, so one tunnel is enough. Replicas get one tunnel each,
+    # because the command must reach whichever replica is the leader.
     for only in [""] if role == "frontend" else [pod["metadata"]["name"] for pod in pods]:
         tunnel = Tunnel(store, role, ca_file, only)
         vars(arguments).get("cleanup", contextlib.ExitStack()).callback(tunnel.close)
@@ -78,7 +80,9 @@ def _tunneled(arguments: argparse.Namespace, role: str, source: str) -> Frontend
     if needed and not token:
         try:
             token, source = token_of(store, pods[0], needed)
-        except LocalError as error:  # the route may be open, or accept an order's key
+        except LocalError as error:
+            # The request may still succeed: its route may be public, or accept an order's
+            # idempotency key instead of a token.
             Console(sys.stderr).line(f"warning: continuing without a token: {error}", "yellow")
     return Frontends(by_name, token, source)
 

@@ -17,10 +17,11 @@ from emporium.ops.config._token_files import token_to_send
 
 
 def token_of(release: Pods, pod: Pod, role: str) -> tuple[str, str]:
-    """The least privileged token that has the access of `role`, and its location. A Secret that the
-    user supplied may have only the operator token."""
+    """The least privileged token that has the access of `role`, and its location. More privileged
+    tokens are tried too, because a user-supplied Secret may have only the operator token."""
     for key in (f"{each}-token" for each in ROLES[ROLES.index(role) :]):
-        # In a rotation, the pod mounts another key at this path, but clients read the plain key.
+        # During a token rotation, the pod mounts the Secret key `ROLE-token-accepted`, which has
+        # both tokens, at the path `ROLE-token`. Clients still read the Secret key `ROLE-token`.
         for source, content in _mounted(release, pod, "secrets", key):
             try:
                 if token := token_to_send(source, content):
@@ -42,7 +43,7 @@ def trust_of(release: Pods, pod: Pod) -> ssl.SSLContext:
 
 
 def _mounted(release: Pods, pod: Pod, volume: str, key: str) -> Iterator[tuple[str, bytes]]:
-    """The description and the content of this key in each source of a volume that has it."""
+    """Yield the location and content of `key` in each Secret or ConfigMap of the pod's `volume`."""
     found: Pod = next((each for each in pod["spec"]["volumes"] if each["name"] == volume), {})
     for source in found.get("projected", {}).get("sources", [found]):
         kind = "secret" if "secret" in source else "configMap"

@@ -1,4 +1,4 @@
-"""The options that choose a store."""
+"""Declares and validates the options that select a store, such as `--data` and `--url`."""
 
 from __future__ import annotations
 
@@ -42,14 +42,15 @@ ONE_URL: Final = {
 class Use:
     """What a command does with its store."""
 
-    role: str = ""  # of the weakest sufficient token; empty if the command needs none
+    role: str = ""  # the least privileged token role that suffices; empty if no token is needed
     writes: bool = True
     replaces_data: bool = False
-    unless: tuple[str, ...] = ()  # arguments with which the command uses no store
+    unless: tuple[str, ...] = ()  # if any of these arguments is given, the command uses no store
 
 
 def declare(parser: argparse.ArgumentParser, use: Use, *names: str, **own: dict[str, Any]) -> None:
-    """Add the named options as one group. `own` overrides arguments of `add_argument` by name."""
+    """Add the named options as one group. `own` maps an option's name to keyword arguments that
+    override its defaults for `add_argument`."""
     group, table = parser.add_argument_group(TITLE), _table()
     if use.replaces_data:
         table["data"]["help"] = (
@@ -65,12 +66,13 @@ def declare(parser: argparse.ArgumentParser, use: Use, *names: str, **own: dict[
 def add_routes(
     parser: argparse.ArgumentParser, role: str, *, writes: bool = True, **own: dict[str, Any]
 ) -> None:
-    """Add the options of a command that calls routes which need a token of this role, if any."""
+    """Add the store options of a command that calls the HTTP API. `role` is the token role that its
+    requests need, or empty if they need no token."""
     declare(parser, Use(role, writes and role in ROLES[1:]), *ROUTES, "token_file", **own)
 
 
 def flag(name: str) -> str:
-    """The long option for a destination."""
+    """The long option for an argparse `dest`, such as `--ca-file` for `ca_file`."""
     return f"--{name.replace('_', '-')}"
 
 
@@ -137,7 +139,8 @@ def abbreviation_rank(action: argparse.Action) -> int:
 
 
 def use_of(arguments: argparse.Namespace) -> Use:
-    """The `Use` that the command declared, or a default for another program's arguments."""
+    """The `Use` that the command declared, or a default if `arguments` come from the parser of an
+    external program."""
     use: Use = vars(arguments).get("store_use", Use("manage"))
     return use
 
@@ -150,19 +153,23 @@ def given_urls(arguments: argparse.Namespace) -> list[str]:
 
 def is_remote(arguments: argparse.Namespace) -> bool:
     """Whether the store is at a URL or in a namespace. Raises CommandLineError for a conflict."""
-    foreign = vars(arguments).get("foreign_options", ())  # a program's parser may have a --store
+    # Ignore the Kubernetes options that `declare` did not add. An external program's parser may
+    # define its own `--store`, for example, with another meaning.
+    foreign = vars(arguments).get("foreign_options", ())
     given = {name: value for name, value in vars(arguments).items() if name not in foreign}
     for name in KUBERNETES:
         if (value := given.get(name)) is None:
             continue
-        if not value:  # an unset shell variable must not select another store
+        # Reject an empty value, so that `--namespace "$UNSET"` cannot select another store.
+        if not value:
             raise CommandLineError(f"{flag(name)} must not be empty")
         if name != "context" and not re.fullmatch(r"[a-z0-9][a-z0-9.-]*", value):
             raise CommandLineError(f"{flag(name)} {value!r} must be a name of a-z 0-9 . -")
         if not given.get("namespace"):
             raise CommandLineError(f"{flag(name)} needs --namespace")
     remote = [flag(name) for name in ("url", "frontends", "namespace") if given.get(name)]
-    # --frontends overrides --data, and `pods` copies between a namespace and a directory.
+    # --data conflicts with a remote store, with two exceptions: --frontends overrides it, and
+    # `pods` needs both, because it copies between a namespace and a directory.
     local = given.get("data") and not given.get("frontends") and given.get("command") != "pods"
     if len(chosen := [*remote, *(["--data"] if local else [])]) > 1:
         raise CommandLineError(f"{' and '.join(chosen)} cannot be combined")
@@ -180,7 +187,8 @@ def apply_variable(arguments: argparse.Namespace) -> None:
     for name in ("data", "url"):
         if given.get(name) == "" and given[name] is not _NOT_GIVEN:
             raise CommandLineError(f"{flag(name)} must not be empty while {STORE_VARIABLE} is set")
-    if use.replaces_data and not given.get("if_exists"):  # --if-exists keeps an existing store
+    # `restore --if-exists` is exempt, because it never replaces an existing store.
+    if use.replaces_data and not given.get("if_exists"):
         raise CommandLineError(
             f"this command replaces data, so it does not use {STORE_VARIABLE}={directory}",
             "nothing was changed; name the store with --data DIR",

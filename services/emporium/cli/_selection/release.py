@@ -29,12 +29,14 @@ def release_of(arguments: argparse.Namespace) -> Pods | None:
 
 
 def find(arguments: argparse.Namespace, progress: Progress = lambda _: None) -> Pods:
-    """The store in `--namespace`. For a command that writes, it is named on standard error."""
+    """Find the store in `--namespace`. If the command writes, print the store's name on standard
+    error."""
     from emporium.admin._backup.pods import Pods  # noqa: PLC0415 (slow to import)
 
     context = vars(arguments).get("context") or ""
     if not context:
-        # Pinned, because `kubectl config use-context` must not redirect a running command.
+        # Read the current context once and pass it to every kubectl call. Otherwise a concurrent
+        # `kubectl config use-context` could redirect this command to another cluster.
         with contextlib.suppress(LocalError):  # kubectl in a pod has no context
             context = Pods(arguments.namespace, "").run("config", "current-context").strip()
     release = Pods(arguments.namespace, arguments.store or "", progress=progress, context=context)

@@ -19,12 +19,13 @@ DEADLINE_S = 10.0
 
 
 def add_store_options(parser: argparse.ArgumentParser) -> None:
-    """Add the options that `operator_of` uses to a program's parser, which may have its own -n."""
+    """Add the options that `operator_of` uses to an external program's parser. The Kubernetes
+    options are omitted, because that program may already define `-n`."""
     declare(parser, Use("manage"), "data", "url", "ca_file", "token_file")
 
 
 def idempotency_key(text: str) -> str:
-    """The argument type of a key."""
+    """The argument type of an idempotency key."""
     if not re.fullmatch(r"[A-Za-z0-9._:-]{16,128}", text):
         raise argparse.ArgumentTypeError(
             f"{text!r} must be 16 to 128 characters from A-Z a-z 0-9 . _ : -"
@@ -33,7 +34,8 @@ def idempotency_key(text: str) -> str:
 
 
 def nonempty_text(text: str) -> str:
-    """The argument type of a filter or ID, for which an unset shell variable must be an error."""
+    """The argument type of a filter or ID. Empty text is rejected, so that an unset shell variable
+    is not mistaken for an omitted option."""
     if not is_text(text, len(text)):
         raise argparse.ArgumentTypeError(f"{text!r} must be nonempty text {RULE}")
     return text

@@ -34,5 +34,6 @@ def data_of(arguments: argparse.Namespace) -> StoreFolder:
 
 
 def description_of(folder: StoreFolder) -> dict[str, Any]:
-    """The store.json, or its equivalent. Raises LocalError."""
+    """The contents of store.json, or the same fields for replicas that were started by hand. Raises
+    LocalError."""
     return folder.description() if isinstance(folder, StandaloneFolder) else store_in(folder)

@@ -1,4 +1,4 @@
-"""A loopback port that leads to a responding pod for as long as a command runs.
+"""Forwards a loopback port to a responding Kubernetes pod for as long as a command runs.
 
     client --HTTP--> Tunnel --HTTP or HTTPS--> kubectl port-forward --> API server --> pod
 
@@ -40,7 +40,8 @@ _FRESH_S: Final = 0.5
 """How long the result of a probe or of a failed search for a pod is reused."""
 _POLL_S: Final = 0.02
 _UNTIL_INPUT_ENDS: Final = 'exec 3<&0 </dev/null; (read -r _ <&3; kill -s KILL 0) & exec "$@"'
-"""Runs a program, and kills its process group when the parent's pipe closes, as after SIGKILL."""
+"""A shell script that runs a program, and kills its process group when standard input closes. This
+stops kubectl even if the `emporium` command is killed with SIGKILL."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -135,7 +136,8 @@ class Tunnel(socketserver.ThreadingTCPServer):
                 raise LocalError("it has no HTTPS port", "omit --ca-file")
             own = self._ca_file
             tls = verifying_context(own) if own else trust_of(self._release, pod)
-            # The only names that every certificate must have are those that the peers use.
+            # Verify the certificate against the host name by which the store's processes reach this
+            # role. The certificate is not guaranteed to list any other name.
             settings = {each["name"]: each.get("value", "") for each in container["env"]}
             host = settings[f"EMPORIUM_{self._role.upper()}"].partition(":")[0]
         forward = _port_forward(self._release, name, ports["https" if tls else "public"])
@@ -151,7 +153,8 @@ class Tunnel(socketserver.ThreadingTCPServer):
                 self._check()
                 self._fresh_until = time.monotonic() + _FRESH_S
             upstream = self._upstream
-        # After a longer wait, the client may have given up, and its write must not arrive late.
+        # Drop the connection if finding a pod took `_PROBE_S` or longer. The client may have timed
+        # out by then, and a write that it has abandoned must not reach the store later.
         if upstream and time.monotonic() - began < _PROBE_S and isinstance(request, socket.socket):
             request.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             with contextlib.suppress(OSError):

@@ -1,4 +1,4 @@
-"""Prices on the command line. Only the running store knows their decimal places."""
+"""Parses command-line prices, and converts them to the running store's minor units."""
 
 from __future__ import annotations
 
@@ -23,7 +23,9 @@ def decimals_of(store: Client) -> int:
     """The decimal places of the store's prices. Raises StoreError."""
     cluster = store.get("/v1/cluster")
     try:
-        if "detail" in cluster:  # an error document; a guess could misprice by a factor of 100
+        if "detail" in cluster:
+            # The response is an error. Assuming the default decimal places instead could make
+            # prices wrong by a factor of 100.
             raise ValueError(cluster["detail"])  # noqa: TRY301
         return decimals_in(cluster)
     except ValueError as error:

@@ -67,6 +67,8 @@ def _argument(kind: Kind, text: str) -> Any:
         value = kind.parse(text)
     except ValueError as error:
         raise argparse.ArgumentTypeError(f"{text!r} {error}") from None
-    if value is None:  # the SDK would treat None as an omitted argument
+    if value is None:
+        # The user is clearing the value. Pass "", because the SDK treats None as an omitted
+        # argument.
         return ""
     return value if value == kind.empty else kind.to_json(value)

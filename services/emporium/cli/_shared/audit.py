@@ -42,7 +42,8 @@ def show(arguments: argparse.Namespace, release: Pods | None, console: Console) 
         folder = data_of(arguments)
         if not isinstance(folder, StandaloneFolder):
             store_in(folder)
-    # A process that cannot write its audit file falls back to its log.
+    # Search the ordinary log files too: a process writes its audit lines there if it cannot write
+    # its audit file.
     places = (
         *(each.resolve() / _audit_log.DIRECTORY for each in output_directories(folder)),
         folder.root / "logs",
@@ -58,7 +59,8 @@ def show(arguments: argparse.Namespace, release: Pods | None, console: Console) 
         before, positions = positions, {}
         for path in files():
             now = path.stat()
-            # Log rotation renames a file, which keeps its inode, or copies lines already shown.
+            # Positions are keyed by inode, so they survive a log rotation that renames a file. A
+            # rotated file with a new inode is a copy of lines already shown, so it is skipped.
             start = before.get(now.st_ino, 0 if path.suffix == ".log" else now.st_size)
             if path.suffix != ".gz":
                 for line in read_lines(path, start if start <= now.st_size else 0, now.st_size):

@@ -15,7 +15,8 @@ def operate(
     """Send a request to a frontend without retrying it, and return the response body. Raises
     LocalError if the request fails."""
     with operator_of(arguments) as store:
-        cluster = store.get("/v1/cluster")  # fails over to a frontend that is running
+        # This read is retried until it reaches a running frontend, which then gets the request.
+        cluster = store.get("/v1/cluster")
         if path == "/v1/cluster/faults" and cluster.get("controls", {}).get("enabled") is False:
             raise LocalError("this store has no fault controls", "start it with --faults")
         answer, reason = store.attempt(method, path, body=wanted)

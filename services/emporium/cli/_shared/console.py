@@ -65,9 +65,12 @@ class Console:
             self.line(indent + text)
 
     def progress(self, text: str, *, keep: bool = False) -> None:
-        """Report the current step on standard error. A terminal shows it until the next step, an
-        empty text or any `line`. A log gets occasional steps, and none from a short run. With
-        `keep`, the step always gets a permanent line."""
+        """Report the current step on standard error.
+
+        A terminal shows the text until the next call of `progress` or `line`; empty text clears it.
+        If standard error is redirected, only occasional steps are written, and none in a short run.
+        With `keep`, the step always gets a permanent line.
+        """
         self._progress.show(text, keep=keep)
 
     def clear(self) -> None:

@@ -37,7 +37,9 @@ def edit(store: Client, name: str, fields: Mapping[str, Any], *, deduct: bool) -
     uses = fields["uses"] or {}
     effect = forecast(store, {} if fields["uses"] is None else {name: uses})
     found = (store.get(path_to("/v1/items/{}", each)) for each in effect.rooms)
-    rooms = {each["item"]: each for each in found if "stock" in each}  # recovery can lose items
+    # `rooms` are the used items, such as a ticket's hall. Skip any that the store did not find,
+    # because an item can be missing after a recovery from data loss.
+    rooms = {each["item"]: each for each in found if "stock" in each}
     flags = {each: {"item": each, DEDUCT: True} for each in uses if deduct}
     notices = [effect.notice(room | flags.get(each, {})) for each, room in rooms.items()]
     if fields["title"] is not None and _may_retitle_orders(store, name, fields["title"]):

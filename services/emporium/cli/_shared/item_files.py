@@ -110,7 +110,7 @@ def read_item_file(
         arguments.decimal_mark or "",
         arguments.encoding or "",
         is_import,
-        # A caller's namespace may predate these options.
+        # An external caller written for an earlier release may omit the following options.
         skip_invalid=getattr(arguments, "skip_invalid", False),
         apply_discounts=getattr(arguments, "apply_discounts", False),
         ignored_columns=tuple(getattr(arguments, "ignore_column", ())),

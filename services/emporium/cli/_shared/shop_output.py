@@ -24,7 +24,7 @@ def print_items(
     texts: Sequence[str] = ("title",),
     decimals: int = 2,
 ) -> None:
-    """Print a table that ends with the fields `texts`."""
+    """Print a table of items. `texts` names the fields to show in the last columns."""
     rows = [
         (
             each.item,

@@ -34,7 +34,7 @@ def subcommands(parser: argparse.ArgumentParser) -> dict[str, argparse.ArgumentP
 
 
 class UsageParser(CommandParser):
-    """Accepts `help COMMAND`, and reports a mistake with the usage of the command that has it."""
+    """Accepts `help COMMAND`, and prints each error with the usage of the subcommand concerned."""
 
     _words: Sequence[str] = ()
 
@@ -57,11 +57,13 @@ class UsageParser(CommandParser):
         """Print the usage and the error; exit code 2."""
         below = subcommands(self)
         if below and self._words:
-            if self._words[0] in below:  # argparse reports surplus words at the top level
+            # Argparse reports unrecognized arguments to the top-level parser. Pass the error down,
+            # so that the subcommand's usage is printed.
+            if self._words[0] in below:
                 below[self._words[0]].error(message)
             message = self._not_a_command(self._words[0])
         elif ": expected " not in message and (option := self._unknown_option()):
-            # Argparse would blame the option's value, which it takes for a positional argument.
+            # Argparse would report the unknown option's value as an invalid positional argument.
             message = f"unrecognized option {option!r}{self._similar_option(option)}"
         elif message.startswith("argument --lines/-n"):
             message += "; for a namespace, write --namespace"
@@ -85,7 +87,8 @@ class UsageParser(CommandParser):
         return [option for each in arguments(self) for option in each.option_strings]
 
     def _unknown_option(self) -> str:
-        """The first option that is not known, abbreviated, or short with a value, like -n5."""
+        """The first unknown option on the command line, or an empty string. Abbreviations and short
+        options with an attached value, such as -n5, count as known."""
         for word in takewhile("--".__ne__, self._words):
             name = word.partition("=")[0]
             if re.fullmatch(r"--?[A-Za-z]\S*", name) and not any(

@@ -41,8 +41,12 @@ class StoreHealth:
 def assess(
     reports: list[ProcessReport], command: Callable[[str], str] | None = None
 ) -> StoreHealth:
-    """Merge the reports. The store sells if any frontend does, unless the replicas contradict it.
-    `command` completes the commands for a local store, whose processes were all asked directly."""
+    """Combine the process reports into a verdict. The store can sell if any frontend says so,
+    unless the replicas' reports contradict it.
+
+    `command` is given only for a local store, whose processes were all queried directly. It adds
+    the data directory to the commands that the remedies recommend.
+    """
     frontends = [each for each in reports if each.role == "frontend" and each.state in _MAY_RUN]
     views = {f"frontend-{each.id}": each.health for each in frontends if each.health}
     reported = [*_failed_entries(reports), *(p for view in views.values() for p in view.problems)]
@@ -70,7 +74,7 @@ def assess(
 
 def _failed_entries(reports: list[ProcessReport]) -> Iterator[HealthProblem]:
     """Find groups that stopped because they cannot apply a log entry. This uses the exit messages
-    of their processes, because possibly no frontend saw the group stop."""
+    of their processes, because a group may stop before any frontend learns the cause."""
     led = {each.role for each in reports if each.leading}
     for each in reports:
         if each.role not in led and each.note.startswith(CANNOT_APPLY):
@@ -82,7 +86,7 @@ def _unreachable(
     reports: list[ProcessReport], views: dict[str, FrontendHealth]
 ) -> Iterator[HealthProblem]:
     """Report a broken link if a frontend considers a running frontend or cache to be down. These
-    roles do not report their links, so the frontend cannot tell the difference."""
+    roles do not report their links, so the frontend cannot tell a broken link from a crash."""
     others = (each for each in reports if each.role not in GROUPS and each.state == "up")
     running = {f"{each.role}-{each.id}" for each in others}
     for name, view in views.items():

@@ -65,7 +65,7 @@ class ProcessReport:
     ledger_mismatch: bool | None = None
     diverged: bool | None = None  # its state differs from its group's at the same log index
     feature_level: int | None = None
-    health: FrontendHealth | None = None  # a frontend's own view
+    health: FrontendHealth | None = None  # the store's health as this frontend sees it
     disk_free_bytes: int | None = None  # on the file system of its data directory
     disk_size_bytes: int | None = None
     clock_offset_seconds: float | None = None  # wall clock minus cluster time, at a leader
@@ -121,7 +121,9 @@ def _report(
     if endpoint.role not in GROUPS or not status:
         return report
     stopped = status.get("up") is False
-    busy = "waiting_events" in status  # its driver exists, but did not respond in time
+    # A replica that reports its event queue is running. If its `up` field is false, its event
+    # loop was too busy to answer the status query in time.
+    busy = "waiting_events" in status
     why = fetches(status) or ("busy" if busy else "shut down, not serving") * stopped
     if not why and status.get("reaches_majority") is False:
         why = "cannot reach a majority"
@@ -154,8 +156,8 @@ def _report(
 
 
 def frontend_health(reported: object, leaderless: Iterable[str]) -> FrontendHealth | None:
-    """Parse a frontend's `health`. Older releases do not report it: they cannot sell while a group
-    is `leaderless`, and otherwise their health is unknown (None)."""
+    """Parse a frontend's `health`. A frontend of an older release does not report that field. It is
+    then assumed unable to sell if any group is `leaderless`; otherwise the result is None."""
     with contextlib.suppress(msgspec.ValidationError):
         return msgspec.convert(reported, FrontendHealth)
     reason = "; ".join(f"the {role} group has no known leader" for role in leaderless)

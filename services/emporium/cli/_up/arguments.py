@@ -78,7 +78,8 @@ class RequestedStore:
     notes: tuple[str, ...] = ()  # printed before the store starts
     design: str = ""  # the preset, from `--like`
     missing_table: str = ""  # the `--items` file to create once the store runs
-    remembered: dict[str, str] = field(default_factory=dict, compare=False)  # for the next run
+    # The settings to save in settings.json for the next run.
+    remembered: dict[str, str] = field(default_factory=dict, compare=False)
     run: Run | None = field(default=None, compare=False)
 
 
@@ -162,7 +163,8 @@ def _decimals(chosen: str, existing: dict[str, Any] | None, folder: StoreFolder)
 def _settings(
     arguments: argparse.Namespace, defaults: StoreDefaults, dialect: str
 ) -> dict[str, str]:
-    """The settings that come from the edition or last for one run, by their short names."""
+    """The settings that come from the edition or apply only to this run, keyed by their names
+    without the EMPORIUM_ prefix."""
     found = {
         "DIALECT": dialect or None,
         "CACHE_ITEMS": defaults.cache_items or None,
@@ -183,9 +185,9 @@ def _notes(cache_mode: str, settings: dict[str, str], items: int) -> list[str]:
 def _items(
     arguments: argparse.Namespace, edition: Edition, decimals: int, *, is_new: bool
 ) -> tuple[tuple[InitialItem, ...], list[str]]:
-    """Return the initial items and notes for the user. The items are empty if the edition's own
-    items apply without a file. An existing store has its items in the log, so the file is not read.
-    Raises LocalError."""
+    """Return the initial items and notes for the user. No items are returned if the replicas can
+    use the edition's built-in items. For an existing store, `--items` is not read, because its
+    journals already have the items. Raises LocalError."""
     path, stock, notes = arguments.items, arguments.stock, []
     for option in _FILE_OPTIONS:
         if not path and getattr(arguments, option.replace("-", "_"), None):
@@ -206,7 +208,8 @@ def _items(
 
 
 def _is_missing_table(arguments: argparse.Namespace, edition: Edition) -> bool:
-    """Whether `--items` names a table that `up` creates, as the toy store designs do."""
+    """Whether `--items` names a missing CSV file that `up` should create from the edition's items,
+    as the programs of the toy store course designs do."""
     path = Path(arguments.items or "")
     by_name = bool(edition.items) and all(each.item == each.title for each in edition.items)
     return by_name and path.suffix == ".csv" and path.parent.is_dir() and not path.exists()
@@ -231,8 +234,8 @@ def _check_settings(plan: Plan, folder: StoreFolder) -> None:
 
 
 def _chosen_layout(arguments: argparse.Namespace, folder: StoreFolder) -> dict[str, str]:
-    """--frontend and --config, from the options or the last run. The lines of a config file are
-    remembered instead of its path, because it may be temporary. Raises FileError and LocalError."""
+    """The values of --frontend and --config, from the options or the last run. A config file may be
+    temporary, so its lines are remembered instead of its path. Raises FileError and LocalError."""
     recorded = read_json(folder.settings_file) or {}
     found = {each.name: chosen_text(each, arguments, {}, recorded) for each in (FRONTENDS, CONFIG)}
     if arguments.config:
@@ -257,8 +260,8 @@ def _endpoints(
     designed: tuple[ConfiguredProcess, ...],
     existing: dict[str, Any] | None,
 ) -> tuple[tuple[Endpoint, ...], bool]:
-    """The processes and whether a cache is one of them: from a config file, from the edition's
-    design, or by numbers on the default ports."""
+    """Return the processes, and whether they include a cache. They come from a config file, from
+    the preset (`designed`), or from the process counts and the default ports."""
     counts = {role: getattr(arguments, role) for role in GROUPS}
     counts["frontend"] = int(chosen.get(FRONTENDS.name, 0))
     defaults, has_cache = DEFAULT_COUNTS, True
@@ -266,7 +269,9 @@ def _endpoints(
     if lines := chosen.get(CONFIG.name):
         name = f"{CONFIG.name} in settings.json"
         endpoints, has_cache = _from_lines(parse_config(lines, name), name)
-        if not arguments.config:  # `group add` or `restore` may have changed the sizes since
+        if not arguments.config:
+            # The config is remembered from an earlier run. Since then, `group add` or `restore` may
+            # have changed the group sizes.
             counts = recorded | {role: count for role, count in counts.items() if count}
             check_counts(defaults | counts)
             endpoints = _resized(endpoints, counts)

@@ -1,4 +1,4 @@
-"""Output that is dropped when it cannot be written, so that it never fails or blocks its writer."""
+"""Drops console output that cannot be written, so that printing never fails or blocks."""
 
 from __future__ import annotations
 

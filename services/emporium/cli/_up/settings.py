@@ -1,7 +1,7 @@
 """The settings that `up` takes from an option or from its environment.
 
-The data directory remembers them, so that a plain restart does not make private orders public.
-The scope of each setting is in the settings table.
+They are saved in the data directory, so that a restart without options does not, for example, make
+private orders public. `Setting.scope` determines which settings are saved.
 """
 
 from __future__ import annotations
@@ -51,10 +51,11 @@ OPTIONS: Final = {
     FRONTENDS.variable: "--frontend",
     **_SHORT,
 }
-"""The option that stands for a variable."""
+"""The command-line option for each environment variable."""
 _SET_BY_EDITION: Final = ("CACHE_MODE", "CACHE_ITEMS")
 _NARROWER: Final = {"--heartbeat-ms": whole(10, 60_000)}
-_ACCEPTED: Final = (*REMEMBERED, SETTINGS["price_decimals"])  # the last is kept in store.json
+# `price_decimals` is accepted too, but it is saved in store.json instead of settings.json.
+_ACCEPTED: Final = (*REMEMBERED, SETTINGS["price_decimals"])
 
 
 def add_setting_options(parser: argparse.ArgumentParser) -> None:
@@ -72,8 +73,8 @@ def add_setting_options(parser: argparse.ArgumentParser) -> None:
 def chosen_settings(
     arguments: argparse.Namespace, environ: Mapping[str, str], folder: StoreFolder
 ) -> dict[str, str]:
-    """The values by short name: from the option, its variable or the last run. Raises
-    LocalError."""
+    """Each setting's value from its option, its environment variable or the last run, keyed by its
+    name without the EMPORIUM_ prefix. Raises LocalError."""
     recorded = read_json(folder.settings_file) or {}
     chosen = {
         setting.name: text
@@ -81,7 +82,8 @@ def chosen_settings(
         if (text := chosen_text(setting, arguments, environ, recorded))
     }
     for name in chosen.keys() & {"HTTPS_CERT_FILE", "HTTPS_KEY_FILE"}:
-        chosen[name] = str(Path(chosen[name]).absolute())  # a renewal may replace a symbolic link
+        # Do not resolve symbolic links: a certificate renewal may point them at new files.
+        chosen[name] = str(Path(chosen[name]).absolute())
     if "ARCHIVE" in chosen:
         chosen["ARCHIVE"] = _archive_target(chosen["ARCHIVE"], folder)
     return chosen
@@ -102,7 +104,9 @@ def record_settings(
     names = [each.name for each in (*REMEMBERED, FRONTENDS, CONFIG)]
     kept = {name: settings[name] for name in names if name in settings}
     write_json(folder.settings_file, fenced(kept) | (run.record(folder) if run else {}))
-    if not is_private(kept):  # restored replicas must no longer require `--private`
+    if not is_private(kept):
+        # Restoring a private store leaves marker files that make its replicas require `--private`.
+        # Remove them now that the store is public.
         for marker in folder.root.glob(f"replicas/*/{PRIVATE_FILE}"):
             marker.unlink()
     shown = [f"{each.variable}={kept[each.name]}" for each in REMEMBERED if each.name in kept]
@@ -121,7 +125,7 @@ def ignored_settings(environ: Mapping[str, str]) -> list[str]:
 
 
 class _Choices(tuple[str, ...]):
-    """Also allows the empty value, without listing it."""
+    """Argparse choices that also accept the empty string, without listing it in the help."""
 
     __slots__ = ()
 

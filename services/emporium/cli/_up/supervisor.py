@@ -51,8 +51,10 @@ class Supervisor:
         self._restart = restart
         self._on_states = on_states
         self._restarts = Restarts()
-        self._keys: list[ProcessKey | None] = []  # ordered like `states`; empty after a failure
-        self._run_file: tuple[int, ...] = ()  # the file's `identity` when it was last read
+        # The identity of each process, in the sequence of `states`. Empty until run.json, which
+        # lists the running processes, has been read, and after a failed attempt to read it.
+        self._keys: list[ProcessKey | None] = []
+        self._run_file: tuple[int, ...] = ()  # inode, size and ctime of run.json when last read
 
     def watch(self) -> None:
         """Check four times a second, until an interrupt."""
@@ -121,7 +123,8 @@ class Supervisor:
         if why := self.launcher.last_words(name):
             self.console.line(f"{name}: {why}", "red")
         killed = name in self.launcher.killed_on_purpose()
-        # Read the state after `killed`, because `emporium start` may have restarted the process.
+        # Check the state again after reading `killed`. A concurrent `emporium start` removes the
+        # process from that set, so a deliberate kill would otherwise look like a crash.
         if not self._restart or killed or self.launcher.state(name) != "dead":
             command = self.launcher.folder.command(f"start {name}")
             self.console.line(f"{name} {reason}; restart it with {command}", "red")
@@ -144,13 +147,14 @@ class Supervisor:
                     self.console.line(f"  {error.hint}")
                 continue
             self._restarts.started(name, time.monotonic())
-            if key is not None:  # `emporium kill` hasn't ended it meanwhile
+            if key is not None:  # None means that `emporium kill` has cancelled the restart
                 self.states[name] = "up"
                 self.console.line(f"{name} was restarted (pid {key.pid})", "green")
 
     def _check_primaries(self) -> None:
         """Report each group's new primary. Status requests are costly, so they are skipped while
-        the newest vote on disk is in the known primary's epoch."""
+        the newest vote on the replicas' disks is in the known primary's epoch, which shows that no
+        election has taken place since."""
         for role in GROUPS:
             known, endpoints = self.primaries.get(role), self.launcher.plan.of(role)
             running = [each for each in endpoints if self.states.get(each.name) == "up"]
@@ -186,10 +190,10 @@ class Supervisor:
 
 
 class Restarts:
-    """Schedules restarts with exponential backoff. All times are in seconds of one clock.
+    """Schedules restarts with exponential backoff. All times are seconds on the same clock.
 
-    If a process keeps crashing, its log has the reason, which a restart every second would only
-    hide. The backoff is reset once a process has run for `STEADY_S`.
+    Without the backoff, a process that keeps crashing would restart every second, and bury the
+    cause in its log file. The backoff is reset once a process has run for `STEADY_S`.
     """
 
     def __init__(self) -> None:

@@ -109,7 +109,8 @@ def _checks(text: str) -> list[str]:
 
 
 def check_lab(arguments: argparse.Namespace, console: Console) -> int:
-    """Run the command. Only a violation has exit status 1."""
+    """Run the command. Exit status 1 always means that a checked store violated a requirement, so
+    file errors are raised as CommandLineError (status 2)."""
     if arguments.edition and not arguments.init:
         raise CommandLineError("--edition requires --init", "set `edition` in the file instead")
     if arguments.like and not arguments.init:
@@ -149,7 +150,9 @@ def _check(arguments: argparse.Namespace, console: Console) -> int:
     rules = None if arguments.rules is None else Rules(Path(arguments.rules))
     output = Path(arguments.output)
     output.mkdir(parents=True, exist_ok=True)
-    report.clear(output)  # if this run is killed, no grader may read an earlier verdict
+    # Delete the previous report first, so that a grader cannot mistake it for the result if this
+    # run is killed.
+    report.clear(output)
     seed = random.randrange(1_000_000) if arguments.seed is None else arguments.seed
     if _is_grading(arguments):
         with gradebook.reserved(output):
@@ -176,7 +179,7 @@ def _check(arguments: argparse.Namespace, console: Console) -> int:
 def _grade(
     arguments: argparse.Namespace, rules: Rules | None, output: Path, seed: int
 ) -> tuple[gradebook.Gradebook, bool]:
-    """Check each submission in turn. Also returns whether that was interrupted."""
+    """Check each submission in turn. Returns the gradebook, and whether grading was interrupted."""
     names, repeat, errors = arguments.file, arguments.repeat or 1, Console(sys.stderr)
     book = gradebook.Gradebook(names, repeat, output, arguments.rules or "")
     shared = (arguments.checks or (), _progress(errors), arguments.time_limit or TIME_LIMIT_S)

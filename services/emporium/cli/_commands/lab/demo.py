@@ -86,7 +86,9 @@ def _play(console: Console, output: Path, result: ScenarioResult) -> None:
 
 
 def _steps(console: Console, cluster: LocalCluster, context: ScenarioContext) -> None:
-    for role in GROUPS:  # another replica may have started first
+    # Wait for stable leadership: a replica other than the preferred one may have started first and
+    # won the first election.
+    for role in GROUPS:
         context.settled_primary(role)
     console.line()
     table.show_short(console, table.read_reports(cluster.launcher))

@@ -1,4 +1,4 @@
-"""`evaluate`: measure latency by tier and cache mode, for the questions of the course designs.
+"""`evaluate`: measure latency by tier and cache mode, as the course designs' assignments require.
 
 The console shows milliseconds on this machine. The report shows multiples of a bare endpoint's
 response time, which carry over to other machines.

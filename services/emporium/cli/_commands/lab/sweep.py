@@ -59,7 +59,7 @@ def register(commands: Commands) -> None:
         " differ.",
     )
     add = parser.add_argument
-    # No --namespace: a tunnel would distort the latencies.
+    # --namespace is not offered, because `kubectl port-forward` would distort the latencies.
     add_shop(parser, "start temporary stores", ("url", "ca_file"))
     workload = parser.add_argument_group("workload")
     workload.add_argument(

@@ -22,7 +22,7 @@ def register(commands: Commands) -> None:
 
 
 def backup_store(arguments: argparse.Namespace, console: Console) -> int:
-    """Write a backup, and print its numbers of sales and orders."""
+    """Write a backup, and print how many orders it has from the catalog and the order group."""
     folder = data_of(arguments)
     path = Path(arguments.file)
     store_backup.check_target(path)

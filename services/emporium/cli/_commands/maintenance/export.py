@@ -51,7 +51,8 @@ def export_store(arguments: argparse.Namespace, console: Console) -> int:
         decimals=decimals,
     )
     for number, line in enumerate(lines):
-        if number == 0:  # record the export now, because a later file may fail
+        # Write the audit entry after the first file, so that a partial export is audited too.
+        if number == 0:
             _audit_files.record(folder, "exported", to=arguments.folder)
         console.line(line)
     return 0

@@ -165,7 +165,8 @@ def run_force_new(arguments: argparse.Namespace, console: Console) -> int:
         console.line("Nothing was changed. To proceed, run:", "bold")
         console.line(f"  {command.strip('`')}")
         return NOT_CONFIRMED
-    _audit_files.record(folder, "forced_new", group=role)  # first, since the run may be interrupted
+    # Write the audit entry before changing any data, so that an interrupted run is audited too.
+    _audit_files.record(folder, "forced_new", group=role)
     for line in place():
         console.line(f"  {line}")
     by_hand = isinstance(folder, StandaloneFolder)

@@ -113,7 +113,9 @@ def _place(
         console.line(f"Warning: {line}", "yellow")
     if is_private(store_backup.portable_settings(folder)):
         console.line("The store is private.")
-    else:  # in 0.5.0, only `up` and the chart's backups recorded the setting
+    else:
+        # The original store may still have been private: in release 0.5.0, a backup recorded that
+        # setting only for a store run by `up`, or if the Helm chart made the backup.
         console.line("The store is not private. If it should be, start it with `--private`.")
     console.line(
         f"Restored the backup of {backup.made} ({plural(backup.orders('catalog'), 'sale')}) to"

@@ -1,4 +1,5 @@
-"""`resume-sales`: accept the loss of orders after a rollback, so that the store sells again."""
+"""`resume-sales`: accept the loss of orders, so that a store whose disks were rolled back to an
+older state sells again."""
 
 from __future__ import annotations
 

@@ -85,7 +85,7 @@ def _check(arguments: argparse.Namespace, console: Console) -> tuple[str, list[F
 
 
 def verify_store(arguments: argparse.Namespace, console: Console) -> int:
-    """Check the journals, compare the replicas, print the findings. Exit code 1 when one fails."""
+    """Check the store, backup or archive, and print the findings. Exit code 1 if a check fails."""
     subject, findings = _check(arguments, console)
     console.line()
     show_findings(console, findings)

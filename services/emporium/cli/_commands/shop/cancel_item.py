@@ -59,7 +59,7 @@ def register(commands: Commands) -> None:
 
 
 def run(arguments: argparse.Namespace, console: Console) -> int:
-    """Show the orders, ask, change them, and print the refunds."""
+    """Show the affected orders, ask for confirmation, remove the items, and print the refunds."""
     items, status = list(dict.fromkeys(arguments.items)), Console(sys.stderr)
     with operator_of(arguments, DEADLINE_S) as store, ExitStack() as stack:
         on_sale = [each for each in items if store.lookup(each).on_sale]
@@ -68,8 +68,10 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
         users = active_users(store, items, holds_only=arguments.holds_only)
         _check_users(users, status, allowed=arguments.direct_only)
         closing = [] if arguments.holds_only else on_sale
-        if arguments.yes and not arguments.dry_run:  # the search may take minutes
-            read_page(store, "/v1/ledger", item=",".join(items), limit=1)  # validates the filter
+        # With --yes, stop selling before searching for the orders, which may take minutes.
+        if arguments.yes and not arguments.dry_run:
+            # Check that the store accepts the search's item filter before changing anything.
+            read_page(store, "/v1/ledger", item=",".join(items), limit=1)
             stack.enter_context(_advising_repeat(status))
             _take_off_sale(store, closing, status)
         job = ItemCancellation(store, items, console.progress, holds_only=arguments.holds_only)
@@ -77,7 +79,8 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
         writes = bool(plan or closing) and not arguments.dry_run
         asks = writes and not arguments.yes
         if asks or not arguments.json:
-            shown = status if asks else console  # the output may be redirected
+            # The user must see the plan to confirm it, even if standard output is redirected.
+            shown = status if asks else console
             _print_plan(shown, plan, decimals)
             if on_sale and not (closing and writes and arguments.yes):
                 shown.line(f"{'To take off' if closing else 'Still on'} sale: {' '.join(on_sale)}")

@@ -144,7 +144,8 @@ def _report(
         hint = "; ".join(filter(None, (status_hint(outcome.status, arguments), retry)))
         raise LocalError(f"the outcome is unknown: {outcome.reason}", hint)
     if isinstance(outcome, Refused):
-        if outcome.price is not None:  # the store's message is in cents
+        if outcome.price is not None:
+            # The price has changed. Reword the store's message, which gives it in minor units.
             price = format_price(outcome.price, decimals)
             rule = (
                 "an existing line keeps its price, and cannot grow after a price change;"

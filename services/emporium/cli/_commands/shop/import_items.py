@@ -90,11 +90,14 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
     """Import the file. Progress and warnings go to standard error."""
     _check_delivery_options(arguments)
     status = Console(sys.stderr)
-    with operator_of(arguments) as store:  # the short default timeout reveals a wrong address
+    # The first requests use the short default timeout, so that a wrong address fails quickly.
+    with operator_of(arguments) as store:
         cluster = store.get("/v1/cluster")
         decimals = decimals_of(store)
     level = cluster.get("feature_level", 1)
-    capacities = level is None or level >= OCCUPANCY_LEVEL  # the store rejects a wrong guess
+    # If the feature level is unknown, assume that the store supports capacities. If it does not, it
+    # rejects the writes that set them.
+    capacities = level is None or level >= OCCUPANCY_LEVEL
     with operator_of(arguments, RETRY_S) as store:
         status.progress("Reading the file")
         topic = arguments.topic or cluster.get("edition", "shop")
@@ -147,7 +150,8 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
 
 
 def _check_delivery_options(arguments: argparse.Namespace) -> None:
-    option = vars(arguments).get  # a caller's namespace may predate these options
+    # An external caller written for an earlier release may pass `arguments` without these options.
+    option = vars(arguments).get
     if not option("add_stock"):
         if option("delivery"):
             raise CommandLineError("--delivery needs --add-stock")
@@ -177,7 +181,9 @@ def _job(
 def _plan(job: ItemImport | Delivery) -> ImportPlan:
     try:
         return job.plan()
-    except LocalError as error:  # each rejected row has its own advice
+    except LocalError as error:
+        # The message may recommend a command for each rejected row. Add the store options, such as
+        # `--url`, to those commands.
         error.args = (complete(str(error)),)
         raise
 

@@ -46,7 +46,8 @@ def register(commands: Commands) -> None:
 
 
 def show_logs(arguments: argparse.Namespace, console: Console) -> int:
-    """Print the end of each log, also of a stopped store, and with `--follow` each new line."""
+    """Print the end of each log file, even if the store has stopped. With `--follow`, keep printing
+    new lines."""
     if vars(arguments).get("audit"):
         release = release_of(arguments)
         if arguments.names and not release:

@@ -69,6 +69,7 @@ def serve(arguments: argparse.Namespace, _console: Console) -> int:
     if isinstance(found, ReplicaSettings):
         try:
             prepare_directory(found, arguments.like or "")
-        except OSError as error:  # the replica decides whether it can run in that directory
+        except OSError as error:
+            # Only warn: the replica itself decides at startup whether the directory is usable.
             Console(sys.stderr).line(f"emporium: cannot prepare {found.data_dir}: {error.strerror}")
     os.execve(SERVE[0], [*SERVE, role], environ)  # noqa: S606 (no shell is wanted)

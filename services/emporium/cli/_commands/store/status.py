@@ -42,7 +42,8 @@ def show_status(arguments: argparse.Namespace, console: Console) -> int:
             console.clear()
             console.line(f"{store}  {time.strftime('%H:%M:%S')}", "dim")
         if arguments.json:
-            # Released programs expect an array of processes, so every row carries the verdict.
+            # Existing scripts expect a JSON array of processes, which has no place for a top-level
+            # field. The store's health is therefore repeated in every row.
             verdict = {"store_health": asdict(health)}
             rows = [with_aliases("process report", asdict(report) | verdict) for report in reports]
             for row in rows:

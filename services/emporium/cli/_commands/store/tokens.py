@@ -112,7 +112,9 @@ def _revoke(arguments: argparse.Namespace, console: Console) -> int:
 
     _change(arguments, store, removed)
     console.line(f"Revoked {name}. {store.DELAY}")
-    holders_in(store, "\n".join(rest))  # an invalid line is reported, but blocks no revocation
+    # Validate the remaining lines only now, so that an invalid line is reported but cannot prevent
+    # the revocation.
+    holders_in(store, "\n".join(rest))
     return 0
 
 
@@ -122,7 +124,8 @@ def _change(arguments: argparse.Namespace, store: TokenFile | TokenSecret, edit:
         done = "added" if arguments.action == "add" else "revoked"
         rank = {"rank": arguments.role} if "role" in arguments else {}
         _audit_files.record(folder_of(arguments), done, holder=arguments.name, **rank)
-        time.sleep(2 * RELOAD_MS / 1000)  # so that a script's next request finds the change
+        # Wait for the store to reload its tokens, so that a script's next request sees the change.
+        time.sleep(2 * RELOAD_MS / 1000)
 
 
 def _store(arguments: argparse.Namespace) -> TokenFile | TokenSecret:

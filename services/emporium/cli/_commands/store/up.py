@@ -135,7 +135,8 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
             server.start()
             for line in (*record_store(folder, requested), *requested.notes):
                 console.line(line)
-            # Record the settings last: if printing a change fails, the next run reports it.
+            # The notes above list the settings that changed since the last run. Save the new
+            # settings only now, so that if printing fails, the next run lists them again.
             for line in record_settings(folder, requested.remembered, requested.run):
                 console.line(line)
             output.enter_context(lossy_output(console))
@@ -153,7 +154,8 @@ def up(arguments: argparse.Namespace, console: Console) -> int:
             console.line("Stopping …")
         finally:
             server.stop()
-            with contextlib.suppress(KeyboardInterrupt):  # a second Ctrl-C skips the wait
+            # Wait for the archiver to finish. A second Ctrl-C skips this wait.
+            with contextlib.suppress(KeyboardInterrupt):
                 archiving.close()
             stop_processes(launcher, console, ending)
     return 0
@@ -214,8 +216,8 @@ def _start(launcher: Launcher, console: Console, requested: RequestedStore) -> N
 
 
 def first_steps(launcher: Launcher) -> list[str]:
-    """Where staff sign in, and commands that add an item and order it. Empty once the shop has
-    items."""
+    """The getting-started text for an empty shop: where staff sign in, and commands that add and
+    order an item. Returns no lines once the shop has items."""
     folder, frontend = launcher.folder, launcher.plan.of("frontend")[0]
     _, page = get_json(frontend.host, frontend.port, "/v1/items", folder.token())
     if not isinstance(page, dict) or page.get("items") != []:
