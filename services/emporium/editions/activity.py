@@ -28,8 +28,8 @@ AS_IT_IS = "na"
 
 
 def line_of(fact: object, word: str = "book") -> str:
-    """The log line for an event; empty if the designs do not log it. `word` is the noun for an
-    item."""
+    """The activity log line for the event `fact`; empty if the course designs do not log it. `word`
+    is the edition's noun for an item."""
     match fact:
         case ItemUpdated():
             cost = AS_IT_IS if fact.price is None else cents_as_text(fact.price)

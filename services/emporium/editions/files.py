@@ -66,8 +66,9 @@ def items_as_table(items: Iterable[InitialItem]) -> str:
 
 
 def items_as_lines(items: Iterable[InitialItem], decimals: int = 2) -> str:
-    """The items as an init file, which `parse_items` reads. Init lines cannot express an attribute
-    or an escaped formula, so items that need either are written as a table."""
+    """Format the items as a file that `parse_items` reads. The bookstore's `init,...` lines are
+    used if possible. A CSV table is written instead if an item has an attribute, such as a limit
+    per customer, or text that must be escaped so that spreadsheets do not run it as a formula."""
     items = tuple(items)
     later = in_use(items)
     if not later and all(each.on_sale and not each.limit_per_customer for each in items):

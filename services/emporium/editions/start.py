@@ -1,4 +1,7 @@
-"""Builds a role's application with the configured edition. Only this module connects the two."""
+"""Builds a role's application with the configured edition.
+
+This is the only module that connects roles to editions.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,8 @@ from emporium.ops.errors import SettingsError
 from emporium.ops.telemetry import logs
 
 LARGE_FILE_BYTES = 1024 * 1024
-"""A larger item file is read only if a group forms from it, and its items are not retained."""
+"""An item file above this size is read only to bootstrap a new catalog group, and its items are not
+kept in `edition.items`."""
 
 _log = logs.logger("items")
 
@@ -98,7 +102,8 @@ def _read_items(settings: CatalogSettings, edition: Edition) -> tuple[InitialIte
             f"EMPORIUM_ITEMS_OPTIONS is {settings.items_options!r}: {error}; it must be a JSON"
             " object with any of strict, sheet, roundPrices and ignoreColumns"
         ) from None
-    # Only a new group uses the items, and it starts at the newest feature level.
+    # Capacities are always supported here: only a new catalog group uses the initial items, and a
+    # new group starts at the newest feature level.
     options = ReadOptions(
         edition.name, columns, stock, price_decimals=settings.price_decimals, capacities=True
     )

@@ -12,7 +12,8 @@ BLANKS: Final = " \t\r"
 """Ignored around a line and a field. Other white space can be part of a title."""
 
 _WORKBOOKS: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
-# A word in another script, or a UTF-8 letter or punctuation mark in a file of mixed encodings.
+# Bytes that rule out Windows-1252: four non-ASCII bytes in a row, which suggest a non-Latin script,
+# or a UTF-8 letter or punctuation mark, which suggests mixed encodings.
 _NOT_WESTERN: Final = re.compile(rb"[\x80-\x9f\xa1-\xff]{4}|[\xc2\xc3][\x80-\xbf]|\xe2[\x80\x82]")
 _ADVICE: Final = "save the file as UTF-8 (in a spreadsheet: CSV UTF-8)"
 

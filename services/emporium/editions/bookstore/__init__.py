@@ -37,7 +37,8 @@ class Bookstore(Edition):
         self.processes = read_config(_data(f"config_{design}")) if design else ()
 
     def routes(self, role: str, dependencies: Any) -> Any:
-        """Import only this role's routes, because its image lacks the code of the other roles."""
+        """Build a role's routes. They are imported lazily, because each role's container image
+        lacks the code of the other roles."""
         return import_module(f"{__name__}.routes_{role}").blueprint(dependencies)
 
     def activity_line(self, fact: object) -> str:

@@ -6,8 +6,9 @@
 | `put_search_cache`, `put_lookup_cache` | operator | store an entry under that session |
 | `invalidate_cache?item_number=` | operator | invalidate the entries with the item |
 
-A fill without the current session, or from an old commit index, isn't stored. Frontends fill the
-cache over its internal port; these routes are for people and for programs of the course designs.
+A miss returns the id of the cache's current lease session, which the caller passes back to fill
+the entry. A fill with another session, or from an old commit index, isn't stored. Frontends fill
+the cache over its internal port; these routes are for people and for the course designs' programs.
 """
 
 from __future__ import annotations

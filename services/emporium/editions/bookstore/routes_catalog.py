@@ -1,7 +1,8 @@
 """The bookstore's routes at a catalog replica.
 
 `query_by_topic` and `query_by_item` are public and linearizable at every replica; `update` is for
-operators, and a follower forwards it to the leader; `shutdown` and `recover` are fault hooks.
+operators, and a follower forwards it to the leader; `shutdown` and `recover` simulate a crash
+and a restart.
 """
 
 from __future__ import annotations

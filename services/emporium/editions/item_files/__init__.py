@@ -10,13 +10,13 @@ by the same rules.
 | `init_lines` | `init,number,stock,cost,topic,title` |
 | `sheet`, `columns` | the header and rows of a CSV file; which column holds which field |
 | `plain_table`, `shopify`, `woocommerce`, `shop_values` | the kinds of CSV file |
-| `_foreign_columns` | which columns only resemble an attribute |
+| `_foreign_columns` | columns that are named like an item attribute but mean something else |
 | `_stock_columns`, `_quantities` | the column and the value of a stock, delivery or capacity |
 | `_column_names` | the kind of price that a column's name suggests |
-| `_offers` | the rules of all tables, from `_prices` and `_status` |
+| `_offers` | whether a row is for sale (`_status`), and at what price (`_prices`) |
 | `_unused` | the message about the columns and sheets that nothing has read |
 | `_variants` | the products and variants of a plain table |
-| `_currency` | the warning for a currency with other decimal places |
+| `_currency` | warns if the currency's decimal places differ from the store's |
 | `_invalid_rows` | the report of invalid rows |
 | `_workbook` | turns a workbook into text |
 | `decoration` | the notes and totals among the rows |

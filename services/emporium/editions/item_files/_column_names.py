@@ -9,7 +9,7 @@ from typing import Final
 
 from emporium.editions.item_files.amounts import CURRENCY, RARE_CODES, readings
 
-SAMPLE: Final = 200  # distinct values that decide what a column holds
+SAMPLE: Final = 200  # how many distinct values are examined to classify a column
 MEASURE: Final = (
     r"(per|pro|par|por|je|au|al) (\d+ )?"
     r"(kg|kilo\w*|g|gr|gram\w*|l|lit(er|re|ro)|ml|cl|m|met(er|re)|sq\w*|lbs?|pound|oz|ounce|ft)\b"
@@ -38,7 +38,8 @@ _PLAIN_WORDS: Final = re.compile(
     r"|(in|ex)[ck]?(l|lud\w+)?|tax|vat|gst|mw|st|mwst|iva|ttc|ht|net|netto|gross|brutto|vente|venta"
     r"|unitaire|unitario|dollars?|euros|amount"
 )
-# (role, words, whether the name must also mention a price). The first match counts.
+# Each entry is (kind of price, pattern for the column name, whether the name must also match
+# `_PRICE`). The first matching entry wins.
 _ROLES: Final = tuple(
     (role, re.compile(pattern), needs_price)
     for role, pattern, needs_price in (
@@ -92,7 +93,9 @@ def price_role(name: str) -> str:
     words = words_of(name)
     if _ABOUT_A_PRICE.search(words):
         return ""
-    if name == "standard_price":  # an ERP's standard cost, unlike a ticket's "Standard price"
+    # ERP exports use exactly this spelling for the cost. "Standard price", as in a table of
+    # tickets, remains a selling price.
+    if name == "standard_price":
         return "cost"
     is_price = _PRICE.search(words)
     matches = (
@@ -107,8 +110,9 @@ def is_reduction(name: str) -> bool:
 
 
 def is_plain_sale(name: str, price_name: str) -> bool:
-    """Whether the name of a sale price adds only a word such as "sale" to that of the price. "Last
-    sale price" is another kind of price, and a "Reduced price" can apply only to some customers."""
+    """Whether the sale price column `name` is the ordinary discounted form of `price_name`: it adds
+    at most one word, such as "sale". "Last sale price" is another kind of price, and a "Reduced
+    price" may apply only to some customers."""
     words = set(words_of(re.sub(CURRENCY, "", name)).split())
     added = words - {*words_of(price_name).split(), *_NEUTRAL}
     return len(added) <= 1 and "reduced" not in added

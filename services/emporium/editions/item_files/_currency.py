@@ -10,7 +10,7 @@ from emporium.contracts._rules.price_decimals import DEFAULT_DECIMALS
 from emporium.editions.item_files.amounts import AROUND, CURRENCY, RARE_CODES
 from emporium.editions.item_files.drafts import Draft
 
-_DECIMALS: Final = {  # the minor units of ISO 4217 that are not 2
+_DECIMALS: Final = {  # the currencies that do not have 2 decimal places in ISO 4217
     **dict.fromkeys("BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX VND VUV XAF XOF XPF".split(), 0),
     **dict.fromkeys("¥￥円₩₫₲", 0),
     **dict.fromkeys("BHD IQD JOD KWD LYD OMR TND".split(), 3),
@@ -29,7 +29,8 @@ def warning(drafts: Sequence[Draft], decimals: int) -> str:
     in_header = max(_IN_NAME.findall(drafts[0].price.column), key=len, default="")
     name = in_header or next(in_column, "") or next(in_prices, "")
     usual = _DECIMALS.get(name.upper().rstrip("."), DEFAULT_DECIMALS)
-    if name in {"¥", "￥"} and any(map(_CENTS.search, texts)):  # yuan
+    # Yen and yuan share this sign. Prices with decimal places must be in yuan.
+    if name in {"¥", "￥"} and any(map(_CENTS.search, texts)):
         usual = DEFAULT_DECIMALS
     if not name or usual == decimals:
         return ""

@@ -8,7 +8,7 @@ from emporium.contracts._rules.attribute_kinds import Attribute
 
 
 class FileCell(NamedTuple):
-    """A value and its position. `column` is the name in the file."""
+    """A cell's text and position. `column` is the column's name in the file's header."""
 
     text: str
     line: int
@@ -23,7 +23,11 @@ NO_CELL: Final = FileCell("", 0, "")
 
 
 class ExportCells(NamedTuple):
-    """Cells of a row in the store's own export. `record` is None in a file without records."""
+    """The cells of a row in the store's own export that an import needs to detect edits.
+
+    `record` is the cell of the `exported` column, which encodes the row's values at export time. It
+    is None if the file lacks that column.
+    """
 
     record: str | None
     name: str
@@ -43,8 +47,9 @@ class Draft(NamedTuple):
     limit_per_customer: FileCell = NO_CELL
     held: FileCell = NO_CELL
     other_names: tuple[str, ...] = ()
-    adjustments: tuple[tuple[str, FileCell], ...] = ()  # of the price, see `_prices.charged`
+    # (kind, cell) of each discount, surcharge or regular price that `_prices.charged` processes.
+    adjustments: tuple[tuple[str, FileCell], ...] = ()
     sold_out: bool = False
-    # The `LATER_ITEM_ATTRIBUTES` that have a column.
+    # The cells of the attributes that have no field above, such as `capacity` and `uses`.
     attributes: tuple[tuple[Attribute, FileCell], ...] = ()
-    currency: str = ""  # from a column of its own
+    currency: str = ""  # the value of the currency column, if the file has one

@@ -1,4 +1,4 @@
-"""Recognizes the store's own exports, and keeps the cells that an import compares."""
+"""Recognizes the store's own exports, and keeps the cells that an import needs to detect edits."""
 
 from __future__ import annotations
 
@@ -9,8 +9,12 @@ from emporium.ledger._item_export import RECORD_COLUMN, RECORD_PREFIX
 
 
 def read_export_columns(sheet: Sheet) -> bool:
-    """Fill `ItemFile.exported` if the table has records, or has each id twice as some earlier
-    exports do. Returns whether it does. Raises CellError."""
+    """Return whether the table is the store's own export, and if so, fill `ItemFile.exported`.
+
+    An export has a `RECORD_COLUMN`, which encodes each row's values at export time. Some earlier
+    exports instead have the id in both the first column, `name`, and the last, `id`. Raises
+    CellError.
+    """
     header, at = sheet.header, sheet.keys.get(RECORD_COLUMN)
     texts = () if at is None else sheet.distinct(at)
     if has_records := any(text.lower().startswith(RECORD_PREFIX) for text in texts):
@@ -29,8 +33,9 @@ def read_export_columns(sheet: Sheet) -> bool:
 
 
 def _keep_the_id_column(sheet: Sheet) -> None:
-    """Ensure that the export still has an id column. Deleting a column must not turn ids into
-    titles, or titles into ids."""
+    """Ensure that the export still has an id column. If staff deleted the title column, the ids in
+    `name` would otherwise be read as titles. If they deleted the id column, new ids would be
+    derived from the titles."""
     columns = sheet.report.columns
     if columns.get("title") == "name" and "title" not in sheet.options.columns:
         columns.setdefault("id", columns.pop("title"))

@@ -27,7 +27,8 @@ def attribute_named(name: str) -> Attribute | None:
 def is_valid(attribute: Attribute, text: str) -> bool:
     """Whether the text is a value of the attribute."""
     try:
-        attribute.kind.parse(unescaped(text).removesuffix(".0"))  # as pandas writes integers
+        # pandas may write the integer 5 as "5.0".
+        attribute.kind.parse(unescaped(text).removesuffix(".0"))
     except ValueError:
         return False
     return True
@@ -44,13 +45,15 @@ def foreign_columns(
         valid = sum(is_valid(each, text) for text in texts)
         is_clear = 0 < valid == len(texts) and [*similar.values()].count(each) == 1
         if each.name in WINDOW and (reduced := _rows_with_amounts(reductions, values)):
-            # The times may be the discount periods, unless a row without a discount has one too.
+            # In a table with discounts, a column such as "Sale starts" may give the period of a
+            # discount. It can be the sale window only if a row without a discount has a time too.
             timed = {row for row, text in enumerate(values(at)) if text}
             is_ours = bool(timed - reduced) and valid > 0 and name == each.name
         elif may_mean_discounted(name):
             has_offers = bool(reductions) or "reference" in map(price_role, header)
             is_ours = is_clear and name == each.label and not has_offers
-        elif key_of(name) not in SALE_RULES[each.name][0].split():  # a label
+        elif key_of(name) not in SALE_RULES[each.name][0].split():
+            # The header is the attribute's display label, such as "Limit", not its field name.
             is_ours = is_clear
         elif each.name == "uses":
             if valid < len(texts):
@@ -69,7 +72,8 @@ def _rows_with_amounts(columns: list[int], values: _Values) -> set[int]:
 def _count_ids(
     texts: list[str], header: Sequence[str], values: _Values, chosen: Mapping[str, str]
 ) -> int:
-    """How many of the texts consist of the file's items and numbers, as "hall x2" does."""
+    """Count the texts that consist only of this file's item ids and quantities, such as "hall
+    x2"."""
     field = "id" if "id" in fields_in(header, chosen) else "title"
     naming = (at for at, name in enumerate(header) if field in fields_in([name], chosen))
     ids = {text.casefold() for at in naming for text in values(at) if not text.isdigit()}

@@ -12,8 +12,9 @@ MAX_RANGES: Final = 1000
 
 
 def messages(name: str, invalid: Mapping[int, Any]) -> list[str]:
-    """A message for each of the first rows. The others are listed by column, after an example.
-    `invalid` has a `CellError` for each line."""
+    """A message for each of the first `MAX_MESSAGES` invalid rows. The remaining rows are grouped
+    by column, with one example message and their line numbers. `invalid` maps line numbers to
+    `CellError`s."""
     lines = sorted(invalid)
     report = [f"{name}:{invalid[line]}" for line in lines[:MAX_MESSAGES]]
     by_column = defaultdict(list)

@@ -26,13 +26,16 @@ _PRODUCT_RULES: Final = ("limit_per_customer", "uses", *WINDOW)
 
 
 class Offers:
-    """A table's prices and statuses. `is_shop` requires a known value in a `Published` column."""
+    """Reads the price and sales status of a table's rows. `is_shop` marks a Shopify or WooCommerce
+    export, in which an unknown value in the `Published` column makes the row invalid."""
 
     def __init__(self, sheet: Sheet, *, is_shop: bool = False, zero_is_free: bool = False) -> None:
         self._sheet = sheet
-        # An export states both the stock and the capacity of a room.
+        # The store's own export gives both an item's stock and its capacity. In other tables, only
+        # one of the two is kept for each row.
         self._has_both = is_ours(sheet.header) and "stock" in sheet.report.columns
-        # So far, only rows with shifted columns are invalid.
+        # At this point, the only invalid rows are those in which an unquoted separator has shifted
+        # values into the wrong columns.
         self._shifted = set(sheet.report.invalid)
         self._prices = Prices(sheet, zero_is_free=zero_is_free)
         published = (sheet.keys.get(key) for key in ("published", "publishedononlinestore"))
@@ -51,7 +54,8 @@ class Offers:
     def drafts(
         self, rows: Iterable[SheetRow], draft_of: Callable[[SheetRow], Draft | None]
     ) -> Iterator[Draft]:
-        """The drafts of the rows that are sold. Invalid rows go to the report."""
+        """Yield an unvalidated item (`Draft`) for each row that is for sale. Invalid rows are
+        recorded in `sheet.report`."""
         invalid = self._sheet.report.invalid
         for row in rows:
             try:
@@ -61,8 +65,13 @@ class Offers:
                 invalid[row.line] = error
 
     def skips(self, row: SheetRow, product: SheetRow, *names: str, is_parent: bool = True) -> bool:
-        """Whether the row is inactive, which is then reported under the ids of its `names`. The
-        `product` is its parent, or a sibling that fills its empty cells. Raises CellError."""
+        """Whether the row is skipped because it is not for sale. If so, the ids derived from
+        `names` are recorded in `report.inactive`.
+
+        `product` is the first row of the row's product: a parent row that only describes its
+        variants, or else the first variant. It supplies the values of empty status cells. Raises
+        CellError.
+        """
         report = self._sheet.report
         if product.line in self._shifted:
             cause = (
@@ -79,7 +88,7 @@ class Offers:
             )
         if cell is not None:
             report.skipped[f"not for sale according to {cell.column}"].append(row.line)
-            # A further name that is a number could be the id of an unrelated item.
+            # Ignore numeric alternative names, which could equal the id of an unrelated item.
             distinctive = [names[0], *(name for name in names[1:] if not name.isdigit())]
             report.inactive.update(dict.fromkeys(ids_of(distinctive), row.line))
             return True
@@ -91,8 +100,8 @@ class Offers:
     def completed(
         self, row: SheetRow, product: SheetRow, draft: Draft, *names: str, is_parent: bool = False
     ) -> Draft:
-        """The draft with its price, availability and optional columns. Only a parent passes on its
-        price. Raises CellError."""
+        """Add the price, availability and optional columns to the draft. A row without a price
+        inherits the price of `product` only if `is_parent`. Raises CellError."""
         sheet = self._sheet
         draft = sheet.completed(row, draft, *names)
         draft = self._prices.priced(row, product if is_parent else row, draft)
@@ -111,7 +120,8 @@ class Offers:
         return draft if self._has_both else with_one_quantity(draft)
 
     def check_rules(self, row: SheetRow, first: SheetRow) -> None:
-        """Warn if a variant lacks a rule that the `first` one may state for the whole product."""
+        """Warn if a variant lacks a limit, `uses` or sale window that the product's `first` row
+        has. The author may have meant the value for all variants, but it is not inherited."""
         sheet = self._sheet
         for field in _PRODUCT_RULES if row is not first else ():
             rule = sheet.field(first, field)
@@ -125,7 +135,8 @@ class Offers:
         """The draft with its parent's attributes, where it has none of its own."""
 
         def filled(field: str, cell: FileCell) -> FileCell:
-            if field == "capacity":  # not inherited, or each variant would sell the whole capacity
+            # If variants inherited the capacity, each of them could sell all of it.
+            if field == "capacity":
                 return cell
             return cell.holding(cell.text or self._sheet.field(parent, field).text)
 
@@ -136,7 +147,7 @@ class Offers:
 
 
 def without_entities(text: str) -> str:
-    """The text with its HTML entities decoded. "Cut&copy" and "&notes;" have no entity."""
+    """Decode HTML entities. Unlike `html.unescape`, this leaves "Cut&copy" and "&notes;" alone."""
 
     def decoded(match: re.Match[str]) -> str:
         is_known = match[1].startswith("#") or match[1] in html.entities.html5

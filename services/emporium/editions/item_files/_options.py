@@ -21,10 +21,10 @@ class ReadOptions:
     # Apply discounts even if they have dates, or the user chose the price column.
     apply_discounts: bool = False
     ignored_columns: tuple[str, ...] = ()
-    price_decimals: int = 2  # of the store
+    price_decimals: int = 2  # the decimal places of the store's prices
     strict: bool = False  # an unused column or sheet is an error
-    sheet: str = ""  # of a workbook; empty: the first with a header
-    round_prices: bool = False  # to the store's decimal places
+    sheet: str = ""  # the workbook sheet to read; empty: the first sheet with a header
+    round_prices: bool = False  # round prices to `price_decimals` instead of rejecting them
     # Whether the store supports capacities; otherwise, a `Capacity` column is read as the stock.
     capacities: bool = False
     stock_use: Literal["", "set", "add"] = ""  # what an import does with existing items' stock

@@ -39,12 +39,13 @@ _MAX_PERCENT: Final = 100
 
 
 class Prices:
-    """The columns that change a table's prices. Raises CellError."""
+    """Finds and reads a table's sale price, discount and surcharge columns. Methods raise
+    CellError."""
 
     def __init__(self, sheet: Sheet, *, zero_is_free: bool) -> None:
         self._sheet, self._zero_is_free = sheet, zero_is_free
         self._sales: list[int] = []
-        # The unit by column: "percent", "amount", or empty if each row states its own.
+        # The unit of each discount column: "percent", "amount", or empty if each row states a unit.
         self._discounts: dict[int, str] = {}
         self._dates: list[int] = []
         self._flags: list[int] = []
@@ -142,12 +143,13 @@ class Prices:
                     unit = _unit_of(discount.text) or _unit_of(mode) or named
                     adjustments.append((unit, discount))
         if self._dates and not sale and all(kind == "surcharge" for kind, _ in adjustments):
-            # Without a reduction, a date must mean something else.
+            # This row has no discount, so a date in it cannot be a discount period. Mark such date
+            # columns as unused, so that the user is warned about them.
             sheet.used -= {x for x in self._dates if _NONZERO_DIGIT.search(sheet.cell(row, x).text)}
         return draft._replace(price=price, adjustments=tuple(adjustments))
 
     def _first(self, rows: tuple[SheetRow, ...], indexes: list[int]) -> FileCell:
-        """The first value in these columns, at the line of the first row."""
+        """The first nonempty cell of these rows and columns, with the line number of `rows[0]`."""
         cells = (self._sheet.cell(row, at) for row in rows for at in indexes)
         return next((cell._replace(line=rows[0].line) for cell in cells if cell.text), NO_CELL)
 
@@ -167,7 +169,7 @@ class Prices:
         return found[0] if found else None
 
     def _is_price(self, text: str) -> bool:
-        """Whether the text is a sale price. Most shops write 0 if there is none."""
+        """Whether the text is a sale price. Most shops write 0 for "no sale price"."""
         if text.lower() in {"", "-", "n/a", "none", "null", "no", "false"}:
             return False
         return self._zero_is_free or is_nonzero(text) or not readings(text)

@@ -14,7 +14,8 @@ _NEGATIVE: Final = re.compile(r"[-\u2212\u2013] ?(.+)|\((.+)\)|([0-9]+)-")
 
 
 class DuplicateError(CellError):
-    """A row with the id of an earlier row, which therefore may have only a part of the stock."""
+    """A row repeats the id of an earlier row. The item's stock may be split across both rows, so
+    the quantity on `first_line` may not be the total."""
 
     def __init__(self, item: FileCell, first_line: int) -> None:
         super().__init__(item, f"duplicate id {item.text} (also on line {first_line})")
@@ -34,7 +35,8 @@ def capacity_of(cell: FileCell, mark: str) -> int:
 
 
 def with_one_quantity(draft: Draft) -> Draft:
-    """The draft with either its capacity or its stock."""
+    """Keep only one of the draft's two quantities: the capacity if the row has one and is not sold
+    out, and otherwise the stock."""
     for each, cell in draft.attributes:
         if each.name == "capacity":
             if not draft.sold_out and cell.text.strip().lower() not in NO_NUMBER:
@@ -44,7 +46,8 @@ def with_one_quantity(draft: Draft) -> Draft:
 
 
 class Stocks:
-    """Reads the stock of a file's drafts. Raises CellError if a delivery would become the stock."""
+    """Parses the stock of a file's rows. With `--set-stock`, the constructor raises CellError for a
+    value such as "+5", which is an increment and must not replace the stock."""
 
     def __init__(
         self, drafts: Sequence[Draft], options: ReadOptions, mark: str, report: ItemFile

@@ -17,7 +17,7 @@ _YES: Final = frozenset(
     "1 true t yes y wahr vrai verdadero vero waar verdadeiro ja oui sí si sim on x".split()
 )
 _NO: Final = frozenset("0 false f no n falsch faux falso onwaar nein non nee não off".split())
-# These words mean a status wherever they are, also as the name of a column.
+# These words always mean "for sale", both as a cell's value and as a column's name.
 _FOR_SALE: Final = frozenset(
     "active enabled published visible listed forsale available aktiv actif activo attivo actief"
     " ativo veröffentlicht publié publicado disponible lieferbar".split()
@@ -77,20 +77,25 @@ class Status:
         self._sheet = sheet
         self._meanings: dict[int, dict[str, str]] = {}
         names = {at: re.sub(r" ?[(\[].*", "", sheet.header[at]) for at in sheet.unused()}
-        counts = Counter(names.values())  # repeated names belong to different locations
+        # Names that differ only in brackets, such as "Available (North)" and "Available (South)",
+        # describe single locations instead of the product, so those columns are skipped.
+        counts = Counter(names.values())
         for index, name in names.items():
             texts, bare = sheet.distinct(index), _FILLER.sub("", words_of(name))
             kind = next((kind for kind, named in _KINDS.items() if named.fullmatch(bare)), "")
-            # WooCommerce and Magento have further codes for a product that is not published.
+            # WooCommerce and Magento also write -1 or 2 for a product that is not published.
             codes = ("-1", "2") if bare.startswith(("published", "online")) else ()
-            # WooCommerce sells a product that is hidden from its catalog.
+            # "Visibility in catalog" is not a status, because WooCommerce sells hidden products
+            # too.
             if not kind and bare != "visibilityincatalog" and _holds_statuses(texts):
                 kind = "positive"
             if not kind or counts[name] > 1:
                 continue
             meanings = {text: _meaning(kind, text, codes) for text in texts}
             if kind == "positive" and texts and all(map(truth_of, texts)):
-                meanings[""] = UNKNOWN  # an empty checkbox, or the default
+                # All filled cells say yes, so an empty cell could mean either no or a default of
+                # yes.
+                meanings[""] = UNKNOWN
             if not _holds_counts(bare, meanings):
                 self._meanings[index] = meanings
         sheet.used.update(self._meanings)

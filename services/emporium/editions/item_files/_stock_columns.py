@@ -44,8 +44,8 @@ class StockColumns:
         self.warnings: list[str] = []
 
     def fields(self, synonyms: Synonyms) -> dict[str, int]:
-        """The position of each field. In a table with only capacities, their column is also that
-        of the stock. Raises ValueError."""
+        """The column index of each field. If the table has a capacity column but no stock column,
+        "stock" maps to the capacity column too. Raises ValueError."""
         chosen, options = self._chosen, self._options
         if not options.capacities and "capacity" in chosen:
             chosen.setdefault("stock", chosen.pop("capacity"))
@@ -59,9 +59,9 @@ class StockColumns:
         return found
 
     def may_be_valuation(self, found: dict[str, int]) -> bool:
-        """Whether a table with these fields may be a stock valuation, whose prices are not what
-        customers pay. In the bookstore's tables, which have a title and a topic, the cost is the
-        price."""
+        """Whether the table may be an inventory valuation, whose prices are not what customers pay.
+        A table with `title` and `topic` columns never is: that is the bookstore's format, which
+        calls the selling price `cost`."""
         keys = [*map(key_of, self._header)]
         if not {"price", "stock"} <= found.keys() or {"title", "topic"} <= {*keys}:
             return False
@@ -74,7 +74,9 @@ class StockColumns:
         if is_set and (role == "unit" or keys[found["price"]] == "price"):
             totals = {*self._quantities(_VALUE)}
             costs = {*self._named(lambda name: price_role(name) == "cost")} - totals
-            return bool(totals) and not costs  # with a separate cost, the price is a selling price
+            # Line totals suggest a valuation, unless the costs have a column of their own. In that
+            # case, the price column holds selling prices.
+            return bool(totals) and not costs
         return is_set and role == "cost"
 
     def _positions(self, synonyms: Synonyms, hidden: Sequence[int] = ()) -> dict[str, int]:
@@ -83,7 +85,8 @@ class StockColumns:
         try:
             return positions(header, self._chosen, synonyms, self._values, needs_price=needs_price)
         except ValueError:
-            # A count or delivery needs no price, so retry without the cost columns.
+            # A cost column may have made the price ambiguous. `--set-stock` and `--add-stock` need
+            # no price, so retry without the cost columns.
             costs = self._named(lambda name: price_role(name) == "cost")
             if not self._options.stock_use or {*costs} <= {*hidden}:
                 raise
@@ -114,8 +117,9 @@ class StockColumns:
         return f"{field} is ambiguous: it could be {names}; choose one with --column stock=NAME"
 
     def _choose_count(self, synonyms: Synonyms) -> None:
-        """Choose the column for `--set-stock` if none has a standard stock name. An invalid or
-        negative count does not rule out a location's column."""
+        """Choose the column for `--set-stock` if no column has a standard stock name. A column such
+        as "Counted" or "In stock [Main Street]" qualifies even if some of its values are invalid or
+        negative."""
         keys = " ".join(synonyms["stock"]).split()
         if self._options.stock is None and not self._named(lambda name: key_of(name) in keys):
             self._choose(self._quantities(LOCAL_STOCK, _COUNTED))
@@ -148,8 +152,9 @@ class StockColumns:
         return {field: at for field, at in found.items() if field in {"id", "title", "stock"}}
 
     def _may_be_delivered(self, column: int) -> bool:
-        """Whether a column may hold the delivered quantity. No list of names is complete, so any
-        numbers qualify unless their name rules them out."""
+        """Whether a column may hold the delivered quantity. No list of column names could be
+        complete, so any numeric column qualifies unless its name suggests a total, an id or the
+        like."""
         words = words_of(self._header[column])
         if _VALUE.fullmatch(words) or _LABEL.fullmatch(words):
             return False
@@ -163,7 +168,9 @@ class StockColumns:
         if len(named) != 1 or not (self._options.capacities or is_ours(self._header)):
             return self._positions(synonyms)
         others: dict[str, int] = {}
-        with suppress(ValueError):  # raised again below, unless the capacity is the only field
+        # Look for a stock column while the capacity column is hidden. Errors can be ignored: the
+        # second call below raises them again, unless hiding the column caused them.
+        with suppress(ValueError):
             others = self._positions(synonyms, named)
         if "stock" in others:
             is_read = is_ours(self._header) or self._lists_rooms(others["stock"], named[0])
@@ -175,8 +182,9 @@ class StockColumns:
     def _lists_rooms(self, stock: int, capacity: int) -> bool:
         """Whether the capacity column counts the seats of rooms, and so replaces the stock.
 
-        A product's capacity, such as 64 or 500 ml, comes in addition to its stock. Shop exports
-        never list rooms, although they leave an untracked stock empty.
+        "Capacity" can also describe a product, such as 64 (GB) or 500 ml. Such a row has a separate
+        stock, whereas a room's stock is empty or equals its capacity. Shopify and WooCommerce
+        exports are excluded: they never list rooms, but leave the stock empty if it is untracked.
         """
         stocks, sizes = self._values(stock), self._values(capacity)
         filled = [at for at, size in enumerate(sizes) if size.lower() not in NO_NUMBER]
@@ -200,6 +208,7 @@ def _is_total(texts: Sequence[str], row: int) -> bool:
 
 
 def is_ours(header: Sequence[str]) -> bool:
-    """Whether the header is that of an export, a listing or a normalized file with capacities."""
+    """Whether the header has a `capacity` column and was written by Emporium itself, for example by
+    `export-items` or `check-items --output`."""
     names = {*header}
     return "capacity" in names and bool(names & {RECORD_COLUMN, "occupied"} or names > _OUR_COLUMNS)

@@ -15,8 +15,9 @@ from emporium.editions.item_files.columns import key_of, may_mean_limit
 from emporium.editions.item_files.sheet import Sheet
 
 _MAX_NAME: Final = 80
-# The keys of an export's standard columns that say nothing about what is sold, or at what price.
-# `key=value` is harmless only with that value.
+# The standard columns of each shop's export that affect neither what is sold nor its price, and so
+# need no warning. Names are normalized by `key_of`. A pattern `key=value` matches a column only if
+# all its filled cells have that value.
 _HARMLESS: Final = {
     "Shopify export": re.compile(
         r"bodyhtml|description|vendor|tags|productcategory|option\d(name|linkedto)|giftcard"
@@ -83,9 +84,10 @@ def _is_harmless(sheet: Sheet, index: int) -> bool:
 
 
 def _hint(sheet: Sheet, index: int) -> str:
-    """The option for a column whose name or values suggest a field."""
+    """Suggest the option that would read an unused column, judging by its name or values."""
     name, texts = sheet.header[index], sheet.distinct(index)[:SAMPLE]
-    if sheet.options.stock_use == "add":  # a delivery has no other fields
+    if sheet.options.stock_use == "add":
+        # `--add-stock` changes only the stock, so there is no other field to suggest.
         return ""
     cause = ""
     if attribute := attribute_named(name):
@@ -96,7 +98,9 @@ def _hint(sheet: Sheet, index: int) -> str:
         fields, cause = ["capacity"], "if it counts seats and replaces the stock, "
     elif may_mean_limit(name):
         fields = ["limit_per_customer"]
-    else:  # a number, a truth value or a time of day could be anything
+    else:
+        # Guess from the values only if they are distinctive, such as "hall:2" or a timestamp. A
+        # number, a boolean or a time of day could belong to any field.
         fields = [
             each.name
             for each in ITEM_ATTRIBUTES

@@ -1,8 +1,9 @@
 """Groups the rows of a plain table into products and variants.
 
-Rows belong to one product if they share a handle or an id, if one names the other as its parent,
-or if a row has options but no title. The product's first row is either a parent, which only
-describes its variants, or the first variant.
+A variant is one version of a product, with options such as a size or a colour. Rows belong to one
+product if they share a handle (a shop's URL name for the product) or an id, or if one row names the
+other as its parent. A row with options but no title belongs to the product above it. A product's
+first row is either a parent, which only describes its variants, or the first variant.
 """
 
 from __future__ import annotations
@@ -57,7 +58,8 @@ class Variants:
         keys = sheet.keys.keys() & {*_GROUP, *_PARENT, *_SIZE_OR_COLOR}
         if keys or self._options or self._kind is not None:
             self._find_products(rows)
-        # Looking for variants does not use a column, unless it links rows or extends titles.
+        # The search above marked the columns that it read as used. Keep that mark only for columns
+        # that classify rows, link them or extend titles, so that the others are reported as unused.
         sheet.used -= {sheet.keys[key] for key in keys} - {*sheet.fields.values()}
         links = (self._group, *map(sheet.keys.get, _PARENT)) if self._products else ()
         options = self._options if "title" in sheet.fields else ()
@@ -149,7 +151,8 @@ class Variants:
         return "" if any(self._sheet.field(row, each).text for each in fields) else "image row"
 
     def options(self, row: SheetRow) -> list[str]:
-        """The values of the row's option columns. A list of a product's choices is not a value."""
+        """The values of the row's option columns. A cell that lists all of a product's choices,
+        such as "S;M;L", is ignored."""
         found: list[str] = []
         for index in self._options:
             text = self._sheet.cell(row, index).text

@@ -22,7 +22,9 @@ _ZIP: Final = b"PK\x03\x04"
 _OLE: Final = b"\xd0\xcf\x11\xe0"
 _DIGITS: Final = 15  # significant digits that a spreadsheet keeps
 _MAX_SHOWN: Final = 5
-_MAX_HEADER_ROW: Final = 60  # among the rows with values; the reader gives up earlier
+# How many nonempty rows are searched for the header. This exceeds `reader.MAX_TITLE_ROWS`, so it
+# covers every header that the reader can find.
+_MAX_HEADER_ROW: Final = 60
 _BREAKS: Final = re.compile(r"[\t\r\n][ \t\r\n]*")
 _ERROR: Final = re.compile(r"#N/A|#[A-Z/0]+[!?]|Err:[0-9]+")
 _LIKE_THOUSANDS: Final = re.compile(r"[1-9][0-9]{0,2}[.,][0-9]{3}")
@@ -37,7 +39,7 @@ class Table(NamedTuple):
     warning: str
     others: dict[str, bool]  # whether each other sheet with values is visible
     sheet: str = ""
-    has_header: bool = False  # also True for init lines, which need no header
+    has_header: bool = False  # also True for the bookstore's `init,...` lines, which need none
 
 
 def read_table(path: str | Path, options: ReadOptions) -> Table:
@@ -62,7 +64,8 @@ def read_table(path: str | Path, options: ReadOptions) -> Table:
 
 def _sheet_of(path: Path, sheet: str) -> bytes:
     """The output of `_workbook_script`; empty if the file is not a workbook."""
-    if not path.is_file():  # a pipe can be read only once
+    # Treat a pipe as text: checking its first bytes here would consume them.
+    if not path.is_file():
         return b""
     with path.open("rb", buffering=0) as file:
         start = file.read(len(_ZIP))
@@ -94,7 +97,8 @@ class _Lines:
 
     def __init__(self, first_column: int, chosen: Mapping[str, str]) -> None:
         self._first_column, self._chosen = first_column, chosen
-        self.fields: dict[int, set[str]] = {}  # by column, once the header has been seen
+        # The item fields that each column may hold. Empty until a header row has been seen.
+        self.fields: dict[int, set[str]] = {}
         self._header_attempts = _MAX_HEADER_ROW
         self._header_row = 0
         self._errors: list[str] = []
@@ -160,14 +164,15 @@ class _Lines:
         if _ERROR.fullmatch(text):
             self._errors.append(f"{text} in {_column_name(self._first_column + index)}{number}")
         elif "price" in fields and len(set(readings(text).values())) > 1:
-            # The sheet's numbers say nothing about the decimal mark of its text.
+            # The price is stored as text, such as "1,299". Numeric cells are always formatted with
+            # a period here, so they do not reveal which decimal mark the author typed.
             self._ambiguous.append(f"{text} in {_column_name(self._first_column + index)}{number}")
         return '"' + text.replace('"', '""') + '"'
 
 
 def _number(value: float) -> str:
-    """Format a number without floating-point noise. A number that has lost digits keeps its
-    exponent, so that it is rejected as an id."""
+    """Format a number without floating-point noise. A number with more than `_DIGITS` integer
+    digits has lost precision. It stays in exponent notation, which `ids.id_of` rejects as an id."""
     text = f"{value:.{_DIGITS}G}"
     return f"{Decimal(text):f}" if "E-" in text else text
 

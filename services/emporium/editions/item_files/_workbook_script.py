@@ -1,13 +1,14 @@
 """A script that reads a workbook from standard input, and prints one sheet as JSON lines.
 
 It runs in its own process with a memory limit, because the size of a workbook says little about
-the memory it needs. The library allocates the whole rectangle around a sheet's cells (842 MB for a
-5 kB file with a cell in Z1048576), copies shared and repeated text for each cell, and aborts the
-process when an allocation fails.
+the memory it needs. The python-calamine library allocates the whole rectangle around a sheet's
+cells (842 MB for a 5 kB file with a cell in Z1048576), copies shared and repeated text for each
+cell, and aborts the process when an allocation fails.
 
 The argument is the sheet's name, or empty for the first visible sheet with values. The first line
 is `[sheet, {other sheet: is visible}, index of the first column, merged cells]`. Each further line
-is a row, starting with row 1. A rejected workbook ends with the status `REJECTED` and the cause.
+is a row, starting with row 1. If the script rejects the workbook, it prints the cause on standard
+error, and exits with the status `REJECTED`.
 """
 
 from __future__ import annotations
@@ -25,7 +26,9 @@ from typing import Any, BinaryIO, Final
 
 MAX_FILE_BYTES: Final = 50_000_000
 MAX_UNPACKED_BYTES: Final = 250_000_000
-MAX_ROWS: Final = 500_000  # non-empty rows in any table; an export has more rows than items
+# The limit on nonempty rows, also for CSV files. It exceeds the limit on items, because a shop's
+# export has extra rows, such as those for images.
+MAX_ROWS: Final = 500_000
 MAX_CELLS: Final = 5_000_000
 MAX_TEXT_BYTES: Final = 50_000_000
 MAX_MEMORY_BYTES: Final = 1_000_000_000
@@ -35,7 +38,8 @@ NO_SUCH_SHEET: Final = 4
 UNCALCULATED: Final = "#UNCALCULATED!"
 NUMBER: Final = r"-?[0-9]+(?:\.[0-9]+)?(?:[Ee][+-]?[0-9]+)?"
 UNIT_MARK: Final = "\ufdd0"
-"""A noncharacter between a number and the text that its format adds, such as a currency."""
+"""A Unicode noncharacter that separates a number from the text that its cell format adds, such as a
+currency."""
 
 Merged = tuple[int, int, int]
 """The indexes of a range's first row, last row and first column."""
@@ -75,7 +79,8 @@ class Rejected(Exception):
 
 def main() -> int:
     """Print the sheet, and return the exit status."""
-    with suppress(ImportError, ValueError):  # Windows has no limits, and macOS none for memory
+    # Windows has no `resource` module, and macOS does not support the memory limit.
+    with suppress(ImportError, ValueError):
         import resource  # noqa: PLC0415
 
         resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
@@ -154,8 +159,8 @@ def _has_values(row: list[Any]) -> bool:
 
 
 def _filled(rows: Iterable[list[Any]], merged: list[Merged], left: int) -> Iterator[list[Any]]:
-    """The rows with the values of the merged cells that cover them. An empty row stays empty, so
-    that an item that is two rows high is one item."""
+    """Copy the value of each vertically merged cell into all rows that it spans. An otherwise empty
+    row stays empty, so that an item whose cells all span two rows is not read twice."""
     starting = defaultdict(list)
     for top, bottom, column in merged:
         starting[top].append((column - left, bottom))
@@ -192,7 +197,8 @@ def _ods_merged(xml: bytes, sheet: int) -> Iterator[Merged]:
 
 def _xlsx_empty_sheets(parts: zipfile.ZipFile) -> Iterator[str]:
     """Find the empty sheets in the XML, because loading them could exceed the memory limit."""
-    with suppress(KeyError):  # an unusual layout, whose sheets then count as filled
+    # If the archive lacks an expected file, the remaining sheets are assumed to have values.
+    with suppress(KeyError):
         links = parts.read("xl/_rels/workbook.xml.rels").split(b"<")
         targets = {_attribute(tag, b"Id"): _attribute(tag, b"Target") for tag in links}
         for tag in re.findall(rb"[<:]sheet [^<]*", parts.read("xl/workbook.xml")):
@@ -202,7 +208,7 @@ def _xlsx_empty_sheets(parts: zipfile.ZipFile) -> Iterator[str]:
 
 
 def _repacked(file: BinaryIO) -> BinaryIO:
-    """The workbook without its images, and with text in the cells whose value would mislead.
+    """Copy the workbook without its images, and turn cells that would be misread into text.
 
     The library reads an error or an uncalculated formula as empty, so a broken sale price would
     mean "no reduction". It also ignores formats, so 25% would be 0.25 and the SKU 0017 would be 17.
@@ -214,7 +220,7 @@ def _repacked(file: BinaryIO) -> BinaryIO:
             for each in source.infolist()
             if each.filename.endswith((".xml", ".rels", "mimetype"))
         }
-        # zipfile never unpacks more than the declared size.
+        # The declared sizes can be trusted, because zipfile never unpacks more than they state.
         unpacked = sum(each.file_size for each in parts.values())
         _check_size("the unpacked workbook", unpacked, MAX_UNPACKED_BYTES)
         if not any(name.endswith(("content.xml", "workbook.xml")) for name in parts):
@@ -252,7 +258,7 @@ def _xlsx_unit(code: str) -> str:
 
 def _formats(styles: bytes) -> dict[bytes, bytes]:
     """The styles that show a percentage (`%`), leading zeros (`0000`) or a unit, by index."""
-    codes = {b"9": b"%", b"10": b"%"}  # built in
+    codes = {b"9": b"%", b"10": b"%"}  # Excel's built-in percentage formats
     for tag in re.findall(rb"numFmt [^>]*", styles):
         number = re.search(rb'numFmtId="(\d+)"', tag)
         if number and (code := re.search(rb'formatCode="(?:(00+)"|[#0.,\\ ]+%)', tag)):
@@ -265,8 +271,11 @@ def _formats(styles: bytes) -> dict[bytes, bytes]:
 
 
 def _xlsx_shown(xml: bytes, formats: dict[bytes, bytes], *, is_stale: bool) -> bytes:
-    """Replace formatted numbers, errors and uncalculated formulas with text. Programs that cannot
-    calculate save a formula either without a result, or with 0 in a workbook that `is_stale`."""
+    """Replace formatted numbers, errors and uncalculated formulas with text.
+
+    Programs that cannot evaluate formulas either save no result, or save 0 and mark the workbook
+    for recalculation on load (`is_stale`).
+    """
 
     def shown(cell: re.Match[bytes]) -> bytes:
         value, style = cell["value"], re.match(rb'[^>]* s="(\d+)"', cell[0])

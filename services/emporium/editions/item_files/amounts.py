@@ -1,7 +1,8 @@
 """Parses prices and quantities as spreadsheets format them.
 
-A number has up to two readings, one for each decimal mark. `1,299.00` and `9,50` have one.
-`1,299` has two, and is accepted only if the file's other numbers or the user choose the mark.
+A number has up to two possible values, or "readings", because the decimal mark may be a period or a
+comma. `1,299.00` and `9,50` have one reading each. `1,299` has two (1299 and 1.299), and is
+accepted only if the file's other numbers or the user determine the decimal mark.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from emporium.contracts._rules.price_decimals import DEFAULT_DECIMALS, MAX_DECIM
 from emporium.editions.item_files.drafts import CellError, FileCell
 from emporium.editions.money import LARGEST_CENTS, text_as_cents
 
-# Only known names count, so that "12 k", "50 ct" and "3 pcs" are not mistaken for prices.
+# Only known currencies are accepted, so that "12 k", "50 ct" and "3 pcs" are not read as prices.
 _CODES: Final = (
     "AED ARS AUD BGN BRL CAD CHF CLP CNY COP CZK DKK EGP EUR GBP HKD HUF IDR ILS INR ISK JPY KES"
     " KRW MXN MYR NGN NOK NZD PHP PKR PLN RON RUB SAR SEK SGD THB TRY TWD UAH USD VND ZAR"
@@ -27,8 +28,8 @@ CURRENCY: Final = (
     r"|[£¥￥฿円元\u20a0-\u20c0])"
 )
 _SIGNS: Final = {"eur": "€", "euro": "€", "usd": "$", "us$": "$", "gbp": "£", "jpy": "¥"}
-# The rest of ISO 4217 counts only in capitals and beside a number, because many codes are words.
-# CUP and KGS are more often units.
+# The other ISO 4217 codes are recognized only in capitals, because many are also words (ALL, TOP).
+# CUP and KGS are omitted, because they usually mean cups and kilograms.
 RARE_CODES: Final = "|".join(
     "AFN ALL AMD ANG AOA AWG AZN BAM BBD BDT BHD BIF BMD BND BOB BSD BTN BWP BYN BZD CDF CRC CVE"
     " DJF DOP DZD ERN ETB FJD FKP GEL GHS GIP GMD GNF GTQ GYD HNL HTG IQD IRR JMD JOD KHR KMF KPW"
@@ -38,13 +39,16 @@ RARE_CODES: Final = "|".join(
 )
 AROUND: Final = re.compile(rf"^(?:{CURRENCY}|{RARE_CODES})|(?:{CURRENCY}|{RARE_CODES})$")
 _UNIT: Final = re.compile(r"([^\W\d]{1,4})\.? ?[0-9][0-9.,]*|[0-9][0-9.,]* ?([^\W\d]{1,4})\.?")
-# Nearly all numbers are plain, and a large catalog loads several times faster without `readings`.
+# A fast path for the simple format that nearly all numbers have. Skipping `readings` for them loads
+# a large catalog several times faster.
 _PLAIN_PRICE: Final = re.compile(r"[0-9]{1,6}(?:\.[0-9]{1,2})?")
 _PLAIN_STOCK: Final = re.compile(r"[0-9]{1,9}")
-_ENGLISH: Final = re.compile(r"(?:US)?[$£¥￥] ?[1-9][0-9]{0,2},[0-9]{3}")  # the comma groups digits
+# After these currency signs, as in "$1,299", the comma is always a thousands separator.
+_ENGLISH: Final = re.compile(r"(?:US)?[$£¥￥] ?[1-9][0-9]{0,2},[0-9]{3}")
 _DIGIT: Final = re.compile("[0-9]")
 _MAX_LENGTH: Final = 40
-_FLOAT_NOISE: Final = Decimal("1e-6")  # of a cent: 19.990000000000002 is 19.99
+# The tolerance for floating-point error, in minor units: 19.990000000000002 is read as 19.99.
+_FLOAT_NOISE: Final = Decimal("1e-6")
 
 
 def _pattern(mark: str, other: str) -> re.Pattern[str]:
@@ -112,10 +116,12 @@ def price_of(
     if cell.text.lower() == "free":
         return 0
     values = _candidates(cell, mark)
-    if len(values) > 1 and not decimals:  # 12,000 and 12.000 yen can only be thousands
+    if len(values) > 1 and not decimals:
+        # In a currency without decimal places, 12,000 and 12.000 both mean twelve thousand.
         values = {max(values)}
     elif len(values) > 1 and decimals == MAX_DECIMALS and "." in cell.text:
-        values = {min(values)}  # 1.250 dinars, as an export writes them
+        # With three decimal places, the store's own export writes 1.25 dinars as 1.250.
+        values = {min(values)}
     cents = _only(cell, values).scaleb(decimals)
     if rounds:
         cents = (cents + _FLOAT_NOISE).to_integral_value(ROUND_HALF_UP)
@@ -145,7 +151,8 @@ def _candidates(cell: FileCell, mark: str) -> set[Decimal]:
 
 
 def _only(cell: FileCell, values: set[Decimal]) -> Decimal:
-    """The one value, or -1, which is out of every range. Raises CellError for two."""
+    """Return the only value. Without a value, return -1, which fails the caller's range check.
+    Raises CellError if there are two values."""
     if len(values) > 1:
         small, large = (f"{value.normalize():f}" for value in sorted(values))
         raise CellError(

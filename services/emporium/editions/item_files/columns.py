@@ -18,8 +18,9 @@ from emporium.editions.item_files._column_names import (
 from emporium.editions.item_files.amounts import CURRENCY, readings
 
 Synonyms = Mapping[str, Sequence[str]]
-"""For each field, ranks of space-separated column keys. The first rank with a match wins, and two
-matches in one rank are ambiguous."""
+"""The accepted column names of each field, in groups ("ranks") of descending priority. A rank is a
+space-separated string of names as `key_of` normalizes them. The first rank with a matching column
+wins, and two matches in one rank are ambiguous."""
 
 _OTHER_NAMES: Final = {"limit_per_customer": "maxpercustomer maximumpercustomer"}
 _SHORT_LABELS: Final = {"limit_per_customer": "limit"}  # as in the CLI's output
@@ -31,7 +32,8 @@ SALE_RULES: Final[Synonyms] = {
     for each in ITEM_ATTRIBUTES
     if each.name != "capacity"  # see `_stock_columns`
 }
-"""Optional columns of every kind of table: each attribute's names, and then its labels."""
+"""The column names of the optional item attributes, in every table format. An attribute's field
+names have priority over its display labels."""
 SYNONYMS: Final[Synonyms] = {
     "id": (
         "sku variantsku itemsku productsku sellersku skunumber",
@@ -96,8 +98,11 @@ LOCAL_STOCK: Final = re.compile(
 
 
 def key_of(name: str) -> str:
-    """A column name without case, spacing and punctuation. A price loses its currency, so that
-    "Unit_Price (€)" is "unitprice", but "Stock (€)" and "Stock #" are not "stock"."""
+    """Normalize a column name by removing case, spacing and punctuation.
+
+    A currency is dropped only from the name of a price: "Unit_Price (€)" becomes "unitprice".
+    "Stock (€)" becomes "stockvalue" and "Stock #" "stocknumber", so neither is read as the stock.
+    """
     bare, currencies = _CURRENCY.subn("", name.lstrip("#").replace("#", " number"))
     key = re.sub(r"[\W_]", "", bare.casefold())
     return f"{key}value" if currencies and key not in _PRICE_KEYS else key
@@ -119,7 +124,7 @@ def checked_choices(chosen: Mapping[str, object]) -> dict[str, str]:
 
 
 def fields_in(header: Sequence[str], chosen: Mapping[str, str]) -> set[str]:
-    """The fields for which a row has a column name."""
+    """The fields that have a column in `header`, by a known name or by the user's choice."""
     known = {field for field, ranks in SYNONYMS.items() if _matches(header, ranks)}
     return known | {field for field, name in chosen.items() if _named(header, name)}
 
@@ -153,7 +158,8 @@ def positions(
     if not {"id", "title"} & found.keys():
         raise _missing(header, "title")
     rest = ["" if index in found.values() else name for index, name in enumerate(rest)]
-    if "stock" not in found:  # a name with a location, such as "In stock [Main Street]"
+    # Fall back to a stock column that names a location, such as "In stock [Main Street]".
+    if "stock" not in found:
         local = [at for at, name in enumerate(rest) if LOCAL_STOCK.fullmatch(words_of(name))]
         if len(local := [at for at in local if _holds_quantities(values(at))]) == 1:
             found["stock"], rest[local[0]] = local[0], ""

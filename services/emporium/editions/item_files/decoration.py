@@ -44,7 +44,8 @@ def _is_note(sheet: Sheet, row: SheetRow) -> bool:
 
 
 class _Sums:
-    """Running sums of price, stock and their product, under each decimal mark."""
+    """Running sums of price, stock and price times stock. The file's decimal mark is not known yet,
+    so the sums are kept for both the period and the comma."""
 
     def __init__(self, sheet: Sheet) -> None:
         self.rows: list[SheetRow] = []
@@ -56,8 +57,9 @@ class _Sums:
         return [self._readings(self._sheet.field(row, each).text) for each in ("price", "stock")]
 
     def match(self, row: SheetRow) -> bool:
-        """Whether the row's stock is the sum and its price the sum, mean or value of the stock. One
-        of the two can be missing."""
+        """Whether `row` holds the totals of `self.rows`. Its stock must be the sum of their stocks.
+        Its price must be the sum or mean of their prices, or the sum of price times stock. Either
+        the stock or the price may be missing."""
         for prices, stocks in map(self._numbers, self.rows[self._counted :]):
             for mark, sums in self._sums.items():
                 price, stock = prices.get(mark, 0), stocks.get(mark, 0)
@@ -77,8 +79,8 @@ class _Sums:
 
 
 def _is_totals_row(sheet: Sheet, row: SheetRow, above: Sequence[_Sums], *, is_last: bool) -> bool:
-    """Whether the row is a totals row. A product can be called "Total" or "Total Recall", so a row
-    that has a price must add up."""
+    """Whether the row is a totals row. A product can be called "Total" or "Total Recall", so a
+    named row with a price qualifies only if its numbers are the totals of the rows above."""
     cells = [sheet.field(row, field) for field in ("id", "title", "topic")]
     names = [cell.text for cell in (*cells, sheet.column(row, "handle", "urlhandle")) if cell.text]
     texts = names or [text for text in row.cells if text and not readings(text)]
@@ -89,7 +91,8 @@ def _is_totals_row(sheet: Sheet, row: SheetRow, above: Sequence[_Sums], *, is_la
     if texts and not mentioned and not is_last:
         return False
     adds_up = any(sums.match(row) for sums in above if labelled or len(sums.rows) > 1)
-    # With an id, a title and a topic, or with a handle and a title, the row is a product.
+    # The row is a product if it fills at least three of id, title, topic and handle (a shop's URL
+    # name), or if two of them have a word like "total", as in "total-recall" and "Total Recall".
     is_product = len(names) >= len(cells) or sum(bool(_MENTION.search(n)) for n in names) > 1
     if adds_up and not is_product and (mentioned or not texts):
         return True

@@ -31,8 +31,8 @@ class ItemSource(NamedTuple):
     """What an import needs to know about an item's row."""
 
     line: int
-    given: tuple[str, ...]  # the fields whose values are not defaults
-    held: int  # units that the row lists separately from its stock
+    given: tuple[str, ...]  # the fields that the row specifies; the others have default values
+    held: int  # units in open holds, which the `held` column lists separately from the stock
     other_ids: tuple[str, ...]  # ids that an earlier version of the row may have had
 
 
@@ -50,7 +50,7 @@ class ItemFile:
     inactive: dict[str, int] = field(default_factory=dict)  # id -> line, of rows not for sale
     invalid: dict[int, CellError] = field(default_factory=dict)  # by line
     exported: dict[int, ExportCells] = field(default_factory=dict)  # by line
-    may_be_valuation: bool = False  # the prices may be stock valuations, such as costs
+    may_be_valuation: bool = False  # the prices may be inventory costs instead of selling prices
     unread_capacity: str = ""  # the name of a column `Capacity` whose values were not used
 
     def summary(self) -> list[str]:

@@ -12,7 +12,7 @@ from typing import Final
 from emporium.contracts._rules.limits import ITEM_ID
 from emporium.editions.item_files.drafts import CellError, FileCell
 
-_MAX_STEM: Final = 53  # with a dash and ten hex digits, the 64 characters of an id
+_MAX_STEM: Final = 53  # leaves space for a dash and ten hex digits in an id of 64 characters
 _FORCED_TEXT: Final = re.compile(r"""'([0-9]+)|="(.+)\"""")  # how exports keep leading zeros
 _ROUNDED: Final = re.compile(r"[0-9](?:[.,][0-9]+)?[Ee]\+[0-9]+")
 
@@ -39,8 +39,9 @@ def ids_of(names: Iterable[str]) -> tuple[str, ...]:
 
 
 def _derived(name: str) -> str:
-    """The name in lower case with dashes. Where that drops more than case and spacing, a hash keeps
-    "C++ Primer" and "C# Primer" apart. Other rows have no influence, so the id is stable."""
+    """Derive an id: the name in lower case, with dashes between its words. If that loses more than
+    case and spacing, a hash of the name is appended, so that "C++ Primer" and "C# Primer" differ.
+    The id depends only on the name, so it stays the same when other rows change."""
     name = unicodedata.normalize("NFC", " ".join(name.split()))
     letters = unicodedata.normalize("NFKD", name.casefold()).encode("ascii", "ignore").decode()
     stem = "-".join(re.findall(r"[a-z0-9]+", letters))

@@ -1,8 +1,8 @@
 """Reads and writes the bookstore's format: `init,number,stock,cost,topic,title`.
 
-It is CSV with two exceptions, which is why a pattern finds the field boundaries: an unquoted title
-takes the rest of the line, commas and quotation marks included, and a line can be ambiguous or not
-depending on which fields are quoted.
+Lines are split with a regular expression instead of the `csv` module, for two reasons. An unquoted
+title takes the rest of the line, including commas and quotation marks. And `_check_commas` must
+know which fields were quoted, to detect a number such as 9,50 that was split into two fields.
 """
 
 from __future__ import annotations
@@ -41,8 +41,8 @@ def _quoted(text: str) -> str:
 
 
 def drafts(lines: Sequence[str], first: int, report: ItemFile) -> Iterator[Draft]:
-    """The items of a file whose first init line has the index `first`. Invalid lines go to the
-    report."""
+    """Yield the unvalidated item of each init line. `first` is the index of the first init line.
+    Invalid lines are recorded in `report.invalid`."""
     for number, line in enumerate(lines, 1):
         if start := START.match(line):
             try:
@@ -85,7 +85,8 @@ def _draft(text: str, separator: str, line: int, report: ItemFile) -> Draft:
 
 
 def _value(field: str, separator: str) -> str:
-    """A field without its quotes. A spreadsheet saves a title with commas as several cells."""
+    """Remove a field's quotes. A spreadsheet splits a title with commas into several quoted cells,
+    which are joined again here."""
     if not field.startswith('"') or not re.fullmatch(f"{_QUOTED}([{separator}]{_QUOTED})*", field):
         return field
     cells = next(csv.reader([field], delimiter=separator))

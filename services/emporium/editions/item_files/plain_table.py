@@ -18,7 +18,8 @@ _VARIANT: Final = ("variationname", "variantname", "variation", "variant")
 
 
 def drafts(sheet: Sheet) -> Iterator[Draft]:
-    """The items of the table. Raises CellError; invalid rows go to the report."""
+    """Yield the table's unvalidated items. Invalid rows are recorded in `sheet.report`. Raises
+    CellError if the table as a whole is invalid."""
     sheet.find_columns("table")
     return _Table(sheet).drafts()
 
@@ -48,7 +49,8 @@ class _Table:
         return self._offers.drafts(self._rows, self._draft)
 
     def _named(self, row: SheetRow) -> FileCell:
-        """The row's own title and variation. Ids derive from it, so it must never change."""
+        """The row's own title, followed by its variant name. Item ids are derived from this text,
+        so changing its format would give already imported items new ids."""
         title, variant = self._sheet.field(row, "title"), self._sheet.column(row, *_VARIANT).text
         if title.text and variant not in {"", "Regular", "Default", title.text}:
             return title.holding(f"{title.text} - {variant}")
@@ -58,7 +60,9 @@ class _Table:
         """The source of the row's id."""
         item = self._sheet.field(row, "id")
         if self._sheet.report.exported:
-            name = self._sheet.column(row, "name")  # an export that protects its ids has both
+            # Some of the store's own exports have the id in both `id` and `name`. Use `name` if the
+            # `id` cell is empty.
+            name = self._sheet.column(row, "name")
             item = name if name.text and not item.text else item
         if item.text.strip().lower() in {"", "-", "n/a"} and "title" in self._sheet.fields:
             title = self._named(row)

@@ -72,7 +72,9 @@ def read(path: str | Path, options: ReadOptions) -> ItemFile:
     try:
         return _read(first, str(path), options)
     except FileError:
-        if not (first.has_header or options.sheet):  # such as a cover sheet
+        if not (first.has_header or options.sheet):
+            # The first sheet may be a cover sheet, so look for a header in the other visible
+            # sheets.
             for sheet in islice(filter(first.others.get, first.others), _MAX_SHEETS - 1):
                 if (table := _workbook.read_table(path, replace(options, sheet=sheet))).has_header:
                     return _read(table, str(path), options)
@@ -106,7 +108,7 @@ def _parse(text: str, name: str, options: ReadOptions, unused: Unused) -> ItemFi
         drafts = list(islice(_drafts(lines, options, report, unused), limit + 1))
         items = dict(_validated(drafts, limit, options, report))
         report.items = _consistent(items, options, report)
-        # An import checks this later, together with the store's items.
+        # An import checks the sale windows later, when it also knows the store's existing items.
         if "uses" in report.columns and not options.is_import:
             _check_windows(report)
     except CellError as error:
@@ -133,7 +135,9 @@ def _rejection(report: ItemFile, options: ReadOptions) -> str:
     if options.stock_use == "set" and (repeated := repeated_lines(report)):
         total += "; put each item's total in one row"
         if "price" not in report.columns or report.may_be_valuation:
-            valid -= len(repeated - report.invalid.keys())  # they have nothing else to import
+            # The first row of a duplicated id would not be loaded either: its stock may be partial,
+            # and it has no selling price to import.
+            valid -= len(repeated - report.invalid.keys())
     if valid:
         total += f"; --skip-invalid loads the {valid:,} valid item{'s' * (valid > 1)}"
     lines = [*_invalid_rows.messages(report.name, report.invalid), total]
@@ -211,7 +215,8 @@ def _validated(
         try:
             _check_id(draft.item, {} if is_delivery else first_lines)
             quantity, attributes = stocks.of(draft), _attributes(draft, mark)
-            # An import needs the row's own stock, to compare it with the export's record.
+            # An item with a capacity starts with that much stock. An import keeps the row's stock
+            # instead, because it detects edits by comparing it with the stock at export time.
             is_compared = options.is_import and draft.stock.text
             if attributes and attributes.capacity is not None and not is_compared:
                 quantity = attributes.capacity
@@ -245,14 +250,16 @@ def _validated(
 def _consistent(
     items: dict[int, InitialItem], options: ReadOptions, report: ItemFile
 ) -> tuple[InitialItem, ...]:
-    """The items, given by line, without those that break a rule between attributes or items."""
+    """Drop and report the items whose attributes conflict with each other or with another item,
+    such as `uses` that names a missing item. `items` is keyed by line number."""
     # In an import, an item that the file lacks may exist in the store.
     absent = NO_ITEM_ATTRIBUTES if options.is_import else None
 
     def stored(name: str) -> ItemAttributes | None:
         return known.get(name, absent)
 
-    for _ in range(2):  # the second pass finds the users of items that the first one removed
+    # The second pass drops the items whose `uses` names an item that the first pass dropped.
+    for _ in range(2):
         known = {each.item: each.attributes or NO_ITEM_ATTRIBUTES for each in items.values()}
         for line, each in items.items():
             if each.attributes and (found := first_problem({each.item: each.attributes}, stored)):
@@ -288,7 +295,8 @@ def _price(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> i
     try:
         return _prices.charged(draft, mark, decimals)
     except CellError as error:
-        rounded = _prices.charged(draft, mark, decimals, rounds=True)  # raises any other error
+        # Retry with rounding. If the error was not about excess decimal places, this raises too.
+        rounded = _prices.charged(draft, mark, decimals, rounds=True)
         if not options.round_prices:
             cause = f"{error.cell.text!r} {price_rule(decimals)}; --round-prices rounds it"
             raise CellError(error.cell, cause) from None
@@ -311,7 +319,8 @@ def _attributes(draft: Draft, mark: str) -> ItemAttributes | None:
 
 
 def _source(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> ItemSource:
-    # A title that only repeats the id's cell is a default. Init lines report no columns.
+    # A title that was only copied from the id's cell does not count as given. Init lines always
+    # have a title field, and leave `report.columns` empty.
     in_title_column = not report.columns or draft.title.column == report.columns.get("title")
     given = {
         "title": in_title_column and draft.title != draft.item,
@@ -321,7 +330,9 @@ def _source(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> 
         "on_sale": draft.on_sale.text.strip(),
         "limit_per_customer": draft.limit_per_customer.column,
     }
-    for each, cell in draft.attributes:  # an empty cell removes a value, but keeps a flag
+    # An empty cell clears an attribute that has an empty value, such as a sale time. It leaves
+    # other attributes, such as a boolean or the capacity, unchanged.
+    for each, cell in draft.attributes:
         given[each.name] = each.kind.empty is not None or cell.text.strip()
     has_held = options.stock is None and amounts.readings(draft.held.text)
     return ItemSource(

@@ -40,14 +40,14 @@ _BREAKS: Final = re.compile(r"[\t\r\n][ \t\r\n]*")
 
 
 class SheetRow(NamedTuple):
-    """A record, which can span several lines."""
+    """A CSV row, which can span several lines of the file. `line` is the number of the first."""
 
     line: int
     cells: list[str]
 
 
 def rows_of(lines: Sequence[str], start: int, separator: str) -> Iterator[SheetRow]:
-    """The records from the line with the index `start`. Raises CellError."""
+    """Parse the CSV rows, beginning at `lines[start]`. Raises CellError."""
     reader = csv.reader(
         (f"{line}\n" for line in islice(lines, start, None)),
         delimiter=separator,
@@ -83,7 +83,7 @@ class Sheet:
         self.header = ["" if at in self._ignored else name for at, name in enumerate(self.header)]
         self.keys = {key_of(name): index for index, name in enumerate(self.header)}
         self.fields: dict[str, int] = {}
-        self.used: set[int] = set()  # the columns of the fields, and those that a rule reads
+        self.used: set[int] = set()  # the columns read so far; the rest are reported as unused
         self._shifted: set[int] = set()  # the lines of rows whose values are in the wrong columns
         self._distinct: dict[int, list[str]] = {}
         self.rows: list[SheetRow] = []
@@ -112,7 +112,8 @@ class Sheet:
         return found
 
     def find_columns(self, kind: str, synonyms: Synonyms = SYNONYMS) -> None:
-        """Assign the columns to fields, and check that no row is shifted against them."""
+        """Assign the columns to item fields, and mark a row as invalid if an unquoted separator has
+        shifted its values into the wrong columns."""
         columns = StockColumns(self._without_foreign_columns(), self._values, self.options)
         try:
             self.fields = columns.fields(synonyms)
@@ -145,7 +146,9 @@ class Sheet:
             return "" if self.options.stock_use else kept
         if key_of(name) == "cost":
             if self.options.is_import and self.report.may_be_valuation:
-                return ""  # the import warns, because it knows which items are new
+                # The import prints its own warning, because only new items get this price, and only
+                # the import knows which items are new.
+                return ""
             return "the items are sold at their cost, the only price"
         if words := unknown_words(name):
             return (
@@ -171,8 +174,8 @@ class Sheet:
         return [at for at, name in enumerate(self.header) if name and at not in self.used]
 
     def distinct(self, index: int) -> list[str]:
-        """A column's different values as they are written, without the empty one. Rows whose
-        values are shifted do not count."""
+        """The distinct nonempty values of a column, as written in the file. Rows whose values are
+        shifted into the wrong columns are ignored."""
         if index not in self._distinct:
             rows = (row for row in self.rows if row.line not in self._shifted)
             texts = dict.fromkeys(row.cells[index] for row in rows if index < len(row.cells))
@@ -211,7 +214,9 @@ class Sheet:
         if index is None:
             return FileCell("", row.line, "")
         text = row.cells[index] if index < len(row.cells) else ""
-        if "'" in text or not text.isprintable():  # rare, and large files have millions of cells
+        # Few cells need cleaning, and skipping the others saves time in files with millions of
+        # cells.
+        if "'" in text or not text.isprintable():
             text = from_spreadsheet(_BREAKS.sub(" ", text))
         return FileCell(text, row.line, self.header[index])
 
@@ -243,7 +248,8 @@ class Sheet:
                 )
 
     def _check_currency_column(self) -> None:
-        if "price" in self.options.columns:  # the currency may be that of another column
+        # If the user chose the price column, the currency column may describe a different price.
+        if "price" in self.options.columns:
             return
         first = ""
         for cell in (self.column(row, *_CURRENCY_KEYS) for row in self.rows):
@@ -267,7 +273,8 @@ class Sheet:
             is_long = any(row.cells[named : named + 1]) or len(row.cells) > (
                 shortest if padded else min(shortest, width)
             )
-            # A shift pushes a number into the next column, unless the stock was empty.
+            # A split number pushes a number into the column after the price and the stock. If the
+            # stock was empty, that column stays empty, and only the row's length shows the shift.
             suspect = is_long and (len(row.cells) > width or readings(row.cells[last + 1]))
             if suspect and (cell := self._split_number(row)):
                 self.report.invalid[row.line] = CellError(

@@ -1,7 +1,7 @@
 """Reads Shopify's product export, with the column names of its older and newer templates.
 
-Rows with the same handle belong to one product. Only the first has the title, type and status;
-each further row is a variant or an additional image.
+Rows with the same handle (Shopify's URL name for a product) belong to one product. Only its first
+row has the title, type and status; each further row is a variant or an additional image.
 """
 
 from __future__ import annotations
@@ -29,16 +29,16 @@ _COLUMNS: Final[Synonyms] = {
 
 
 def recognizes(sheet: Sheet) -> bool:
-    """Whether the header is Shopify's. Other systems have handles and options too, but they call
-    the title a name."""
+    """Whether the header is Shopify's. Other shops' exports also have handle and option columns,
+    but their title column has another name, such as "Name"."""
     keys = sheet.keys.keys()
     has_other_title = "title" not in keys and keys & set(" ".join(SYNONYMS["title"][:3]).split())
     return bool(keys & _HANDLE and keys & {"option1value", "variantprice"} and not has_other_title)
 
 
 def drafts(sheet: Sheet) -> Iterator[Draft]:
-    """One item for each variant of a published product. Raises CellError; invalid rows go to
-    the report."""
+    """Yield an unvalidated item for each variant of a published product. Invalid rows are recorded
+    in `sheet.report`. Raises CellError if the table as a whole is invalid."""
     sheet.find_columns("Shopify export", _COLUMNS)
     report = sheet.report
     sku = report.columns.get("id")

@@ -18,7 +18,8 @@ from emporium.editions.item_files.ids import id_of
 from emporium.editions.item_files.sheet import Sheet, SheetRow
 from emporium.editions.item_files.shop_values import without_backorders
 
-_QUANTITY: Final = "quantity qty stockquantity"  # "In stock?" is a flag
+# Other names of the stock column. "In stock?" is omitted, because it is a boolean in WooCommerce.
+_QUANTITY: Final = "quantity qty stockquantity"
 _COLUMNS: Final[Synonyms] = {
     "id": ("sku", "id"),
     "title": ("name", *SYNONYMS["title"][:3]),
@@ -43,8 +44,8 @@ def recognizes(sheet: Sheet) -> bool:
 
 
 def drafts(sheet: Sheet) -> Iterator[Draft]:
-    """One item for each published simple product and variation. Raises CellError; invalid rows
-    go to the report."""
+    """Yield an unvalidated item for each published simple product and variation. Invalid rows are
+    recorded in `sheet.report`. Raises CellError if the table as a whole is invalid."""
     sheet.find_columns("WooCommerce export", _COLUMNS)
     parents = {sheet.column(row, "sku").text: row for row in sheet.rows}
     parents |= {f"id:{sheet.column(row, 'id').text}": row for row in sheet.rows}

@@ -30,8 +30,8 @@ _MESSAGES: Final = {"outcome-unknown": "the outcome is not known"}
 
 
 class Market(Edition):
-    """An edition that identifies items by name. `defaults_of` has the store defaults of each course
-    design, and under the empty name the defaults without a design."""
+    """An edition that identifies items by name. `defaults_of` maps each course design to its store
+    defaults. The key "" applies if no design is chosen."""
 
     defaults_of: Mapping[str, StoreDefaults]
 
@@ -64,7 +64,8 @@ class Market(Edition):
         return self.forms.logs_frontend_cache
 
     def routes(self, role: str, dependencies: Any) -> Any:
-        """Import only this role's routes, because its image lacks the code of the other roles."""
+        """Build a role's routes. They are imported lazily, because each role's container image
+        lacks the code of the other roles."""
         if role not in ROLES:
             return None
         return import_module(f"{__name__}.routes_{role}").blueprint(dependencies, self.forms)

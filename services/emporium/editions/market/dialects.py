@@ -164,7 +164,8 @@ STOCKS_002: Final = replace(
     },
     missing={ITEM: refusal(404, "Stock not found"), ORDER: refusal(404, "Order not found")},
     leader=lambda _replica, port: {"leader": port},
-    ping=lambda replica, port: {"alive order server": replica + 1, "port": port},  # ids from 1
+    # Course design 002 numbers its replicas from 1.
+    ping=lambda replica, port: {"alive order server": replica + 1, "port": port},
     dropped=lambda name, found: (
         {"stock_name": name, "message": "removed successfully"}
         if found

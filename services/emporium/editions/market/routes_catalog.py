@@ -70,7 +70,9 @@ def blueprint(dependencies: ReplicaDependencies, forms: Dialect) -> Blueprint:
                 audit.note("ok" if isinstance(told, ItemChanged) else "rejected")
                 try:
                     return get_item(item, {KEY_HEADER: key})
-                except errors.ServiceError as error:  # the stock has changed already
+                except errors.ServiceError as error:
+                    # Only the read after the write failed. The stock may have changed, so the
+                    # client must not get an error that says that the request had no effect.
                     raise errors.OutcomeUnknown(key) from error
             case TakeRefused(reason=reason):
                 audit.note("rejected")

@@ -44,8 +44,8 @@ def blueprint(dependencies: ReplicaDependencies, forms: Dialect) -> Blueprint:
 
 
 def _add_nomination(routes: Blueprint, dependencies: ReplicaDependencies) -> None:
-    """Add `/set_leader`. Design 003 counts replicas from 1. Its `current_term` is a counter of its
-    frontend, unrelated to the group's epochs, so it is ignored."""
+    """Add `/set_leader` of course design 003, which numbers replicas from 1. The `current_term`
+    field is ignored: it is a counter in that design's frontend, unrelated to the group's epochs."""
 
     @routes.post("/set_leader")
     def nominate() -> Response:
@@ -80,8 +80,11 @@ def _add_health(routes: Blueprint, dependencies: ReplicaDependencies, forms: Dia
 
 
 def _fill_page(read: Callable[[int], OrderPage], after: int) -> tuple[list[Sale], bool]:
-    """The orders after number `after`, and whether more follow. Several of the replica's pages are
-    combined, because carts shorten them, and a client may mistake a short page for the last."""
+    """The orders after number `after`, and whether more follow.
+
+    The replica returns fewer orders per page if they have many lines. A client may mistake a short
+    page for the last page, so several of the replica's pages are combined.
+    """
     orders: list[Sale] = []
     lines, more = 0, True
     while more and len(orders) < PAGE_ORDERS and lines < PAGE_LINES:

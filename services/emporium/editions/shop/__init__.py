@@ -1,6 +1,7 @@
 """The edition for real sales: only `/v1`, no built-in items and no automatic restocking.
 
-Its access defaults are part of the settings, so they apply however a process is started.
+This edition's access-control defaults are defined with the settings (`ops/config/`) instead of
+here, so that they apply regardless of how a process is started.
 """
 
 from __future__ import annotations
