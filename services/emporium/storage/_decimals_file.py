@@ -1,7 +1,8 @@
 """The file in a replica's directory that records the decimal places of its prices.
 
-The bootstrap entry cannot hold them: it never changes, and 0.3.0 formed groups without them. That
-release ignores this file, so it needs no feature level.
+The group's bootstrap entry cannot hold this setting: that entry never changes, and release 0.3.0
+formed groups without the setting. That release ignores this file, so writing the file does not
+require a higher feature level.
 """
 
 from __future__ import annotations
@@ -40,10 +41,12 @@ def record_decimals(directory: Path, decimals: int) -> None:
 
 
 def keep_decimals(directory: Path, decimals: int, *, has_group: bool) -> None:
-    """Check or record a starting replica's setting. Without a group or a placed backup it has no
-    prices, so a setting that its peers rejected can still be corrected.
+    """Check a starting replica's setting against the file, or record the setting.
 
-    Raises SettingsError and JournalError."""
+    A replica with no group and no pending restore stores no prices yet, so its file is overwritten.
+    An operator can therefore still correct a setting for which the peers have rejected the replica.
+    Raises SettingsError and JournalError.
+    """
     stored = stored_decimals(directory) if has_group or exists(directory / RESTORE) else None
     if stored is None:
         record_decimals(directory, decimals)

@@ -2,10 +2,12 @@
 
 The kernel marks a page as clean when it fails to write it. Reads still show that page, and later
 syncs succeed without writing it. Each file is therefore replaced by a synced copy, and only the
-copies are verified. They have the same bytes, so an interruption at any point loses nothing.
+copies are verified. A copy has the same bytes as its original, so an interruption at any point
+loses nothing.
 
-The file `poisoned` names the last transaction that the replica can have acknowledged. A copy that
-reaches this transaction has every vote and entry, so the replica remains a voter.
+The failure leaves a file `poisoned`, which marks the journal as untrusted and names the last
+transaction that the replica can have acknowledged. A copy that reaches this transaction has every
+vote and entry, so the replica remains a voter.
 """
 
 from __future__ import annotations
@@ -58,7 +60,8 @@ def repair(directory: Path, keys_of: KeysOf, progress: Progress) -> None:
 
 
 def _verify(path: Path, acknowledged: list[Slot], keys_of: KeysOf, progress: Progress) -> None:
-    """Raises Corrupt, and JournalError if the journal could not be checked."""
+    """Check that the journal is intact and has all `acknowledged` transactions. Raises Corrupt if
+    it fails the check, and JournalError if it could not be checked."""
     report, contents = read_journal(
         path, lambda rows: progress(f"verifying its journal: {rows}"), keys_of, untrusted=True
     )
@@ -76,7 +79,8 @@ def _rewrite(path: Path) -> None:
         with path.open("rb") as source, copy.open("wb") as target:
             shutil.copymode(path, copy)
             try:
-                shutil.copyfileobj(source, target)  # `copyfile` may share the blocks instead
+                # `copyfile` might share the original's disk blocks instead of writing new blocks.
+                shutil.copyfileobj(source, target)
             except OSError as error:
                 if error.errno == errno.EIO:
                     raise Corrupt(f"{path.name} cannot be copied: {error}") from error

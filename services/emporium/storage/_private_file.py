@@ -1,7 +1,8 @@
 """The empty file in a replica's directory that marks the data of a private store.
 
-Replicas that `up` did not start have no settings.json, so this file carries the setting into their
-backups, and from a restore to their first start.
+A private store requires a token for all of its data. Only stores started by `emporium up` record
+that setting in settings.json. For other stores, a backup reads the setting from this file. A
+restore creates the file, so that the restored store cannot start as public by accident.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""The file in which a catalog replica keeps its proofs of missing rows (PROTOCOL 1.18)."""
+"""The file in which a catalog replica keeps its proofs of missing rows (PROTOCOL 1.18).
+
+A proof (`RowProof`) is a report, for example from a halted replica or an archiver, that the group
+once committed a certain ledger row. Sales stop while the catalog lacks such a row.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +20,8 @@ PROOFS: Final = "missing-rows"
 
 
 def read_proofs(directory: Path) -> tuple[RowProof, ...]:
-    """Raises JournalError, because ignoring an unreadable file could resume sales."""
+    """Read the stored proofs. An unreadable file raises JournalError: treating it as empty could
+    resume sales although rows are still missing."""
     path = directory / PROOFS
     try:
         return msgspec.json.decode(path.read_bytes(), type=KnownProofs).proofs
@@ -30,7 +35,7 @@ def read_proofs(directory: Path) -> tuple[RowProof, ...]:
 
 
 def write_proofs(directory: Path, proofs: tuple[RowProof, ...]) -> None:
-    """Raises JournalError."""
+    """Replace the stored proofs, or delete the file if there are none. Raises JournalError."""
     path = directory / PROOFS
     try:
         if proofs:

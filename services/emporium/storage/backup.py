@@ -65,7 +65,8 @@ class Backup:
 
     @property
     def version(self) -> int:
-        """The format version, which releases below the state's feature level reject."""
+        """The backup's format version. It depends on the state's feature level, so that releases
+        without that level reject the backup."""
         return levels.FORMATS[levels.of_snapshot(self.head)].backup
 
 
@@ -215,7 +216,8 @@ def read_journal(
     row is checked, and `keys_of` verifies that each row follows its predecessor.
 
     Returns a report and, if the journal is intact, its contents without the rows. With `untrusted`,
-    the contents are also returned if the journal is merely poisoned or behind its marker.
+    the contents are also returned if the journal is readable, but marked as poisoned after a disk
+    error or older than its durability marker.
 
     `path` is the data directory or the journal file. This function reads a consistent view without
     writing, so it does not disturb a process that is using the journal. Never call it from inside

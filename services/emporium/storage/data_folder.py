@@ -192,7 +192,7 @@ def remove_restored_rows(folder: Path) -> None:
 def use_up(folder: Path) -> None:
     """Mark the backup in `folder` as used, once the group is durable. Idempotent. Raises
     OSError."""
-    remove_restored_rows(folder)  # they still exist if the old group continued instead
+    remove_restored_rows(folder)  # the restored rows remain if the replica kept its old journal
     with contextlib.suppress(FileNotFoundError):
         (folder / RESTORE).replace(folder / RESTORED)
         sync_folder(folder)
@@ -273,7 +273,8 @@ class DataFolder:
             self._journal.check_files()
 
     def mark_committed(self, committed: tuple[int, str]) -> None:
-        """Record `Effects.committed` in the durability marker. Raises JournalError."""
+        """Record the index and chain hash of the last committed entry in the durability marker.
+        Raises JournalError."""
         if isinstance(self._journal, Journal):
             self._journal.mark_committed(committed)
             self._marker_changed = True
@@ -286,7 +287,8 @@ class DataFolder:
                 sync_file(self.folder / HIGH_WATER_MARK)
 
     def record(self, halt: Halt) -> None:
-        """Make every later `open` reject the journal for this reason. Raises OSError."""
+        """Store the reason of `halt`, so that every later `open` rejects the journal. Raises
+        OSError."""
         note = CONFLICT if halt.kind == CONFLICTING_HISTORY else POISONED
         replace_file(self.folder / note, f"{halt}\n")
 
@@ -312,7 +314,8 @@ class DataFolder:
         if has_journal and exists(self.folder / POISONED):
             self._repair(self.folder)
         reason = self._poisoned()
-        if self._sole_voter and SIMULATED in reason:  # the transaction was only rolled back
+        # A simulated disk failure only rolls back one transaction, so the journal is intact.
+        if self._sole_voter and SIMULATED in reason:
             (self.folder / POISONED).unlink()
             reason = ""
         if not reason:
@@ -322,8 +325,9 @@ class DataFolder:
                 return self._found(INTACT if has_journal else FRESH)
             except Corrupt as error:
                 reason = error.detail
-                # Without any journal file, the corruption must be in the restored or copied rows.
-                # Otherwise the rows are kept: a quarantine may have been interrupted.
+                # If no journal file exists, the corruption must be in the restored or copied rows.
+                # Otherwise those rows are kept, because the error may instead come from files that
+                # an interrupted quarantine has left behind.
                 if not any(exists(self.folder / name) for name in _TRUSTED_FILES):
                     self._drop_rows(reason)
                     return self._found(FRESH)
@@ -359,7 +363,8 @@ class DataFolder:
         durable = self._open_journal(journal)
         self._journal = journal
         if durable.bootstrap is not None:
-            use_up(self.folder)  # in case of a crash right after the group formed
+            # The replica may have crashed after forming the group, but before this cleanup.
+            use_up(self.folder)
             (self.folder / REJOIN).unlink(missing_ok=True)
         elif exists(self.folder / RESTORE):
             journal = _Beginning(journal, self.folder)
@@ -377,7 +382,8 @@ class DataFolder:
             self._journal.close()
             self._journal = None
             if self._forgets:
-                with contextlib.suppress(OSError):  # a partly deleted journal is quarantined
+                # If only some files are deleted, the next start quarantines the rest.
+                with contextlib.suppress(OSError):
                     for name in _TRUSTED_FILES:
                         (self.folder / name).unlink(missing_ok=True)
                 self._forgets = False
@@ -422,7 +428,7 @@ def _new_place(folder: Path) -> Path:
     place = folder / f"{_SET_ASIDE}{last}"
     here, there = ({n for n in _TRUSTED_FILES if exists(each / n)} for each in (folder, place))
     if JOURNAL in there and HIGH_WATER_MARK in here and not here & there:
-        return place  # an interrupted move continues
+        return place  # continue an interrupted quarantine in the same directory
     for number in range(last + 1, _MOST_SET_ASIDE):
         with contextlib.suppress(FileExistsError):
             place = folder / f"{_SET_ASIDE}{number}"

@@ -46,12 +46,13 @@ class _FailingConnection(sqlite3.Connection):
 
 
 def _order_in(row: tuple[Any, ...]) -> int:
-    """The number of the newest order that an entry's row records; 0 where it records none."""
+    """The newest order number in a row of the `entries` table; 0 if that entry has no order."""
     for value in row:
         if isinstance(value, str) and value.startswith(('["RecordRows",', '["RecordSales",')):
             last = json.loads(value)[1][-1]
             number, _, orders, *_ = json.loads(last) if isinstance(last, str) else last[1:]
-            # A sale has an item in this position instead of an order count.
+            # The third field is the order count, except in a `Sale` row. There it is the item, and
+            # the row number is the order number.
             return int(orders if isinstance(orders, int) else number)
     return 0
 

@@ -8,8 +8,9 @@ are therefore written to one of two alternating, checksummed slots, without an f
 leaves the other slot intact. A write lost in a power cut leaves an older marker, which never
 rejects a good journal.
 
-A third slot has the last entry that the replica knew to be committed (PROTOCOL 1.17). Its chain
-hash shows whether it belongs to the journal, since releases before 0.5.0 leave the slot untouched.
+A third slot has the last entry that the replica knew to be committed (PROTOCOL 1.17). Releases
+before 0.5.0 never update this slot, so it may be stale. The slot therefore includes the entry's
+chain hash, which shows whether the entry belongs to the current journal.
 """
 
 from __future__ import annotations
@@ -137,7 +138,8 @@ class HighWaterMark:
 
 def leave_mark(path: Path, state: JournalState) -> None:
     """Record the last state of a lost journal, so that the next start accepts neither an older copy
-    nor an empty directory. The marker of another or a newer journal is kept. Raises OSError."""
+    nor an empty directory. An existing marker is left unchanged if it belongs to another
+    incarnation or is ahead of `state`. Raises OSError."""
     if not behind(read_slots(path), state):
         with closing(HighWaterMark(path)) as mark:
             mark.start(state)

@@ -3,8 +3,8 @@
 `write` is one transaction in WAL mode with `synchronous=FULL`. When it returns, the transaction is
 durable. When it raises, the replica exits (PROTOCOL 1.7), and the file holds all of the transaction
 or none of it. Each transaction increments a counter, which is then written to the durability marker
-(`high_water_mark`), so that a lost tail is detected. The exception is a write of only rows that no
-snapshot includes yet: it changes neither counter nor marker, and is not synced.
+(`high_water_mark`), so that a lost tail is detected. The exception is a write that contains only
+ledger rows that no snapshot includes yet: it changes neither counter nor marker, and is not synced.
 
 SQLite's automatic checkpoints are disabled because they hide errors. A failed fsync of the database
 followed by a successful fsync would discard the write-ahead log, although the pages never reached
@@ -64,14 +64,18 @@ HIGH_WATER_MARK, TEMPORARY = files.HIGH_WATER_MARK, "journal.new"
 RESTORED_ROWS = f"restored-{rows.FORMAT_VERSION}.sqlite"
 """The file with restored (`restore`) or bulk-copied rows. It has the journal's format but no log,
 and becomes the journal when that is created."""
-_CHECKPOINT_PAGES = 128  # a checkpoint blocks the step, and each page may need its own I/O
+# Checkpoint after this many changed pages. The number is small, because a checkpoint blocks the
+# replica, and each page may need its own I/O.
+_CHECKPOINT_PAGES = 128
 _PAGES_A_WRITE = 2  # every append rewrites the pages of the state row and of the last entries
 _MAX_WAL_PAGES = 1_000  # between two checkpoints, about 4 MB
-_ROWS_AN_APPEND = 2  # one entry and the state
+_ROWS_AN_APPEND = 2  # the table rows that a single append changes: the entry and the state row
 _SMALL_ENTRY_CHARACTERS, _APPENDS_A_CHECK = 2_000, 16
 _PRUNED_SECTIONS = 8  # a transaction deletes this many more unused sections than it writes
 _READERS_WAIT_MS = 2_000  # how long an open waits for a reader of the file (verify, backup)
-_REMOVAL_MS = 200.0  # for a running `rm -r` to finish: a new file would make it fail
+# How long to wait after the journal was deleted, before writing the durability marker. A new file
+# would make a running `rm -r` fail.
+_REMOVAL_MS = 200.0
 
 _INSERT_ENTRY = "INSERT INTO entries VALUES (?, ?, ?, ?, ?, ?)"
 _INSERT_DOCUMENT = "INSERT OR REPLACE INTO documents VALUES (?, ?, ?)"
@@ -106,7 +110,7 @@ def connect(
         isolation_level=None,
         check_same_thread=False,
         factory=factory,
-        cached_statements=256,  # `row_table` has 192, and the default is 128
+        cached_statements=256,  # `row_table` alone has 192 statements; the default is 128
     )
 
 
@@ -132,7 +136,8 @@ class Journal:
         # WAL frames since the last checkpoint that rewrite the same pages, which a checkpoint
         # copies only once.
         self._shared_pages = 0
-        self._unused: set[str] = set()  # stored sections that the snapshot no longer uses
+        # Stored parts of the snapshot (sections) that the current snapshot no longer uses.
+        self._unused: set[str] = set()
         self._attempted = False  # a write has begun and has not committed
 
     @property
@@ -161,7 +166,8 @@ class Journal:
             raise JournalError(f"cannot open the journal: {problem}")
         try:
             self._make_missing()
-            if not self.path.stat().st_size:  # SQLite would delete its write-ahead log
+            # Reject an empty file before connecting, because SQLite would delete its WAL.
+            if not self.path.stat().st_size:
                 raise Corrupt("the journal is corrupt: the file is empty")
             slots = read_slots(self._high_water_path)
             committed = read_commit(self._high_water_path)
@@ -219,7 +225,7 @@ class Journal:
             except FileNotFoundError:
                 continue
             except OSError as error:
-                if error.filename:  # from `open`, not from the fsync
+                if error.filename:  # opening the file failed, not the fsync, so no write was lost
                     raise
                 raise poisoned("syncing", error, self.path) from error
 
@@ -228,7 +234,8 @@ class Journal:
         """Set the connection up, then verify everything that the file holds."""
         connection.execute("PRAGMA cell_size_check = ON")
         connection.execute("PRAGMA trusted_schema = OFF")
-        connection.execute("PRAGMA cache_size = -16384")  # KiB; keys of customers are scattered
+        # The size is in KiB. Lookups by customer touch pages all over the row index.
+        connection.execute("PRAGMA cache_size = -16384")
         connection.execute("PRAGMA temp_store = MEMORY")  # there may be no temporary directory
         contents = rows.read_contents(connection)
         rows.quick_check(connection)
@@ -260,8 +267,12 @@ class Journal:
             self._high_water.close()
 
     def _close_unchanged(self) -> None:
-        """Close a rejected journal. The last connection to close checkpoints and deletes the
-        write-ahead log, with every frame after a corrupt one, unless it is read-only."""
+        """Close a rejected journal without modifying its files.
+
+        The last connection to close normally checkpoints and deletes the WAL, which would destroy
+        all frames after a corrupt frame. A read-only connection does neither, so this method opens
+        a read-only connection and closes it last.
+        """
         with contextlib.ExitStack() as stack:
             if self._connection is not None:
                 with contextlib.suppress(sqlite3.Error, OSError, ValueError):
@@ -281,14 +292,16 @@ class Journal:
             SYSTEM.sleep_ms(_REMOVAL_MS)
             with contextlib.suppress(OSError):
                 leave_mark(self._high_water_path, self._state)
-            self.close()  # its checkpoint saves the contents of a deleted write-ahead log
+            # Closing runs a checkpoint, which copies a deleted WAL's pages into the database.
+            self.close()
             raise
         except (sqlite3.Error, OSError, Corrupt) as error:
             raise reading_failed(error, self.path) from error
 
     def _check_contents(self, expected: rows.JournalState) -> None:
-        """Another program wrote to the database: a checkpoint is harmless, a `cp` over it is not.
-        A new connection has no cached pages that could hide the difference."""
+        """Check that the database still has the `expected` state after another program wrote to it.
+        That program's checkpoint is harmless, but a `cp` over the file raises JournalLost. The
+        check uses a new connection, which has no cached pages that could hide the difference."""
         with contextlib.closing(connect_read_only(self.path)) as reader:
             if rows.read_contents(reader).state != expected:
                 raise JournalLost(f"{self.path} was overwritten while in use")
@@ -297,7 +310,8 @@ class Journal:
 
     def write(self, persist: Persist) -> None:
         """Write one transaction, in the order that `Persist` documents. It is durable on return,
-        unless `persist.fetched` is true.
+        unless `persist.fetched` is true, which means that it has only rows and keys that can be
+        fetched again.
 
         Raises DiskFull if there is no space; the journal stays intact. Raises JournalError for
         other failures (see `journal_failures` and `check_files`), and if `persist` is inconsistent
@@ -313,7 +327,9 @@ class Journal:
                 self.check_files()
             else:
                 state = retry_busy(partial(self._transact, connection, persist))
-                self._check_files(state)  # after the commit, so that no deletion slips in between
+                # Check after the commit. An earlier check would miss a deletion of the files
+                # between the check and the commit.
+                self._check_files(state)
                 self._state = state
                 self._high_water.write(self._state)
             if self._checkpoint_due(persist, connection.total_changes - changes):
@@ -325,7 +341,8 @@ class Journal:
             raise
 
     def _checkpoint_due(self, persist: Persist, changed_rows: int) -> bool:
-        """Reading the WAL's length takes two system calls, so most small appends skip it."""
+        """Whether the WAL has grown enough for a checkpoint. Reading its length takes two system
+        calls, so most small appends skip the check."""
         small = (
             changed_rows == _ROWS_AN_APPEND
             and persist.entries
@@ -336,7 +353,8 @@ class Journal:
         return self._wal.has_grown_by(min(_CHECKPOINT_PAGES + self._shared_pages, _MAX_WAL_PAGES))
 
     def mark_committed(self, committed: tuple[int, str]) -> None:
-        """Record `Effects.committed`, without a sync. Raises as `write` does."""
+        """Record the index and chain hash of the last committed entry in the durability marker,
+        without a sync. Raises as `write` does."""
         try:
             self._high_water.write_commit(*committed)
         except OSError as error:
@@ -346,7 +364,7 @@ class Journal:
         failure = writing_failed(error, self.path)
         if isinstance(failure, DiskFull):
             self.close()
-        else:  # the write-ahead log may have the only durable copy of a page
+        else:  # keep the WAL, which may have the only durable copy of a page
             self._close_unchanged()
         return failure
 
@@ -409,7 +427,8 @@ class Journal:
             if self._wal is not None:
                 self._wal.checkpointed(frames)
             if self._files is not None:
-                with contextlib.suppress(OSError, JournalLost):  # the next check reports these
+                # The next `check_files` raises these errors again.
+                with contextlib.suppress(OSError, JournalLost):
                     self._files.modified()  # record the modification time of this checkpoint
 
 

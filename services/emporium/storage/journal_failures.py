@@ -42,7 +42,8 @@ _CORRUPTION = (
     sqlite3.SQLITE_CONSTRAINT,
     sqlite3.SQLITE_MISMATCH,
 )
-# By name: Python defines only the constants of the SQLite that it was built with.
+# These codes are compared by name, because Python defines only the constants of the SQLite version
+# that it was built with.
 _CORRUPTION_IO = ("SQLITE_IOERR_DATA", "SQLITE_IOERR_CORRUPTFS")
 _LOST_WRITE = (
     sqlite3.SQLITE_IOERR,
@@ -124,8 +125,9 @@ def poison(path: Path, reason: str) -> None:
 
 
 def poisoned(action: str, error: Exception, path: Path) -> JournalError:
-    """Poison the journal, and return the fatal error. After a device error, the file `poisoned`
-    gets a copy of the durability marker, whose own file may never reach the disk."""
+    """Poison the journal, and return the fatal error. After a device error, the durability marker's
+    last write may never reach the disk. The marker is therefore copied into the file `poisoned`,
+    where it tells the next start which transactions the journal must have."""
     reason = f"{action} the journal failed: {error} ({_name(error)})"
     lines = [reason]
     if not is_corruption(error):
@@ -137,7 +139,8 @@ def poisoned(action: str, error: Exception, path: Path) -> JournalError:
 
 
 def unavailable(action: str, error: Exception, path: Path) -> JournalError:
-    """The error for a journal that cannot be "opened", "read" or "written" but is not corrupt."""
+    """The error for a journal that is inaccessible but not corrupt. `action` is "opened", "read" or
+    "written"."""
     cause = access_problem(path, write=action != "read") or f"{error} ({_name(error)})"
     return JournalError(f"the journal {path} cannot be {action}: {cause}")
 
@@ -160,7 +163,8 @@ def reading_failed(error: Exception, path: Path) -> JournalError:
 
 
 def opening_failed(error: Exception, path: Path) -> JournalError:
-    """The fatal error of a failed opening, or Corrupt. The connection must be closed."""
+    """Classify an error from opening the journal: Corrupt if its contents are wrong, and otherwise
+    another JournalError. The caller must close the connection first."""
     code = error_code(error)
     if code in _LOST_WRITE or getattr(error, "errno", 0) == errno.EIO or is_full(error, path):
         return writing_failed(error, path)
@@ -175,7 +179,8 @@ def _may_write(path: Path) -> bool:
 
 
 def _bad_write_version(path: Path) -> bool:
-    """SQLite reports a header with a write version above 2 as a read-only database."""
+    """Whether the header's write version is corrupt (above 2). SQLite reports this corruption as a
+    read-only database."""
     try:
         with path.open("rb") as file:
             file.seek(_WRITE_VERSION_OFFSET)

@@ -17,7 +17,8 @@ class JournalLost(JournalError):
 
 
 class JournalFiles:
-    """The identity of a database and its write-ahead log. An open file's inode is never reused."""
+    """Identifies a database and its write-ahead log by their inodes. An open file's inode is never
+    reused, so a replacement always has a different inode."""
 
     def __init__(self, path: Path) -> None:
         """Record the files that SQLite has open. Raises OSError."""

@@ -84,7 +84,11 @@ class UnsupportedFormat(JournalError):
 
 @dataclass(slots=True, unsafe_hash=True)
 class JournalState:
-    """The state row. The log holds the entries from `base_index + 1` to `last_index`."""
+    """The state row. The log holds the entries from `base_index + 1` to `last_index`.
+
+    The base is the last entry that was compacted away. A `_chain` field is the log's chain hash at
+    the corresponding index.
+    """
 
     incarnation: str
     counter: int = 0  # transactions so far; never goes back
@@ -170,7 +174,8 @@ def document_row(name: str, record: Entry | Snapshot) -> tuple[str, str, str]:
 
 
 def with_sections(snapshot: Snapshot, texts: Mapping[str, str]) -> Snapshot:
-    """The snapshot with its sections joined into `head`. Raises Corrupt if one is missing."""
+    """Append the snapshot's separately stored parts (sections) from `texts` to its text (`head`).
+    Raises Corrupt if a section is missing."""
     try:
         head = joined([snapshot.head, *[texts[name] for name in snapshot.sections]])
     except KeyError as missing:

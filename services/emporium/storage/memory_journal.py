@@ -55,11 +55,11 @@ class _Contents:
 
     @property
     def last_index(self) -> int:
-        """Index of the last entry, or of the base."""
+        """The index of the last entry, or `base_index` if the log is empty."""
         return self.base_index + len(self.entries)
 
     def chain_at(self, index: int) -> str:
-        """Chain hash at the base or at a kept entry."""
+        """The chain hash at `index`, which must be `base_index` or a retained entry."""
         if index == self.base_index:
             return self.base_chain
         if not self.base_index < index <= self.last_index:
@@ -198,7 +198,7 @@ class MemoryJournal:
         self._committed: tuple[int, str] | None = None
         self._poisoned = ""
         self._failure: JournalError | None = None
-        self._oldest = _Contents()  # before the transactions in _recent
+        self._oldest = _Contents()  # the contents before the transactions in `_recent`
         self._recent: deque[Persist] = deque()
         self._unsynced = 0  # how many of the newest transactions in `_recent` are not durable
         self._now: _Contents | None = None  # what the process sees; None while it is closed
@@ -262,7 +262,7 @@ class MemoryJournal:
             self._oldest.apply(self._recent.popleft())
 
     def mark_committed(self, committed: tuple[int, str]) -> None:
-        """Record `Effects.committed`."""
+        """Record the index and chain hash of the last committed entry."""
         self._committed = committed
 
     def close(self) -> None:

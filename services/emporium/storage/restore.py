@@ -56,8 +56,8 @@ def place_restore(
     progress: Progress = lambda _: None,
 ) -> list[str]:
     """Prepare all data directories of a group to form a new group from the backup in `lines` at the
-    next start. Returns a status message for each directory. `keys_of` comes from the group's state
-    machine.
+    next start. Returns a status message for each directory. `keys_of` is the state machine's
+    function that verifies rows and returns their index keys.
 
     Raises DataFolderInUse if a replica is running, Corrupt or JournalError if `lines` is not a
     valid backup, and OSError.

@@ -31,7 +31,8 @@ PART_ROWS: Final = 16_384
 PART_KEYS: Final = 4 * PART_ROWS
 IN_FLIGHT: Final = 2
 """The number of parts that are requested concurrently."""
-PART_BYTES: Final = 4 * 1024 * 1024  # encoding adds a third, and a message is limited to 8 MiB
+# A part's size limit. Base64 adds a third, and a message is limited to 8 MiB.
+PART_BYTES: Final = 4 * 1024 * 1024
 _ROWS = (
     "INSERT INTO rows SELECT number, text, checksum FROM journal.rows"
     " WHERE number > ? AND number <= ? ORDER BY number LIMIT ?"
@@ -46,7 +47,8 @@ _WRONG = (  # finds a row that does not match `row_table.row_checksum`
     " WHERE checksum & 0xFFFFFFFF <> crc32(CAST(text AS BLOB), number + (checksum >> 32)) LIMIT 1"
 )
 _EXPECTED_KEYS = "SELECT coalesce(sum(1 + (checksum >> 32)), 0) FROM part.rows"
-_COUNT = "SELECT count(*) FROM part.rows"  # with a second aggregate, SQLite would read all rows
+# Kept separate from `_FIRST`: with both aggregates in one query, SQLite would read all rows.
+_COUNT = "SELECT count(*) FROM part.rows"
 _FIRST = "SELECT min(number) FROM part.rows"
 _TEXT = "SELECT text FROM part.rows WHERE number = ?"
 _WRITTEN_TEXT = "SELECT text FROM main.rows WHERE number = ?"
@@ -73,8 +75,9 @@ def _check(part: bytes) -> None:
 
 
 def _fill(part: sqlite3.Connection, after: int, last: int) -> None:
-    """Copy rows after row `after`, halving their number until they fit. SQLite abandons an attempt
-    at `PART_BYTES`, so large rows need no more memory than small ones. Raises sqlite3.Error."""
+    """Copy rows after row `after` into `part`, halving their number until they fit. SQLite abandons
+    an attempt at `PART_BYTES`, so large rows need no more memory than small ones. Raises
+    sqlite3.Error."""
     part.execute(_ROWS, (after, last, 1))  # the first row is included whatever its size
     (page_bytes,) = part.execute("PRAGMA page_size").fetchone()
     part.execute(f"PRAGMA main.max_page_count = {PART_BYTES // page_bytes}").fetchall()
@@ -91,8 +94,9 @@ def _fill(part: sqlite3.Connection, after: int, last: int) -> None:
 
 
 class RowSource:
-    """Serves parts from a replica's journal. Rows never change, so each part is read in its own
-    transaction. Two parts are read concurrently, because most must come from disk."""
+    """Serves parts from a replica's journal. Rows never change, so the parts are consistent
+    although each is read in its own transaction. Two parts are read concurrently, because most
+    reads must wait for the disk."""
 
     def __init__(self, path: Path, group: Callable[[], str], length: Callable[[], int]) -> None:
         """`length` returns the number of the state machine's rows that are on disk."""
@@ -106,7 +110,8 @@ class RowSource:
 
     def part(self, ask: CopyRows) -> CopiedRows:
         """Read the requested part. It is empty if the journal cannot be read, or an index entry
-        fails the table's checksum constraint. The source replica detects such faults by itself."""
+        fails the table's checksum constraint. The error is not raised here, because this replica
+        detects such faults in its own use of the journal."""
         length = self._length()
         last = min(ask.last, length)
         try:
@@ -197,7 +202,9 @@ class RowCopy:
                 )
             (previous,) = self._read(_WRITTEN_TEXT, self.rows) or ("",)
             self._connection.execute("INSERT INTO main.rows SELECT * FROM part.rows")
-            checked.result()  # first, so that a corrupt row is not reported as unsupported
+            # Wait for the checksums before decoding a row. Otherwise a corrupt row could be
+            # reported as data from a newer release (Unsupported).
+            checked.result()
             self._keys_of(previous, self._read(_TEXT, first))
             self._expected_keys += self._read(_EXPECTED_KEYS)[0]
         else:

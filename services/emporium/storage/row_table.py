@@ -1,10 +1,11 @@
 """Stores the ledger rows in a journal, with an index by key.
 
-A row is looked up by number or by key. The index stores a 63-bit hash of each key (`key_hash`),
-which makes it a quarter of the size, and most lookups are for absent keys. Hashes can collide, so
-the caller compares the actual key. The index is a separate table, because bulk writes insert keys
-in a different order than rows (`replication/incoming_rows.py`). An index entry may therefore point
-to a row that is absent or has another key.
+A row is looked up by its number, its idempotency key, or a secondary key such as its customer. The
+index stores a 63-bit hash of each key (`key_hash`), which takes a quarter of the space of full
+keys. Hashes can collide, so after a match the caller compares the key in the row. Most lookups are
+for absent keys, and read no row. The index is a separate table, because bulk writes insert keys in
+a different order than rows (`replication/incoming_rows.py`). An index entry may therefore point to
+a row that is absent or has another key.
 
 Startup checks only the last row that the snapshot includes, so other corruption is detected when
 the data is read. A corrupt key must not be mistaken for an absent key, or its request would be
@@ -64,7 +65,8 @@ CREATE TABLE IF NOT EXISTS row_keys (
 """
 _A_STATEMENT = 64
 """Rows per INSERT statement. One statement per row costs two to three times as much."""
-# These estimate the pages that a bulk write changes. A single new key usually changes its own page.
+# These ratios estimate how many pages a bulk write of keys or rows changes. A key that is inserted
+# with its row usually changes a page of its own, and so counts as one page.
 _KEYS_A_PAGE, _CHARACTERS_A_PAGE = 4, 4_000
 SHOWN_ROWS: Final = 400 * PAGE_ROWS  # rows between two progress reports
 _KEY = f"SELECT number, hash = :hash, checksum = {_KEY_CHECKSUM} FROM row_keys WHERE hash"  # noqa: S608
@@ -126,8 +128,8 @@ def put_rows(
     indexed_counts: Mapping[int, int] | None = None,
 ) -> int:
     """In the open transaction, insert `keys` into the index, and `rows` with any of their keys that
-    are not indexed yet. `indexed_counts` is `Persist.secondary_counts`. Returns an estimate of the
-    number of changed pages."""
+    are not indexed yet. For rows that are already indexed, `indexed_counts` maps the row number to
+    its number of secondary keys. Returns an estimate of the number of changed pages."""
     new = index_entries(map(itemgetter(0, 1), filter(itemgetter(1), rows)))
     _put(connection, "row_keys", [(h, n, (h + n) % _PRIME) for h, n in chain(keys, new)])
     counts = {**(indexed_counts or {}), **secondary_counts(new)}
@@ -237,7 +239,7 @@ class SqliteRows(BulkLookups):
 
     def matching(self, key: str, after: int, last: int, *, newest_first: bool) -> Iterator[int]:
         """The row numbers in (`after`, `last`] that the index lists for a secondary key. They are
-        read in growing pages, and no statement stays open between two pages."""
+        read in batches of increasing size, and no statement stays open between two batches."""
         hashed, count = secondary_hash(key), _FIRST_MATCHES
         while after < last:
             start, below, above = (last, count, 1) if newest_first else (after, 1, count)
@@ -281,7 +283,7 @@ class SqliteRows(BulkLookups):
 
 class RowsOfFile:
     """A `replication.rows.RowTable` on a journal that another process may be using. Rows never
-    change, so each read has its own transaction. Raises JournalError."""
+    change, so reads are consistent although each has its own transaction. Raises JournalError."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -352,7 +354,8 @@ def check_rows(
         if after >= shown + SHOWN_ROWS:
             shown = after
             progress(f"{after:,} of {number:,} rows")
-        count = min(PAGE_ROWS, number - after)  # later rows may belong to a different state
+        # Rows after row `number` are not checked, because the snapshot does not include them.
+        count = min(PAGE_ROWS, number - after)
         page = _fetch(connection.execute(_AFTER, (after, count)), PAGE_CHARACTERS)
         rows = _checked(page, after)
         expected_keys += sum(checksum >> 32 for _, _, checksum in page)

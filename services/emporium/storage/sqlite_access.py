@@ -65,9 +65,11 @@ def connect_read_only(path: Path) -> sqlite3.Connection:
     """Open a database that another process may be using. Raises sqlite3.Error and OSError.
 
     A reader normally creates the `-wal` and `-shm` files, which fails in a read-only directory. If
-    either is missing, no process has the database open, so it is read without locks there.
+    either is missing, no process has the database open, so in such a directory it is then read
+    without locks.
     """
-    path = path.resolve()  # SQLite keeps both files beside the target of a link
+    # For a symbolic link, SQLite keeps the `-wal` and `-shm` files beside the link's target.
+    path = path.resolve()
     options, private_index = "mode=ro", False
     if not os.access(path.parent, os.W_OK):
         if not exists(Path(f"{path}-wal")):
