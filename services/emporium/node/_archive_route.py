@@ -1,4 +1,4 @@
-"""The route from which archivers read the ledger, including its order keys."""
+"""The route from which archivers read the ledger, including the orders' secret idempotency keys."""
 
 from __future__ import annotations
 

@@ -13,14 +13,15 @@ from emporium.replication.wire import Unsupported
 
 
 def is_bug(error: Exception) -> bool:
-    """A plain LookupError is a missing row, whereas a KeyError or IndexError is a bug."""
+    """Whether the error indicates a bug. A plain LookupError does not, because it reports a missing
+    ledger row, but its subclasses KeyError and IndexError do."""
     faults = (FatalError, Unsupported, BadState, OSError, MemoryError)
     return not isinstance(error, faults) and type(error) is not LookupError
 
 
 def prefetch_safely(prefetch: Callable[[list[Any]], None], requests: list[Any]) -> None:
-    """Run a batched lookup, ignoring bugs. Each request then does its own lookup, so a bug fails
-    only the affected request."""
+    """Run a batched lookup for `requests`, ignoring an exception that indicates a bug. After such
+    an exception, each request does its own lookup, so the bug fails only the affected request."""
     try:
         prefetch(requests)
     except Exception as error:

@@ -1,4 +1,4 @@
-"""Tells the frontends which log entry crashed a replica, because they outlive the replica."""
+"""Tells the frontends which log entry crashed a replica, so they can report it after the exit."""
 
 from __future__ import annotations
 
@@ -10,7 +10,8 @@ from emporium.node._bugs import describe
 
 
 def announce(index: int, error: Exception, streams: Iterable[Stream]) -> str:
-    """Tell the connected frontends. Returns the replica's last log message."""
+    """Tell the connected frontends that applying entry `index` raised `error`. Returns the message
+    that the replica logs before it exits."""
     for stream in streams:
         if stream.peer.role == "frontend" and stream.version >= ENTRY_VERSION:
             stream.send(EntryFailed(index, type(error).__name__))

@@ -65,11 +65,15 @@ class Reporter:
     def __init__(self, status: Callable[[], Mapping[str, Any]]) -> None:
         self._status = status
         self._situation: object = None
-        self._steady: list[Record] = []  # the last report, without the values that drift
+        self._steady: list[Record] = []  # the last report, with the `_DRIFTING` fields set to 0
 
     def update(self, streams: Sequence[Stream], *, keeping_up: bool, refresh: bool) -> None:
-        """Report what has changed. Values that drift wait for a `refresh`, and so does the status
-        of a follower that is `keeping_up`."""
+        """Send a report if the gauges have changed, or if the periodic `refresh` is due.
+
+        The `_DRIFTING` fields change constantly, so they do not count as a change. For a follower
+        that is `keeping_up`, the status is read only at a refresh, or when its streams or its file
+        reload problems have changed.
+        """
         situation = (streams, keeping_up, _watched_files.problems())
         due, self._situation = refresh or situation != self._situation, situation
         if keeping_up and not due:
@@ -100,7 +104,8 @@ def _records(status: Mapping[str, Any], streams: Sequence[Stream], version: int)
     gauges = archive if archive_fields(status) else ReplicaGauges
     records: list[Record] = [gauges(*[status.get(name, 0) for name in gauges.__struct_fields__])]
     if version >= CAPACITY_VERSION:
-        # A restored catalog is `starting` even before the order group learns that it is behind.
+        # Report whether sales wait for the order group to copy the ledger. After a restore, the
+        # catalog knows this (`starting`) before the order group does (`copying_ledger`).
         records.append(LedgerCopy(bool(status.get("starting") or status.get("copying_ledger"))))
         if "overfull_items" in status:
             records.append(CapacityGauges(status["overfull_items"]))
@@ -115,13 +120,17 @@ def _condition(
     status: Mapping[str, Any], streams: Sequence[Stream], version: int
 ) -> ReplicaCondition:
     fields, recently = condition_fields(status), SYSTEM.now_ms() - PATIENCE_MS
-    if not status.get("leading"):  # the report may still be in use after an election
+    # A follower reports `can_commit` as unknown, because a frontend may still use this report after
+    # the follower has become the leader.
+    if not status.get("leading"):
         fields["can_commit"] = None
     peers = tuple(each.peer.replica for each in streams if each.rows_requested_at > recently)
     if "missing_orders" in fields and version >= PROOFS_VERSION:
         return CatalogCondition(**fields, copying_peers=peers)
     if fields.pop("missing_orders", "") and status.get("leading"):
-        fields["can_commit"] = False  # an older frontend then reports that it cannot sell
+        # An older frontend does not know `missing_orders`. This field makes it report that the
+        # store cannot sell.
+        fields["can_commit"] = False
     return ReplicaCondition(**fields, copying_peers=peers)
 
 

@@ -1,8 +1,10 @@
 """A halted replica, which may neither use nor yet discard its journal (PROTOCOL 1.6, 1.17).
 
-It has no core, so it neither votes nor sends heartbeats. Its process stays alive to report the
-reason, which a crash loop would hide, and to listen for a leader. After a conflict, it tells the
-catalog its last committed row, which stops sales if the store lacks that row (PROTOCOL 1.18).
+A replica halts if its journal is untrusted, or after a conflict, in which its group has lost
+entries that this replica has committed. It then runs no consensus core, so it neither votes nor
+sends heartbeats. Its process stays alive to report the reason, which a crash loop would hide, and
+to listen for a leader. After a conflict, it tells the catalog its last committed row, which stops
+sales if the store lacks that row (PROTOCOL 1.18).
 """
 
 from __future__ import annotations
@@ -27,7 +29,7 @@ from emporium.replication.messages import Envelope, Heartbeat
 from emporium.storage.data_folder import DataFolder, set_aside
 
 Reopen = Callable[[Callable[[], None]], None]
-"""In another thread, makes a change to the data directory and starts the replica again."""
+"""Runs the given change to the data directory in another thread, then restarts the replica."""
 
 _CALL_MS = 1_000.0
 _log = logs.logger("driver")
@@ -83,7 +85,9 @@ class HaltedReplica:
 
     def _deliver(self, event: object) -> bool:
         match event:
-            # Only order replicas see the other group, and the catalog's ledger has every order.
+            # Any leader's heartbeat shows that an untrusted journal can be replaced. `Seen` is a
+            # catalog heartbeat that reaches an order replica. It suffices too, because all orders
+            # can be rebuilt from the catalog's ledger.
             case Received(Envelope(message=Heartbeat(leading=True) as leader)) | Seen(
                 Heartbeat(leading=True) as leader
             ):

@@ -1,11 +1,12 @@
 """Limits the share of a replica's time that reads and large writes can take from small orders.
 
 Reads are timed, and each request class (a "kind") has a time credit. A kind that has used up its
-credit waits for later steps, so no request needs a cost estimate. A large write costs most when
-every replica applies it. Large writes are therefore admitted by size instead, and hold their slot
-(a "turn") until they commit.
+credit waits for later steps, so no request needs a cost estimate. Most of a large write's cost
+arises later, when every replica applies it, so timing its handler would miss that cost. Large
+writes are therefore admitted by size (order lines or items), and hold their slot (a "turn") until
+they commit.
 
-While no small orders arrive, this work may use all of the replica's time.
+While no small orders arrive, reads and large writes may use all of the replica's time.
 """
 
 from __future__ import annotations
@@ -27,12 +28,14 @@ from emporium.node.pending_requests import (
 )
 
 STEP_MS: Final = 10.0
-"""The credit of one kind in one step. Its last request may overdraw it."""
+"""The maximum credit of one request kind, and so its time per step. A request that starts within
+the credit is not interrupted, so the credit can become negative."""
 SHARE: Final = 0.25
 """The fraction of time that all kinds together may use while orders are arriving."""
 SELLING_MS: Final = 1_000.0
 MAX_DEBT_MS: Final = 250.0
-"""Limits the overdraft, because a pause of the process must not count as work."""
+"""Limits a negative credit. Otherwise a pause of the process during a request would count as work,
+and block that request kind for a long time."""
 MAX_WAIT_MS: Final = 2_000.0
 MAX_WAITING: Final = 1_024
 SMALL_LINES: Final = 16

@@ -12,14 +12,19 @@ UNLINKED_TIMEOUTS: Final = 3
 
 
 class Stalls:
-    """Compares successive statuses, which the gauges request at least once a second."""
+    """Tracks how long each condition has held. It relies on the gauge reporter (`_gauges`), which
+    requests the replica's status at least once a second."""
 
     def __init__(self) -> None:
         self._since: dict[object, float] = {}
 
     def fields(self, replica: ReplicaState, status: Mapping[str, object]) -> dict[str, bool]:
-        """`stalled`: a follower lacks entries or a leader, and makes no progress. `unlinked`: a
-        leader does not work with the other group's leader."""
+        """Return the status fields for conditions that have lasted several failure timeouts.
+
+        `stalled` means that a follower lacks entries or a leader, and makes no progress. `unlinked`
+        is set on a catalog leader whose ledger no order leader follows, and on an order leader that
+        has not registered with the catalog.
+        """
         position = (replica.applied, replica.log.last_index, replica.state_received)
         conditions = {
             position: not status["leading"] and (status["lag_entries"] or not status["serving"]),

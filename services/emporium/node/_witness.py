@@ -19,9 +19,10 @@ from emporium.storage.journal import Journal
 def last_committed_row(
     settings: ReplicaSettings, make_machine: Callable[[RowTable], StateMachine]
 ) -> RowProof | None:
-    """None if there is no row. The log is replayed in memory, because a replica may halt before it
-    has applied its committed entries. The caller holds the directory's lock. Raises JournalError,
-    and whatever the state machine raises."""
+    """Return the number and hash of the last committed ledger row, or None if there is no row. The
+    log is replayed in memory, because a replica may halt before it has applied its committed
+    entries. The caller holds the directory's lock. Raises JournalError, and whatever the state
+    machine raises."""
     with closing(Journal(Path(settings.data_dir))) as journal:
         durable = journal.open()
         machine = make_machine(journal.table)

@@ -18,8 +18,8 @@ class DelayedJournal:
         self._journal, self._faults, self._clock = journal, faults, clock
 
     def write(self, persist: Persist) -> None:
-        """Write a transaction. Fetched rows are not synced, so they are not delayed. Raises
-        FatalError."""
+        """Write a transaction. A transaction with only ledger rows that can be fetched again
+        (`fetched`) is not synced, so it is not delayed. Raises FatalError."""
         delay_ms = self._faults.disk_delay_ms
         if delay_ms and not persist.fetched:
             self._clock.sleep_ms(delay_ms)

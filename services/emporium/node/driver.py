@@ -2,8 +2,8 @@
 
 Every event goes through a bounded queue. A step processes all waiting events, so events that arrive
 during an fsync share the next fsync (group commit), while a lone event is processed at once.
-Effects are performed in the order of their fields, and only disk writes block. The driver makes no
-protocol decisions. Large requests are spread over several steps (`large_events`).
+Effects are performed in the order of the fields of `Effects`, and only disk writes block. The
+driver makes no protocol decisions. Large requests are spread over several steps (`large_events`).
 
 Only the thread that holds `_stepping` steps the node. A stream's reader thread does so itself after
 queueing the records it has received, because a thread hand-off costs more than most steps. If
@@ -90,7 +90,8 @@ class DrivenNode(Protocol):
         """Process the events, and return the effects."""
 
     def waits_for_disk(self) -> bool:
-        """Whether `Persisted` needs an immediate step, instead of waiting for the next event."""
+        """Whether the node needs the `Persisted` event, which reports a completed write, at once.
+        Otherwise it is delivered together with the next event."""
 
     def awaits(self, event: Any) -> bool:
         """Whether this event needs an immediate step. Otherwise it can wait for the next step. Any
@@ -125,7 +126,7 @@ class Meter(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class DriverSettings:
-    """`step_events` is the largest number of events that share a step, and so a sync."""
+    """`step_events` is the largest number of events that share a step, and therefore one fsync."""
 
     step_events: int = 1_024
     heartbeat_interval_ms: float = 250.0
@@ -164,8 +165,9 @@ class Driver:
         store_proofs: Callable[[tuple[RowProof, ...]], None] = lambda _: None,
     ) -> None:
         """`on_fatal(sentence, exit code)` ends the process; in tests it only records.
-        `check_storage` raises FatalError, so that an idle replica also notices a lost journal.
-        `on_halt` is called instead of `on_fatal` if the process can outlive the replica."""
+        `check_storage` raises FatalError if the journal was lost. It is called about once a second,
+        so that an idle replica notices the loss too. `on_halt` is called instead of `on_fatal`
+        after a `Halt`, which stops the replica but lets its process keep running."""
         self._mark_committed, self._on_halt = mark_committed, on_halt
         self._check_storage, self._store_proofs = check_storage, store_proofs
         self._storage_checked_at = clock.now_ms()
@@ -183,9 +185,9 @@ class Driver:
         self._stepping = threading.Lock()
         self._transport: Transport | None = None
         self._publisher: VitalsPublisher | None = None
-        self._persisted = 0  # steps in a row that persisted
+        self._persisted = 0  # the number of consecutive steps that wrote to the journal
         self._sync_ms: float | None = None  # the duration of the last write, if it synced
-        self._waits = False  # something waits for `Persisted`
+        self._waits = False  # the node needs the `Persisted` event of the last write at once
         self._due = -math.inf  # when to step without an event
         self._sleeps_until = -math.inf  # when the driver's thread wakes; -inf while it is awake
         self._alarm: queue.SimpleQueue[None] = queue.SimpleQueue()
@@ -252,14 +254,16 @@ class Driver:
                 return False
             self._put(LargeEvent(event, size))
             return True
-        # `_unhurried` is drained first, so it would overtake the queue.
+        # An event that is not urgent is deferred in `_unhurried`, but only while `_queue` is empty.
+        # `_unhurried` is drained first, so the event would otherwise overtake older events.
         if self._queue or type(event) is Request or self._node.awaits(event):
             self._put(event)
             return True
         if isinstance(event, Received):
             event = Received(event.envelope, self._clock.now_ms())
         self._unhurried.append(event)
-        # A concurrent step may have made the event urgent, and ended before it was queued.
+        # Check again: since the check above, another thread's step may have made the event urgent,
+        # and finished without seeing it in `_unhurried`.
         if self._node.awaits(event):
             self._step_soon()
         return True
@@ -281,8 +285,9 @@ class Driver:
     def status(
         self, timeout_s: float = STATUS_WAIT_S, *, may_block: bool = False
     ) -> dict[str, Any]:
-        """The node's status between two steps, or an empty one after the timeout. A caller that
-        `may_block` on a hung disk saves the thread hand-off, as a stream's reader does."""
+        """The node's status between two steps, or an empty dict after the timeout. With
+        `may_block`, the calling thread reads the status itself if no step is running. This saves a
+        thread hand-off, but a hung disk can then block the caller beyond the timeout."""
         if self._stopping.is_set():
             return {}
         look: queue.SimpleQueue[dict[str, Any]] = queue.SimpleQueue()
@@ -319,7 +324,9 @@ class Driver:
         # This thread sets `_sleeps_until` before it checks for work, and the others add work before
         # they check `_sleeps_until`. So no wake-up is lost.
         while True:
-            self._sleeps_until = math.inf  # a reader may change `_due` during the next line
+            # A reader thread may lower `_due` just after this thread has read it. With infinity
+            # here, that reader always sends a wake-up.
+            self._sleeps_until = math.inf
             self._sleeps_until = due = self._due
             wait_ms = due - self._clock.now_ms()
             if wait_ms <= 0 or self._pending() or self._looks or self._stopping.is_set():
@@ -333,7 +340,8 @@ class Driver:
             self._work_here(READER_STEPS)
 
     def _work_here(self, steps: int) -> None:
-        """Work in the calling thread, unless another thread is working and will do it."""
+        """Run `_work` in the calling thread. If another thread holds `_stepping`, that thread
+        handles the waiting events instead."""
         if self._stepping.acquire(blocking=False):
             try:
                 self._work(steps)
@@ -382,9 +390,9 @@ class Driver:
 
     def _run_once(self, transport: Transport) -> None:
         """Run one step: drain the queue, step the node, and perform the effects."""
-        # If something waits for `Persisted`, it gets a step of its own, so that the replies do not
-        # wait for the next sync. If that step writes again, the following step also drains the
-        # queue.
+        # If the node waits for `Persisted`, that event gets a step without the queued events. They
+        # could cause another sync, which would delay the replies. If that step writes again, the
+        # following step does drain the queue, so that queued events are not starved.
         events: list[Any] = [Persisted(self._sync_ms)] if self._persisted else []
         if self._persisted != 1 or not self._waits:
             self._drain(events)
@@ -401,7 +409,8 @@ class Driver:
             self._expire_calls(now, events)
         effects = self._node.step(events, now, self._clock.stamp_ms())
         if effects.heartbeat and not (effects.persist or effects.replies or effects.events):
-            with all_gathered():  # the heartbeat and the vitals wake each peer once
+            # Batch the heartbeat and the vitals into one frame, which wakes each peer only once.
+            with all_gathered():
                 self._apply(transport, effects)
         else:
             self._apply(transport, effects)

@@ -1,7 +1,8 @@
-"""Spreads large requests and pushes over several steps.
+"""Spreads large requests and pushes (messages from the other group) over several steps.
 
-The cost of a cart or an item batch grows with its size. Consensus messages and small requests
-overtake this queue, so a burst of large requests does not cost a leader its quorum.
+The cost of a cart or an item batch grows with its size. Large events wait in a separate queue,
+which consensus messages and small requests overtake. A burst of large requests therefore cannot
+delay consensus messages for so long that the leader loses its quorum.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ class LargeEvents:
         self._bytes += large.size
 
     def take(self) -> list[object]:
-        """Remove the events of one step: up to the first that reaches `STEP_BYTES`."""
+        """Remove and return the oldest events, until their total size reaches `STEP_BYTES`."""
         events, remaining = [], self._bytes - STEP_BYTES
         while self.queue and self._bytes > remaining:
             event, size = self.queue.popleft()

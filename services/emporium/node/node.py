@@ -32,7 +32,8 @@ class Context(Protocol):
 
     @property
     def clock(self) -> int:
-        """Cluster time in ms since 1970, for a leader's timestamps (`stamps.StampedTime`)."""
+        """Log time in ms since 1970, which a leader uses to timestamp commands
+        (`stamps.StampedTime`). Unlike cluster time, it is not moved by clock resets."""
 
     @property
     def replica(self) -> int:
@@ -63,7 +64,8 @@ class Context(Protocol):
         """The highest log index whose effects clients may see (PROTOCOL 4.3)."""
 
     def propose(self, correlation_id: object, command: str, keys: tuple[str, ...] = ()) -> None:
-        """Append a command. `Service.answered` gets the `Answer`. `keys`: see `effects.Propose`."""
+        """Append a command to the log. `Service.answered` gets the `Answer`. `keys` are the cache
+        keys that the command will invalidate, if they are already known."""
 
     def read(self, correlation_id: object, level: str) -> None:
         """Request a read at a consistency `level`. `Service.answered` gets the `Answer` when the
@@ -81,17 +83,17 @@ class Context(Protocol):
         index: int = 0,
         timings: tuple[tuple[str, float], ...] = (),
     ) -> None:
-        """Reply to a request as soon as `index` is visible."""
+        """Reply to a request as soon as `visible_index` reaches `index`."""
 
     def push(self, role: str, replica: int, message: object, index: int = 0) -> None:
         """Send a message to a replica of another group as soon as `index` is visible. It has no
         response and may be lost. `Service.pushed` gets it there."""
 
     def log_activity(self, fact: object) -> None:
-        """Log a fact of `contracts.activity`."""
+        """Write `fact`, a record from `contracts.activity`, to the activity log."""
 
     def report(self, name: str, detail: str = "") -> None:
-        """Report an event for the log and the metrics."""
+        """Report an event for the process's log output and the metrics."""
 
 
 class Service(Protocol):
@@ -142,7 +144,8 @@ class GroupMember(ABC):
 
     @abstractmethod
     def wall_clocks(self, *, unanimous: bool = False) -> tuple[int, dict[int, int]]:
-        """See `StampedTime.wall_clocks`."""
+        """The wall-clock time on which a majority of the voters agree (0 if there is none), and
+        each known clock by replica id. With `unanimous`, all known clocks must agree."""
 
 
 class Timed:
@@ -153,7 +156,8 @@ class Timed:
 
 @dataclass(slots=True, unsafe_hash=True)
 class HeldMessage:
-    """A message to a replica of another group, by role and id."""
+    """A message to a replica of another group, held until its log index is visible. `target` is the
+    receiver's role and id."""
 
     target: tuple[str, int]
     message: object
@@ -172,8 +176,9 @@ class Node(Timed, GroupMember, HasProofs):
         self.core, self.service, self.stopwatch = core, service, stopwatch
         self.now, self.proofs = core.replica.now, core.proofs
         self._prefetching = service if isinstance(service, Prefetching) else None
-        # Heap of (index, order, reply or message). Each entry belongs to a request whose client
-        # waits, and the services limit their pending requests, so the heap is bounded.
+        # A heap of (log index, sequence number, reply or message), held until the index is visible.
+        # Each element belongs to a request whose client waits, and the services limit their pending
+        # requests, so the heap is bounded.
         self._held: list[tuple[int, int, fx.Reply | HeldMessage]] = []
         self._order = 0
         self._stalls = Stalls()
@@ -264,7 +269,8 @@ class Node(Timed, GroupMember, HasProofs):
         return index <= self.core.replica.visible_index
 
     def waits_for_disk(self) -> bool:
-        """Whether `Persisted` needs an immediate step, instead of waiting for the next event."""
+        """Whether the core needs the `Persisted` event, which reports a completed write, at once.
+        Otherwise it is delivered together with the next event."""
         return self.core.waits_for_disk()
 
     def awaits(self, event: object) -> bool:

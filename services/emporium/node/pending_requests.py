@@ -13,8 +13,9 @@ handler receives a timeout result (an `Answer` with UNKNOWN or UNAVAILABLE, or N
 result is dropped. This keeps the service's tables bounded.
 
 A bug in a handler fails only its request, unless the handler has proposed a command, run another
-handler or set `changed`. In those cases the replica stops. A handler must set `changed` before it
-makes any change that an error would leave behind.
+handler or set `PendingRequests.changed`. In those cases the service's state may be half updated, so
+the replica stops. A handler must set `changed` before it makes any change that an error would leave
+behind.
 """
 
 from __future__ import annotations
@@ -51,13 +52,14 @@ class CorrelationId:
 
 
 # --- what a handler yields ---
-# The classes on the order path are not frozen: frozen instances take four times as long to create.
+# The classes that every purchase creates are not frozen, because frozen instances take four times
+# as long to create.
 
 
 @dataclass(slots=True, unsafe_hash=True)
 class CommitCommand:
     """Append `command` to the log. The handler receives an `Answer` once it is applied or has
-    failed. For `keys`, see `effects.Propose`."""
+    failed. `keys` are the cache keys that the command will invalidate, if already known."""
 
     command: str
     keys: tuple[str, ...] = ()
@@ -139,14 +141,19 @@ class PendingRequests:
     def __init__(
         self, limit: int, shares: _Shares | None = None, unshared: tuple[type, ...] = ()
     ) -> None:
-        """With `shares`, requests other than the `unshared` kinds get a bounded part of a step."""
+        """`shares` limits the time per step of each request class, except for those in
+        `unshared`."""
         self._limit, self._shares, self._unshared = limit, shares, unshared
         self._waiting: dict[object, tuple[_Work, Need]] = {}
-        self._joined = 0  # handlers in `JoinWaiters`, whose number the service bounds
+        # The number of handlers in `JoinWaiters`. They do not count toward `limit`, because the
+        # service limits them itself.
+        self._joined = 0
         self._for_step: list[tuple[_Work, float]] = []
         self._deadlines: list[tuple[float, int, CorrelationId]] = []
         self._number = 0
-        self.rejection: object = None  # while set, commands get UNAVAILABLE with this fact
+        # While this is set, commands are not proposed. Their handlers receive an UNAVAILABLE
+        # `Answer` with this value as its result (`fact`).
+        self.rejection: object = None
         self.changed = True  # whether the running handler has changed state; true between handlers
 
     @property
@@ -195,7 +202,7 @@ class PendingRequests:
 
     def tick(self, context: Context) -> None:
         """Once per step: resume the handlers that are overdue or wait for a step. Deadlines of
-        answered requests are dropped, so that they cause no step."""
+        answered requests are dropped, so that they do not wake the replica needlessly."""
         while self._deadlines:
             deadline, _, correlation_id = self._deadlines[0]
             if deadline > context.now and correlation_id in self._waiting:

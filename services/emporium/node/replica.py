@@ -3,8 +3,9 @@
 `build_replica` assembles the data directory, journal, core, node, streams, metrics and health port.
 Request threads, fault hooks and the SIGTERM handler all use the resulting `ReplicaHandle`.
 
-Only the handle, its metrics and its activity log survive the fault hook `shutdown`. `recover`
-rebuilds the core, state, journal, internal port and streams from disk, as after a crash.
+The fault hooks `shutdown` and `recover` simulate a crash and a restart within the process. Only the
+handle, its metrics and its activity log survive `shutdown`. `recover` rebuilds the core, state,
+journal, internal port and streams from disk, as after a crash.
 """
 
 from __future__ import annotations
@@ -148,12 +149,13 @@ class ReplicaHandle:
     def ask(
         self, payload: object, timeout_ms: float, request_id: str = ""
     ) -> tuple[object, dict[str, float]]:
-        """Submit a request, and return the service's response and the timings in ms by tier.
+        """Submit a request, and return the service's response and the time in ms spent in each
+        role.
 
         A failure response is raised as its error (`errors.of_failure`). Raises Overloaded if too
-        many threads wait or the queue is full, and NotServing if the replica is shut down. Without
-        a response, raises OutcomeUnknown if there is an idempotency key (`request_id`), and
-        otherwise TimedOut, or Abandoned after a shutdown.
+        many threads wait or the queue is full, and NotServing if the replica is shut down. If no
+        response arrives, a request with an idempotency key (`request_id`) raises OutcomeUnknown.
+        Any other request raises TimedOut, or Abandoned if the replica was shut down meanwhile.
         """
         running = self._running
         if running is None:
@@ -170,7 +172,8 @@ class ReplicaHandle:
         try:
             if not running.driver.submit(Request(waiter, payload, started + timeout_ms)):
                 raise errors.Overloaded(detail="The replica's request queue is full.")
-            if self._running is not running:  # after a concurrent shutdown, no response may come
+            # A concurrent shutdown may have missed this waiter, which would then get no response.
+            if self._running is not running:
                 waiter.answer(None, ())
             answered = waiter.wait(timeout_ms + ANSWER_GRACE_MS)
         finally:
@@ -211,7 +214,8 @@ class ReplicaHandle:
         raise refusal(answer.detail)
 
     def nominate(self, replica: int, epoch: int) -> None:
-        """Deliver a nomination (PROTOCOL 2.5). Raises NotServing."""
+        """Tell the core that a frontend proposes `replica` as the leader (PROTOCOL 2.5). Raises
+        NotServing."""
         running = self._running
         if running is None or not running.driver.submit(Nominated(replica, epoch)):
             raise errors.NotServing("This replica is shut down or overloaded.")
@@ -291,12 +295,13 @@ class ReplicaHandle:
         return running.driver.step_age_ms if running is not None else 0.0
 
     def state_version(self) -> object:
-        """A value that changes with the applied state. Reading it takes no step."""
+        """An opaque value that changes whenever the replica applies entries. Unlike `status`, it is
+        read directly, without waiting for the driver."""
         running = self._running
         return running.version() if running is not None else None
 
     def log_activity(self, fact: object) -> None:
-        """Log a fact of `contracts.activity`."""
+        """Write `fact`, a record from `contracts.activity`, to the activity log."""
         self._activity.write(fact)
 
     # --- start, fault hooks, shutdown ---
@@ -334,8 +339,8 @@ class ReplicaHandle:
             self._clock.sleep_ms(LOOK_FOR_ROWS_MS)
 
     def reopen(self, folder: DataFolder, change: Callable[[], None]) -> None:
-        """Make a change to `folder` and start again from it, unless it was closed meanwhile.
-        Raises FatalError and OSError."""
+        """Call `change`, which modifies the data directory `folder`, and restart the replica. Does
+        nothing if the replica has closed `folder` meanwhile. Raises FatalError and OSError."""
         with self._changing:
             if not any(each and each.folder is folder for each in (self._running, self._halted)):
                 return
@@ -346,7 +351,9 @@ class ReplicaHandle:
     def _restart(self, *, anew: bool = False) -> None:
         self._shutdown(anew=anew)
         self._start()
-        gc.unfreeze()  # collect the old state, then freeze the new state as `http.serve` does
+        # `http.serve` has exempted the startup objects from garbage collection. Undo that to free
+        # the old replica's state, then exempt the new state.
+        gc.unfreeze()
         gc.collect()
         gc.freeze()
 
@@ -367,7 +374,9 @@ class ReplicaHandle:
         running.transport.server.close()
         last = running.driver.stop()
         running.transport.close()
-        if anew and lacks_many(last):  # it is still a learner, and its driver has stopped
+        # Only a learner may discard its journal. Check that again with the final status, because
+        # the replica may have become a voter before its driver stopped.
+        if anew and lacks_many(last):
             running.folder.forget()
         running.folder.close()
         for waiter in tuple(self._waiters):
@@ -474,7 +483,8 @@ def build_replica(
     )
     health.start()
     lifecycle.on_stop(health.stop)
-    handle.gauge_ticker.start()  # before the replica, because copying rows may fill the disk
+    # Start measuring disk space before the replica starts, because copying rows may fill the disk.
+    handle.gauge_ticker.start()
     handle.start()
     handle.marker_ticker.start()
     _in_background(handle.copy_what_it_lacks)
@@ -598,15 +608,18 @@ def _data_folder(
 def _core_settings(
     settings: ReplicaSettings, folder: DataFolder, opened: Opened, data: str | Callable[[], str]
 ) -> CoreSettings:
-    """Decide whether this replica may form a group, and from what. Raises ValueError."""
+    """Build the core's settings, which say whether this replica may form a new group, and from
+    which initial data. Raises ValueError."""
     own = settings.core("" if callable(data) else data)
     if opened.durable.bootstrap is not None:
         return own
     if backup := placed_backup(folder.folder, settings.role):
-        # The bootstrap entry holds only the snapshot's digest, because a replica that joins later
-        # lacks the snapshot's rows.
+        # With `bootstrap_bytes=0`, the bootstrap entry holds only the snapshot's digest. A replica
+        # that joins later could not start from the snapshot itself, because it lacks the rows.
         return replace(own, data=restore_bootstrap(backup, opened.journal.table), bootstrap_bytes=0)
-    if settings.role == "catalog" and folder.had_journal:  # orders are rebuilt from the ledger
+    # A catalog replica that has lost its journal must not form a new, empty group. An order replica
+    # may, because its orders are rebuilt from the catalog's ledger.
+    if settings.role == "catalog" and folder.had_journal:
         _log.warning(
             "this replica lost its journal and is waiting to rejoin its group; if no catalog"
             " replica has a journal left, run `emporium %s`",

@@ -7,11 +7,11 @@ When the whole group starts at once, no peer responds yet, and a new group has n
 replica therefore starts without a copy. If it then turns out to lack many rows (`lacks_many`), it
 restarts and copies them.
 
-Example: replicas 0 and 1 have 5,000,000 sales, and replica 2 has lost its disk. Replica 2 starts
+Example: replicas 0 and 1 have 5,000,000 rows, and replica 2 has lost its disk. Replica 2 starts
 first, finds no source, and creates a journal. Replicas 0 and 1 start, and 0 becomes the leader.
-Replica 2 requests its state, and learns the number of rows. It is not a voter until it has those
-rows, so no majority depends on its journal. It deletes the journal, which is equivalent to another
-disk loss, and copies the rows.
+Replica 2 requests the leader's state, and learns the number of rows. It is not a voter until it has
+those rows, so no majority depends on its journal. It deletes the journal, which is equivalent to
+another disk loss, and copies the rows.
 """
 
 from __future__ import annotations
@@ -122,7 +122,8 @@ def _find_sources(connections: ConnectionManager, replicas: list[int]) -> deque[
     groups = Counter(each.group for each in found)
     found = [each for each in found if each.group == groups.most_common(1)[0][0]]
     newest = max((each.rows for each in found), default=0)
-    # A healthy replica may still have its whole backlog in memory, and each row has a key.
+    # A peer reports only its rows on disk. Even an up-to-date peer may have `BACKLOG_KEYS` index
+    # keys unwritten, and so up to that many rows. Only a larger gap counts as lag.
     return deque(each for each in found if each.rows > newest - BACKLOG_KEYS)
 
 

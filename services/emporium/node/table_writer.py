@@ -38,11 +38,11 @@ SHARE = 50
 """The thread sleeps for this multiple of its last update's CPU time. Using CPU time lets the
 replicas' files converge as quickly on a busy machine as on an idle machine."""
 ITEMS_SHARE = 250
-"""Replaces SHARE for the item file, which any sale rewrites completely."""
-PAGES = 64  # the maximum pages per update, which hold 16,384 orders
+"""Replaces `SHARE` for the item file, which must be rewritten completely after any sale."""
+PAGES = 64  # the maximum `ExportOrders` queries per update, enough for 16,384 orders
 NEWEST_ORDERS = 10_000
-"""The file covers this many of the newest orders, and up to twice as many. It starts after a
-multiple of this number, so that all replicas write identical files."""
+"""The file covers at least this many of the newest orders, and at most twice as many. Its first
+order number follows a multiple of this number, so that all replicas write identical files."""
 COPY_BYTES = 1024 * 1024
 ASK_MS = 1_000.0
 STOP_S = 2.0
@@ -83,7 +83,8 @@ class ItemsFile:
 
 
 class OrdersFile:
-    """The file of an order replica. The hidden file has the orders after `_first` in any state."""
+    """The CSV file of an order replica. The hidden file has all orders after number `_first`,
+    whereas the visible file has only the confirmed orders."""
 
     def __init__(self, path: Path, table: Table, decimals: int = 2) -> None:
         self._path, self._table, self._decimals = path, table, decimals
@@ -112,7 +113,8 @@ class OrdersFile:
                 return
 
     def _move_start(self, first: int) -> None:
-        """Keep the orders above number `first`, or start over if the hidden file has none."""
+        """Drop the orders up to number `first` from the hidden file. If no order would remain, or
+        `first` has moved backward, start over with an empty file."""
         dropped = first - self._first
         if not 0 < dropped < len(self._offsets) - 1:
             self._hidden.write_bytes(b"")
@@ -183,7 +185,8 @@ class TableWriter:
         self._response: object = None
         directory = folder if direct else output_directory(folder, f"{role}-{number}")
         self._path = directory / self._table.file
-        self._data_directory = folder.parent  # once deleted, it must stay deleted
+        # If a user deletes this directory, `tick` must not recreate it.
+        self._data_directory = folder.parent
         self._kind: Callable[[Path, Table], TableFile]
         self._kind = partial(ItemsFile if role == "catalog" else OrdersFile, decimals=decimals)
         self._file: TableFile = self._kind(self._path, self._table)

@@ -83,7 +83,8 @@ class TracedNode:
         self.waits_for_disk, self.wake_at = node.waits_for_disk, node.wake_at
         self.status, self.awaits = node.status, node.awaits
         self._contexts: dict[str, str] = {}  # trace contexts by idempotency key
-        # By correlation id, or by idempotency key if pushed.
+        # Open request spans by correlation id. An order that was pushed to the catalog has no
+        # correlation id, so its idempotency key is used instead.
         self._requests: dict[object, Span] = {}
         self._appends: list[_Append] = []
         self._invalidations: dict[tuple[str, int], Span] = {}  # by holder and index
@@ -130,7 +131,8 @@ class TracedNode:
         asked = request.take if isinstance(request, RequestTake) else request.request
         request_id = asked.request_id
         if request_id in self._contexts:
-            _end(self._requests, request_id)  # a retry; nothing else would end the first span
+            # On a retry, end the previous attempt's span, which would otherwise stay open.
+            _end(self._requests, request_id)
             self._begin(request_id, request, self._contexts[request_id], request_id)
 
     def _begin(self, key: object, payload: object, context: str, request_id: str = "") -> None:
@@ -212,7 +214,7 @@ class TracedNode:
         error, reason = errors.of_failure(answer), getattr(answer, "reason", "")
         if isinstance(error, errors.ServiceError):
             self._tracer.fail(span, type(error).__name__, error.detail)
-            reason = ""  # the error already contains it
+            reason = ""  # the span's error description already contains the reason
         _end(self._requests, key, answer=type(answer).__name__, reason=reason)
 
 

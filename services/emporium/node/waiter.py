@@ -8,7 +8,8 @@ from emporium.ops.telemetry import logs
 
 
 class Waiter:
-    """The correlation id of a request from a thread of this process."""
+    """Holds the response that a thread of this process waits for. The waiter is passed as the
+    request's correlation id, on which the driver calls `answer`."""
 
     __slots__ = ("_open", "_ready", "payload", "timings", "trace_id")
 
@@ -21,9 +22,9 @@ class Waiter:
         self.trace_id = logs.trace_id()
 
     def answer(self, payload: object, timings: tuple[tuple[str, float], ...]) -> None:
-        """Set the response; only the first call has an effect. The stepping thread calls this.
-        After the fault hook `shutdown`, the request's thread and the hook's thread may call it
-        too."""
+        """Set the response; only the first call has an effect. The stepping thread calls this. When
+        the replica is shut down, the request's thread and the thread that shuts it down may call it
+        too, with None."""
         if self._open.acquire(blocking=False):
             self.payload, self.timings = payload, timings
             self._ready.release()
