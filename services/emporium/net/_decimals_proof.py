@@ -1,7 +1,8 @@
 """Prevents connections between processes that disagree on the decimal places of prices.
 
-Like the shop edition, the value is part of the secret that a handshake proves. Older message
-versions lack it, so that a store of 0.3.0 can be upgraded and rolled back one process at a time.
+A non-default number of decimal places is mixed into the shared secret, so the handshake fails if
+the two sides differ. Message versions before `DECIMALS_VERSION` use the secret without that number,
+so that a store of release 0.3.0 can be upgraded and rolled back one process at a time.
 """
 
 from __future__ import annotations
@@ -25,7 +26,8 @@ class PricedCredentials(Credentials):
 
 
 def secrets_for(own: Credentials, version: int, decimals: int | None = None) -> tuple[bytes, ...]:
-    """The secrets to prove at a message version, by default with the process's own value."""
+    """The handshake secrets for a message version, with `decimals` mixed in where needed.
+    `decimals` defaults to this process's own setting."""
     decimals = _decimals(own) if decimals is None else decimals
     if version < DECIMALS_VERSION or decimals == DEFAULT_DECIMALS:
         return own.secrets

@@ -29,8 +29,9 @@ class Certificates:
         mode: str = "require",
         wait_ms: float = 50.0,
     ) -> None:
-        """`mode` is the setting TLS_MODE. Unless it requires TLS, a peer that is silent for
-        `wait_ms` counts as plain. Raises OSError for files that can't be used."""
+        """`mode` is the setting TLS_MODE. Unless it requires TLS, a connecting peer that sends
+        nothing for `wait_ms` is assumed not to use TLS, because a TLS client always sends first.
+        Raises OSError for files that can't be used."""
         self.mode, self.wait_ms = mode, wait_ms
         named = {"internal": certificate, "internal-ca": authority}
         load = partial(self._load, certificate, key, authority)

@@ -1,10 +1,10 @@
 """Manages a process's outgoing connections: one stream to each peer that it talks to.
 
 Frontends and caches connect to every catalog and order replica. Frontends also connect to each
-other, and to the cache in `server` mode. Order replicas connect to every catalog replica, and every
-replica connects to its own group. `send` is for one-way messages, and `call` is for requests.
-Heartbeats and other messages come back over the same streams. Callbacks run in reader threads, and
-must not block.
+other, and to the cache server, if there is one. Order replicas connect to every catalog replica,
+and every replica connects to its own group. `send` is for one-way messages, and `call` is for
+requests. Heartbeats and other messages come back over the same streams. Callbacks run in reader
+threads, and must not block.
 
 A call ends in exactly one of these ways: a response, `Unreachable` (no stream, or the stream was
 lost; `definite` if nothing can have been sent), `Abandoned` (the caller gave up, for example for a
@@ -43,11 +43,12 @@ started then costs almost nothing. For other processes, the maximum is one heart
 Addresses = Mapping[str, Mapping[int, tuple[str, int]]]
 """(host, internal port) by role and id."""
 Done = Callable[[object, dict[str, float]], None]
-"""Called with the response, or None if there is none, and the timings in ms by tier."""
+"""Called with the response, or None if there is none, and the time in ms spent in each role."""
 
 
 class CallInFlight:
-    """A call in flight, for one waiting thread, or for a callback in the reader's thread."""
+    """A call that awaits its response. The result goes to one thread that calls `wait`, or to a
+    callback that runs in the stream's reader thread."""
 
     __slots__ = ("_done", "_error", "_payload", "_ready", "_table", "_timings", "id", "stream")
 
@@ -68,7 +69,8 @@ class CallInFlight:
         table[number] = self
 
     def wait(self, timeout_ms: float) -> tuple[object, dict[str, float]]:
-        """Wait for the response and its timings in ms by tier. Raises CallError and Overloaded."""
+        """Wait for the response and the time in ms spent in each role. Raises CallError and
+        Overloaded."""
         if not self._ready.acquire(timeout=max(timeout_ms, 0) / 1000):
             self.end(TimedOut(f"No response within {timeout_ms:.0f} ms."))
             self._ready.acquire()  # the thread that ended the call releases the lock at once
@@ -175,7 +177,8 @@ class ConnectionManager:
         elif stream is None:
             call.end(Unreachable(f"Not connected to {role}-{replica}.", sent=False))
         elif stream.version < levels.FORMATS[required := levels.required_by(payload)].messages:
-            call.end(None, LevelTooLow(required))  # an unknown record would close the stream
+            # The peer is too old to decode this request, and would close the stream.
+            call.end(None, LevelTooLow(required))
         elif isinstance(payload, Record) and stream.version < payload.min_version:
             call.end(Unreachable(f"{stream.peer} runs an older release.", sent=False))
         elif not stream.send(Ask(call.id, timeout_ms, self.trace_of(payload), payload)):
@@ -276,11 +279,13 @@ def credentials_from(settings: CommonSettings) -> Credentials:
     certificates = None
     if tls := settings.tls:
         files = (tls.cert_file, tls.key_file, tls.ca_file)
-        wait_ms = min(settings.heartbeat_interval_ms / 5, 500)  # within both sides' timeouts
+        # The wait for a peer to begin TLS must be shorter than both sides' handshake timeouts.
+        wait_ms = min(settings.heartbeat_interval_ms / 5, 500)
         certificates = Certificates(*files, settings.tls_mode, wait_ms)
     secrets = settings.secrets
     if settings.edition == SHOP:
-        # Frontends enforce access, so a frontend started without the edition must not connect.
+        # Frontends enforce the shop's access rules, so a frontend started with another edition must
+        # not connect. Mixing the edition into the secret makes its handshake fail.
         secrets = tuple(f"{SHOP}\n{secret}" for secret in secrets or ("",))
     plain = credentials_of(secrets)
     return PricedCredentials(plain.secrets, certificates, decimals=settings.price_decimals)

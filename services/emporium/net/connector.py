@@ -21,7 +21,8 @@ from emporium.ops.telemetry import logs
 
 FIRST_DELAY_S = 0.01
 HANDSHAKE_TIMES = 4  # the handshake timeout, as a multiple of the connect timeout
-_PLAIN_RESPONSE = ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE")  # by OpenSSL version
+# The errors that different OpenSSL versions report when the peer responds without TLS.
+_PLAIN_RESPONSE = ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE")
 
 _log = logs.logger("streams")
 
@@ -93,8 +94,8 @@ class Connector:
             woken = False
             if not self._closing:
                 woken = self._wake.wait(delay_s)
-            # A wake-up resets the backoff, because DNS may deny a new peer's name for a few more
-            # seconds.
+            # `reconnect_now` means that the peer is up, but its DNS name may not resolve for a few
+            # more seconds. It therefore resets the backoff, so that further attempts follow soon.
             delay_s = FIRST_DELAY_S if woken else min(delay_s * 2, self._longest_delay_s)
 
     def _try(self) -> bool:
@@ -127,9 +128,14 @@ class Connector:
         return True
 
     def _connect(self) -> Stream:
-        """Connect and authenticate. During a rolling change to TLS, a peer whose `TLS_MODE` is two
-        steps away needs the other kind of connection (plain or TLS), which the next attempt uses. A
-        certificate problem never leads to a plain connection."""
+        """Connect and authenticate.
+
+        A rolling change to TLS goes from no TLS through the modes `accept` and `prefer` to
+        `require`. If it skips a stage, a process in `accept` may meet a peer that requires TLS, or
+        a process in `prefer` a peer without TLS. After such a failure, the next attempt uses the
+        other kind of connection (`fallback`). A certificate problem never leads to a plain
+        connection.
+        """
         fallback, self._fallback = self._fallback, False
         connection: socket.socket = socket.create_connection(self._address, self._timeout_s)
         until = SYSTEM.now_ms() + HANDSHAKE_TIMES * self._timeout_s * 1000
@@ -163,7 +169,8 @@ class Connector:
 
     def _report(self, error: Exception) -> None:
         """Warn once about a rejected handshake. Log other failures at debug level."""
-        alert = isinstance(error, ssl.SSLError) and "_ALERT_" in str(error)  # the peer's rejection
+        # A TLS alert means that the peer has rejected this process's handshake.
+        alert = isinstance(error, ssl.SSLError) and "_ALERT_" in str(error)
         rejected = alert or isinstance(error, FrameError | ssl.SSLCertVerificationError)
         if rejected and str(error) != self._logged:
             self._logged = str(error)

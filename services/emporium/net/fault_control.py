@@ -52,7 +52,8 @@ class FaultControl:
         return None
 
     def report(self, streams: tuple[Stream, ...]) -> None:
-        """Report to the frontends while faults are active, and once more after the last ends."""
+        """Report to the frontends while faults are active, and once more after the last fault
+        ends."""
         active = self._table.active or self._table.disk_delay_ms > 0
         if active or self._reported:
             self._reported = active

@@ -18,7 +18,7 @@ altered, replayed, reordered or reflected frame is therefore rejected without re
 Each connection negotiates its message version. The acceptor offers a range, and the connector picks
 the newest version that it also supports, or disconnects. Every proof and the key cover the offer
 and the choice, so a man in the middle cannot force a downgrade. In every version, a Challenge
-starts with the version range. Its other fields follow the oldest version offered.
+starts with the version range. Its other fields have the format of the oldest version offered.
 
 This module uses no sockets or threads, so it can be tested on bytes alone.
 """
@@ -42,7 +42,8 @@ from emporium.replication.wire import Int64, Record
 
 MAXIMUM_BODY_BYTES = 8 * 1024 * 1024
 HANDSHAKE_BODY_BYTES = 4 * 1024
-PUSH_BYTES = 64 * 1024  # the receiver handles a whole push in one step
+# The target size of a `Push`. It is small, because the receiver handles a whole push in one step.
+PUSH_BYTES = 64 * 1024
 CODE_BYTES = 32
 NONCE_BYTES = 16
 _LENGTH = struct.Struct(">I")
@@ -132,7 +133,7 @@ class Ask(Record, frozen=True):
 
 class Answered(Record, frozen=True):
     """The response to the `Ask` with this id. `took_ms` is the time spent in the responding
-    process, and `timings` are the times of its downstream tiers."""
+    process, and `timings` are the times spent in the roles that it called in turn."""
 
     id: Int64
     payload: object
@@ -289,7 +290,8 @@ def welcome(secret: bytes, challenge: Challenge, introduction: Introduction) -> 
 def confirm_secret(
     secrets: Sequence[bytes], challenge: Challenge, introduction: Introduction, answer: Welcome
 ) -> bytes:
-    """The connector's secret that the acceptor has proved. Raises FrameError for none."""
+    """The connector's secret that matches the acceptor's proof. Raises FrameError if none
+    matches."""
     for secret in secrets:
         if _same(_proof(secret, "acceptor", challenge, introduction), answer.proof):
             return secret

@@ -40,8 +40,8 @@ def gather(send: Send, body: bytes) -> bool:
 
 
 class _Block:
-    """A context manager for batching. Most steps use it, and `contextlib.contextmanager` would cost
-    several times as much."""
+    """A context manager for batching. It is a class because most steps of a replica use it, and
+    `contextlib.contextmanager` would cost several times as much."""
 
     def __init__(self, *, everything: bool) -> None:
         self._everything = everything
@@ -93,5 +93,6 @@ def joined(bodies: Sequence[bytes]) -> Iterator[bytes]:
 def _flush() -> None:
     bodies = _thread.bodies
     while bodies:
-        send = next(iter(bodies))  # in order, because a step sends its urgent messages first
+        # Flush the streams in order of first use, because a replica sends urgent messages first.
+        send = next(iter(bodies))
         send(bodies.pop(send))

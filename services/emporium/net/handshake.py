@@ -28,8 +28,9 @@ _log = logs.logger("streams")
 
 
 class Handshake:
-    """One side of one handshake. `connection` is to be polled for `events`. An acceptor that
-    does not know yet whether its peer uses TLS must also be advanced at the time `plain_at`."""
+    """One side of one handshake. The caller polls `connection` for `events`, then calls `advance`.
+    An acceptor must also be advanced at the time `plain_at`, when it concludes that a peer that has
+    sent nothing does not use TLS."""
 
     def __init__(
         self,
@@ -43,8 +44,11 @@ class Handshake:
         fallback: bool = False,
     ) -> None:
         """Act as the connector if a peer is `expected` at `host`, and otherwise as the acceptor.
-        With `fallback`, it connects with TLS in mode `accept`, and without in mode `prefer`. Raises
-        OSError."""
+
+        A connector normally uses plain TCP in TLS mode `accept`, and TLS in mode `prefer`.
+        `fallback` reverses that choice, for the attempt after a failure. Mode `require` always uses
+        TLS. Raises OSError.
+        """
         connection.settimeout(0)
         connecting = expected is not None
         self.connection = connection
@@ -58,7 +62,8 @@ class Handshake:
         self._own = own
         self._credentials = credentials
         self._faults = faults
-        # Probes connect and disconnect routinely, so only a connector warns about a disconnect.
+        # The error to raise if the peer disconnects. A FrameError is logged as a warning. An
+        # acceptor must not warn, because peers' probes routinely connect and disconnect.
         self._left = FrameError if connecting else ConnectionResetError
         self._steps = self._accept() if expected is None else self._connect(expected)
 
@@ -98,8 +103,9 @@ class Handshake:
         )
 
     def _detect_tls(self) -> Generator[int, None, None]:
-        """A TLS peer sends first, while a plain peer waits for the challenge. If a TLS peer is
-        late, its handshake fails and it connects again."""
+        """Detect whether the connecting peer uses TLS. A TLS peer sends first, while a plain peer
+        waits for the challenge. If a TLS peer sends nothing before `plain_at`, its handshake fails
+        and it connects again."""
         while (certificates := self._credentials.certificates) and self.plain_at < math.inf:
             late = SYSTEM.now_ms() >= self.plain_at
             try:

@@ -1,14 +1,14 @@
 """The server of the internal port, which accepts streams and reads each in its own thread.
 
 It is separate from the worker's HTTP server, because read requests that wait for the leader could
-otherwise occupy all threads that the leader's messages need (PROTOCOL 5.1). Handlers only enqueue.
-`close` closes the listener and every connection, so new connections are refused. The server can be
-restarted.
+otherwise occupy all threads that the leader's messages need (PROTOCOL 5.1). The handlers of
+received records only put events into a queue. `close` closes the listener and every connection, so
+new connections are refused. The server can be restarted.
 
 One thread accepts connections and runs all handshakes without blocking. An unauthenticated
 connection has one of a few permits (`ops.permits`), a fixed deadline and no thread. An
-authenticated peer always gets a stream. At the limit, the peer with the most streams loses its
-oldest stream.
+authenticated peer always gets a stream. If the number of streams is at its limit, the peer with the
+most streams loses its oldest stream.
 """
 
 from __future__ import annotations
@@ -163,7 +163,7 @@ class InternalServer:
         try:
             tune(connection)
             handshake = Handshake(connection, self._own, self._credentials, self._faults)
-        except OSError as error:  # it is closed already
+        except OSError as error:  # the peer has already closed the connection
             _log.debug("connection closed before the handshake: %s", error)
             connection.close()
             return
@@ -192,7 +192,8 @@ class InternalServer:
             self.refused += 1
             _log.warning("rejected a connection: %s", error)
             self._reject(handshake)
-        except (OSError, ValueError) as error:  # resets: a probe, or a peer that died
+        # Usually a connection reset by a peer's probe, or by a peer that has died.
+        except (OSError, ValueError) as error:
             _log.debug("connection closed during the handshake: %s", error)
             self._reject(handshake)
         except BaseException:

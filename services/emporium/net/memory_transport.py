@@ -106,7 +106,8 @@ class MemoryTransport:
         self._deliver(Probed(replica, refused=not cut and to not in self._network.members))
 
     def broadcast(self, heartbeat: Heartbeat) -> None:
-        """Send to the group in envelopes, and unwrapped to the other members that need it."""
+        """Send the heartbeat to this replica's group in an `Envelope`, and without an envelope to
+        the other processes that need it."""
         for replica in self._group:
             self.send(replica, heartbeat)
         for peer in tuple(self._network.members):

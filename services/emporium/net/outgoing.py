@@ -1,9 +1,9 @@
 """Encodes outgoing messages, and counts and logs those that cannot be sent.
 
-Every message should be bounded: snapshot parts and batches of entries or sales have byte limits,
-and commands are checked before they are appended. A message that is still too large would fail on
-every retry, and its receiver would silently wait forever. Such messages are therefore counted in
-the process's status (`unsendable_messages`), which has an alert.
+Every message should be bounded: snapshot parts and batches of log entries or ledger rows have byte
+limits, and commands are checked before they are appended. A message that is still too large would
+fail on every retry, and its receiver would silently wait forever. Such messages are therefore
+counted in the process's status (`unsendable_messages`), which has an alert.
 """
 
 from __future__ import annotations
@@ -35,8 +35,9 @@ class Outgoing:
         self._logged: dict[str, float] = {}  # the last log time of each of the few message types
 
     def pack(self, record: object, target: str) -> bytes | None:
-        """Encode a record for `target`. If that fails, count it and return None. A failed response
-        is instead replaced with an error response, because its caller is waiting."""
+        """Encode a record for `target`. If that fails, count it and return None. A response that
+        cannot be encoded is instead replaced with an error response, because its caller is
+        waiting."""
         try:
             return frames.pack(record)
         except FrameError as error:

@@ -1,10 +1,10 @@
 """Streams: persistent, authenticated connections that carry records in both directions.
 
-A `Stream` has one reader thread, which passes every record to `on_record`. Those handlers only
-enqueue. `send` never blocks. If nothing is queued, it writes to the socket in the caller's thread.
-Bytes that do not fit in the socket buffer go into a bounded queue, which a writer thread drains. If
-the queue is full, the frame is dropped and counted: the core retransmits its messages, and a call
-fails.
+A `Stream` has one reader thread, which passes every record to `on_record`. That callback only puts
+events into a queue. `send` never blocks. If nothing is queued, it writes to the socket in the
+caller's thread. Bytes that do not fit in the socket buffer go into a bounded queue, which a writer
+thread drains. If the queue is full, the frame is dropped and counted: the core retransmits its
+messages, and a call fails.
 """
 
 from __future__ import annotations
@@ -87,11 +87,12 @@ class FrameSocket:
         self._tls_lock = threading.Lock() if isinstance(connection, ssl.SSLSocket) else None
         self._readable = select.poll()  # used by the reading thread only
         self._polled_ms = math.inf  # when that thread last began to wait
-        # `recv` would allocate this much for each message and shrink it, which fragments the heap.
+        # A reused buffer for `recv_into`. `recv` would allocate `RECEIVE_BYTES` for each message
+        # and then shrink the allocation, which fragments the heap.
         self._buffer = memoryview(bytearray(RECEIVE_BYTES))
 
     def start(self) -> None:
-        """Switch from the handshake's mode to that of `receive` and `send_now`."""
+        """Prepare the socket for `receive` and `send_now`, once the handshake has finished."""
         # The socket itself must be non-blocking: macOS ignores a send's own non-blocking flag.
         self._socket.settimeout(0)
         self._readable.register(self._socket, select.POLLIN)
@@ -115,8 +116,10 @@ class FrameSocket:
                 self.wait_to_send(1.0)
 
     def awake_ms(self) -> float:
-        """The monotonic time. Raises TimeoutError after a long pause of the reader: requests would
-        count their deadlines from now, however long they have been buffered (PROTOCOL 3.3)."""
+        """Return the monotonic time, or raise TimeoutError if the reader thread has been paused for
+        more than `MAX_STALL_MS`. The error closes the stream. A request's timeout starts when it is
+        read, so a request that was buffered during the pause could otherwise run long after its
+        caller gave up (PROTOCOL 3.3)."""
         now = SYSTEM.now_ms()
         if now - self._polled_ms > MAX_STALL_MS:
             raise TimeoutError("this process has been suspended")
@@ -147,7 +150,7 @@ class FrameSocket:
             socket.socket.shutdown(self._socket, socket.SHUT_RDWR)
 
     def close(self) -> None:
-        """Close the socket. Only when no thread reads it any more."""
+        """Close the socket. Call this only when no thread reads it any more."""
         with contextlib.suppress(OSError):
             self._socket.close()
 
@@ -193,10 +196,11 @@ class Stream:
             # A frame dropped by an injected fault counts as sent, as a real sender could not tell.
             self._faults.send(self._name, lambda: self._send(body))
             return not self.closed
-        # With a full queue, `_send` tells the caller at once that the record is not sent.
+        # Do not batch while the queue is full, so that `_send` can tell the caller at once that the
+        # record was not sent.
         may_gather = type(record) in (Ask, Answered) or gathering.gathers_all()
         if may_gather and not self._full(body) and gathering.gather(self._send_all, body):
-            return not self.closed  # if it is lost later, its call ends as unanswered
+            return not self.closed  # if the batch is dropped later, the caller gets no response
         return self._send(body)
 
     def _send_all(self, bodies: Sequence[bytes]) -> None:
@@ -205,7 +209,8 @@ class Stream:
             self._send(body)
 
     def _fenced(self) -> bool:
-        """Close the stream if the feature level has risen past its version since the handshake."""
+        """Close the stream and return True if the store's feature level has risen since the
+        handshake, and now requires a newer message version than the stream's."""
         if self.version == NEWEST_MESSAGE_VERSION or self.version >= self._min_version():
             return False
         self.close("the peer does not support the store's feature level")
@@ -321,8 +326,8 @@ class Stream:
                 action()
 
     def release(self) -> None:
-        """Close the stream and its socket. Only the reader's thread, or its creator when there is
-        none, may call it."""
+        """Close the stream and its socket. Only the reader thread may call this, or the stream's
+        creator if no reader thread was started."""
         self.close("the reader stopped")
         self._socket.close()
 

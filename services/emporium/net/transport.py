@@ -68,7 +68,8 @@ _log = logs.logger("transport")
 MOST_HOLDERS = 1_024
 MOST_UNLISTED = 8
 GROUPS = ("catalog", "order")
-_OWN_REQUESTS = (ChangeFaults, SlowDisk, CopyRows)  # served by the transport, for some roles
+# The transport serves these requests itself, if the sender has the right role (`_own_request`).
+_OWN_REQUESTS = (ChangeFaults, SlowDisk, CopyRows)
 
 Key = TypeVar("Key", int, str, Name)
 Deliver = Callable[[object], bool]
@@ -99,7 +100,8 @@ class Transport(Protocol):
 
 @runtime_checkable
 class VitalsPublisher(Protocol):
-    """An optional part of a transport. Without it, peers cannot detect its slow links or disk."""
+    """An optional interface of a transport, which sends the replica's periodic health report
+    (vitals). Without it, peers cannot detect that the replica's links or disk are slow."""
 
     def publish(self, vitals: Vitals) -> None:
         """Send to the replicas of both groups and to the frontends."""
@@ -107,8 +109,8 @@ class VitalsPublisher(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """The sender's part of an envelope. `group` is called each time: the group id is empty until
-    the group has formed."""
+    """The sender's fields of an `Envelope`, which wraps every message within a group. `group` is a
+    function, because the group id is empty until the group has formed."""
 
     own: Peer
     incarnation: str
@@ -214,7 +216,7 @@ class StreamTransport:
         """Send to a replica of the group, in an envelope."""
         needed = message.min_version if isinstance(message, Record) else 0
         if needed and self._version_of(replica) < needed:
-            return  # an unknown record would close the stream
+            return  # the peer is too old to decode this message, and would close the stream
         envelope = self._identity.wrap(message)
         stream = self._unlisted.get(replica)
         if stream is None:
@@ -237,7 +239,8 @@ class StreamTransport:
             self._probed(replica, refused=False)
 
     def broadcast(self, heartbeat: Heartbeat) -> None:
-        """Send to the group in envelopes, and unwrapped to the other processes that need it."""
+        """Send the heartbeat to this replica's group in an `Envelope`, and without an envelope to
+        the other processes that need it."""
         for replica in (*self._group, *tuple(self._unlisted)):
             self.send(replica, heartbeat)
         streams = self.server.streams()
@@ -325,8 +328,8 @@ class StreamTransport:
             correlation_id.answer(Overloaded(), ())
 
     def _answered(self, role: str, replica: int, record: object) -> None:
-        """Dispatch a record from an outgoing stream. A peer uses that stream for pushes and vitals,
-        and when it does not know this replica's address."""
+        """Dispatch a record from a stream that this replica has opened. The peer sends pushes and
+        vitals on such a stream, and also consensus messages if it lacks this replica's address."""
         if isinstance(record, Push):
             self._deliver(Pushed(role, replica, record.messages))
         elif isinstance(record, Envelope) and (role, replica) == (self._role, record.sender):
