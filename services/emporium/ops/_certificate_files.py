@@ -18,14 +18,15 @@ T = TypeVar("T")
 _Periods = list[tuple[float, float]]  # the validity of each certificate in a file, in Unix time
 _PEM: Final = re.compile(rb"-----BEGIN [A-Z0-9 ]*CERTIFICATE-----([^-]*)-----END")
 _VALIDITY: Final = re.compile(rb"\x30[\x1e\x20\x22]" + rb"(?:\x17\x0d|\x18\x0f)(\d{12,14}Z)" * 2)
-"""Two times in DER (RFC 5280, 4.1.2.5). `ssl` decodes only the certificates of peers and CAs."""
+"""Matches a certificate's notBefore and notAfter times in DER (RFC 5280, 4.1.2.5). They are parsed
+here, because `ssl` decodes only the certificates of peers and CAs, not a process's own."""
 _in_use: weakref.WeakValueDictionary[str, CertificateFiles[Any]] = weakref.WeakValueDictionary()
 
 
 class CertificateFiles(_watched_files.WatchedFiles[T], Generic[T]):
-    """Watched certificate files. A certificate outside its validity period is a `problem`, and
-    never replaces a loaded certificate. A process still starts with it, because its other ports may
-    work."""
+    """Certificate files that are reloaded when they change. A certificate outside its validity
+    period is reported in `problem`, and never replaces a loaded certificate. At startup it is
+    loaded anyway, because the process's ports that do not use it may still work."""
 
     def __init__(
         self, what: str, certificates: Mapping[str, str], key: str, load: Callable[[], T]
@@ -52,12 +53,14 @@ class CertificateFiles(_watched_files.WatchedFiles[T], Generic[T]):
     def refresh(self) -> T:
         """Reload changed files, and detect the expiry of a certificate in use."""
         if not self.problem and _invalid_now(self._certificates, self.periods, self.periods):
-            self.problem = "a certificate is not valid now"  # loading again logs the details
+            # Setting `problem` forces a reload, which fails and logs the details.
+            self.problem = "a certificate is not valid now"
         return super().refresh()
 
 
 def load_pair(context: ssl.SSLContext, certificate: str, key: str) -> None:
-    """Raises OSError, and ValueError where OpenSSL would prompt for a password."""
+    """Configure `context` with a certificate and its key. Raises OSError, and ValueError for an
+    encrypted key, for which OpenSSL would otherwise prompt for a password."""
 
     def password() -> str:
         raise ValueError("the key must not be encrypted")
@@ -79,9 +82,12 @@ def refresh() -> dict[str, float]:
 def _invalid_now(
     paths: Mapping[str, str], periods: Mapping[str, _Periods], in_use: Mapping[str, _Periods]
 ) -> str:
-    """Describe the first certificate that is not valid now, if any. A bundle needs one valid CA. A
-    chain needs all its certificates, except that the last of three or more may stay if it is
-    `in_use`: clients ignore an expired cross-signature."""
+    """Describe the first certificate that is not valid now; empty if there is none.
+
+    A CA bundle needs only one valid certificate. In a chain, all certificates must be valid, with
+    one exception: the last of three or more is not checked if it is already `in_use`. It is assumed
+    to be a cross-signed root, whose expiry clients ignore.
+    """
     now = SYSTEM.stamp_ms() / 1000
     for name, found in periods.items():
         if name.endswith("-ca") and any(start <= now <= end for start, end in found):

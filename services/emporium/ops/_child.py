@@ -10,7 +10,7 @@ from typing import BinaryIO
 def run_script(path: str, source: BinaryIO, *arguments: str) -> tuple[int, bytes, str]:
     """The exit status (negative for a signal), output and error output of a script that reads
     `source` as its standard input. Raises OSError."""
-    # -P: the script's neighbors must not shadow modules
+    # -P keeps the script's directory out of `sys.path`, where its files could shadow other modules.
     command = [sys.executable, "-P", path, *arguments]
     done = subprocess.run(command, stdin=source, capture_output=True, check=False)  # noqa: S603
     return done.returncode, done.stdout, done.stderr.decode(errors="replace")

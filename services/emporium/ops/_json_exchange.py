@@ -16,7 +16,8 @@ def exchange_json(
     token: str,
     content: Mapping[str, object] | None = None,
 ) -> tuple[int, dict[str, Any]]:
-    """`ask_json` on a given connection. Raises OSError, HTTPException and ValueError."""
+    """Send a JSON request on the connection `line`, and return the response's status and JSON
+    object. Raises OSError, HTTPException and ValueError."""
     body = None if content is None else json.dumps(dict(content))
     headers = {"Authorization": f"Bearer {token}"}
     if body is not None:

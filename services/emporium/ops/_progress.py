@@ -10,7 +10,9 @@ from typing import ClassVar, Final, TextIO
 
 from emporium.ops.clock import SYSTEM
 
-_LOG_INTERVAL_MS: Final = 5_000  # or a tenth of the time so far, which bounds an endless run's log
+# The minimum time between progress lines in a log file. The interval grows to a tenth of the
+# elapsed time, so that a very long run writes few lines.
+_LOG_INTERVAL_MS: Final = 5_000
 _PIPE_DELAY_MS: Final = 200
 _ERASE: Final = "\r\x1b[K"
 
@@ -41,8 +43,9 @@ class ProgressLine:
             _write(f"{elapsed / 1000:5.0f} s  {text}\n")
 
     def make_way(self, stream: TextIO) -> None:
-        """Call this before writing to `stream`. What goes into a pipe such as `| tee` reaches the
-        terminal a moment later."""
+        """Erase the progress line before the caller writes to `stream`. Output that is piped, for
+        example to `tee`, reaches the terminal a moment later, so in that case redrawing is delayed
+        too."""
         self.erase()
         if _terminal_columns() and not stream.isatty():
             self._draw_at = SYSTEM.now_ms() + _PIPE_DELAY_MS

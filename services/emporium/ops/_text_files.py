@@ -6,7 +6,7 @@ import codecs
 import re
 from typing import Final
 
-# UTF-32 comes first, because its little-endian mark starts with that of UTF-16.
+# Byte order marks. UTF-32 comes first, because its little-endian mark starts with UTF-16's mark.
 _MARKS: Final = (
     ((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE), "utf-32"),
     ((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE), "utf-16"),
@@ -15,7 +15,8 @@ _MARKS: Final = (
 
 
 def decoded(data: bytes) -> str:
-    """The normalized text. Invalid bytes become U+FFFD, so a comment may have any encoding."""
+    """Decode and normalize a file's bytes. Invalid bytes become U+FFFD instead of raising an error,
+    so a comment in another encoding does not make the file unusable."""
     return normalized(data.decode(evident_encoding(data) or "utf-8", "replace"))
 
 

@@ -22,7 +22,8 @@ class WatchedFiles(Generic[T]):
     def __init__(
         self, what: str, paths: Sequence[str], load: Callable[[], T], fallback: T | None = None
     ) -> None:
-        """`load` raises OSError or ValueError. So does the constructor, without a `fallback`."""
+        """`load` may raise OSError or ValueError. If the first load fails, `fallback` becomes the
+        value. Without a `fallback`, the constructor raises the error."""
         self.what, self._paths, self._load = what, [Path(each) for each in paths], load
         self._lock = threading.Lock()
         self.problem = ""

@@ -1,8 +1,8 @@
 """Runs the same coroutine on the worker's event loop or in a thread.
 
 Code that waits for another process is written once, as a coroutine. Only its innermost waits check
-`on_loop`: on the event loop they suspend, and in any other thread they block. There, the coroutine
-never suspends, and `run_blocking` drives it without a loop.
+`on_loop`: on the event loop they suspend, and in any other thread they block. In such a thread, the
+coroutine never suspends, and `run_blocking` drives it without a loop.
 """
 
 from __future__ import annotations
@@ -21,8 +21,9 @@ T = TypeVar("T")
 
 
 class _Timeouts:
-    """Most waits end long before their deadline, so they share a timer for the earliest deadline.
-    Only the waits that are left when it fires get timers of their own."""
+    """The timeouts of waits on the event loop. Most waits end long before their deadline, so they
+    share a timer for the earliest deadline. Only the waits that are left when it fires get timers
+    of their own."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
@@ -68,7 +69,8 @@ class _Dispatcher:
                 self._ready.clear()
 
     def _drain(self) -> None:
-        self._scheduled = False  # first, so that a later future schedules another drain
+        # Reset before draining, so that a future that is added meanwhile schedules another drain.
+        self._scheduled = False
         while self._ready:
             _resolve(self._ready.popleft(), result=True)
 
@@ -103,7 +105,7 @@ class Wakeup:
         self._future: asyncio.Future[bool] = self._dispatcher.loop.create_future()
 
     def set(self, *_: object) -> None:
-        """End the wait. The arguments of a callback are ignored."""
+        """End the wait. Arguments are ignored, so that this method can serve as any callback."""
         self._dispatcher.resolve(self._future)
 
     async def wait(self, timeout_ms: float | None = None) -> bool:

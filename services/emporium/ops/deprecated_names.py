@@ -50,7 +50,7 @@ FIELDS: Final[Mapping[str, Aliases]] = {
 """The aliases of each kind of document. A status document's kind is its role."""
 
 CHANGES: Final = {"leader": "reign", **dict.fromkeys(_LEAVING, "leaving")}
-"""Maps the `what` of a cluster event to its deprecated value."""
+"""Maps a value of a cluster event's `what` field to its deprecated value."""
 
 _REPLICA_GAUGES: Final = ("id", "replica", "refused_connections", "dropped_frames")
 GAUGES: Final[Mapping[str, tuple[str, ...]]] = {

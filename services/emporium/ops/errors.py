@@ -108,7 +108,8 @@ class RequestError(EmporiumError):
         return self
 
     def members(self) -> dict[str, str | int]:
-        """The idempotency key that the rejection settles, if any, and the additional fields."""
+        """The idempotency key, if this rejection is its final outcome, and the additional
+        fields."""
         key = {"request_id": self.request_id} if self.request_id else {}
         return {**key, **dict(self._members)}
 
@@ -123,7 +124,7 @@ class BadRequest(RequestError):
         self.field = field
 
     def members(self) -> dict[str, str | int]:
-        """The field's name, and the members of any rejection."""
+        """The invalid field's name, in addition to the members of `RequestError`."""
         return {"field": self.field, **super().members()}
 
 
@@ -246,7 +247,8 @@ class TooLarge(RequestError):
 
 
 class Misdirected(RequestError):
-    """Another replica leads and the call was forwarded once already; `hint` is its id, or -1."""
+    """This replica is not the leader, and does not forward a call that was already forwarded.
+    `hint` is the leader's id, or -1."""
 
     status = 421
     slug = "misdirected"
@@ -261,7 +263,7 @@ class Misdirected(RequestError):
         self.epoch = epoch
 
     def members(self) -> dict[str, str | int]:
-        """The hint and the epoch that it is from."""
+        """The leader's id (`hint`) and its epoch."""
         return {"hint": self.hint, "epoch": self.epoch}
 
 
@@ -411,7 +413,7 @@ class Unreachable(CallError):
 
 
 class Abandoned(CallError):
-    """Given up in flight, because there is a newer leader to ask or the process stops."""
+    """The caller stopped waiting, because there is a newer leader or the process is stopping."""
 
     slug = "abandoned"
     title = "Request abandoned"

@@ -16,13 +16,15 @@ JOURNAL: Final = "journal.sqlite"
 RESTORE: Final = "restore"
 """In a replica's directory: the backup from which a new group begins."""
 REJOIN: Final = "rejoin"
-"""In a replica's directory: its group has formed, so it must not form another."""
+"""A file in a replica's directory. It records that the group has formed before, so the replica must
+rejoin that group instead of forming a new group."""
 CONFLICT: Final = "conflict"
-"""In a replica's directory: the journal has committed entries that its group has lost."""
+"""A file in a replica's directory. It records that the journal has committed entries that the group
+has lost."""
 HIGH_WATER_MARK: Final = "high-water-mark"
 """In a replica's directory: the durability marker."""
 FORMAT_1_MARKER: Final = "mark"
-"""In a replica's directory: the durability marker of a journal that is not migrated yet."""
+"""The name of the durability marker in journal format 1, until the journal is migrated."""
 PATH_BYTES: Final = 504
 """The longest path that SQLite opens: it reserves 8 of its 512 bytes for a suffix."""
 

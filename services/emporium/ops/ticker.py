@@ -11,10 +11,11 @@ from emporium.ops.clock import SYSTEM, Clock
 
 class Ticker:
     """Calls `action` from a thread of its own. `action` returns how long to wait, in ms, until the
-    next call; `wake` shortens it. An error in `action` ends the thread, and `age_ms` then grows."""
+    next call; `wake` ends that wait early. An error in `action` ends the thread, and `age_ms` then
+    grows."""
 
     def __init__(self, name: str, action: Callable[[], float], clock: Clock = SYSTEM) -> None:
-        """The first call follows `start`."""
+        """`action` is not called before `start`."""
         self._action = action
         self._clock = clock
         self._asleep = threading.Lock()  # released to wake the thread; cheaper than an Event
@@ -47,8 +48,8 @@ class Ticker:
         return self._clock.now_ms() - self._last
 
     def until_next(self, period_ms: float) -> float:
-        """The time until the clock's next multiple of a period. Polls that wait for it run
-        together, which costs less than waking the CPU for each."""
+        """The time in ms until the clock reaches the next multiple of `period_ms`. Tickers that use
+        this delay wake at the same moment, which costs less than waking the CPU for each."""
         return period_ms - self._clock.now_ms() % period_ms
 
     def _run(self) -> None:

@@ -10,7 +10,7 @@ from emporium.ops.config.setting_kinds import Kind
 
 S3: Final = "s3://"
 _S3_URL: Final = re.compile(r"s3://[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](/(?!\.\.?(/|$))[^/]+)*/?")
-_MAX_URL_BYTES: Final = 900  # S3 limits a key to 1,024
+_MAX_URL_BYTES: Final = 900  # S3 limits an object's whole key to 1,024 bytes
 
 
 def is_url(text: str) -> bool:
@@ -19,7 +19,8 @@ def is_url(text: str) -> bool:
 
 
 def _parse(text: str) -> str:
-    """A URL without a final slash, an absolute path, or nothing."""
+    """Normalize a target to an S3 URL without a final slash, or to an absolute path. An empty
+    string stays empty. Raises ValueError."""
     if not text.isprintable():
         raise ValueError(text)
     if is_url(text):

@@ -15,7 +15,7 @@ ROLES: Final = ("read", "sell", "manage", "operator")
 ARCHIVER: Final = "archiver"
 ANONYMOUS: Final = "anonymous"
 RELOAD_MS: Final = 250.0
-MAX_BYTES: Final = 1024 * 1024  # of a Kubernetes Secret
+MAX_BYTES: Final = 1024 * 1024  # the size limit of a Kubernetes Secret
 _RESERVED: Final = (*ROLES, ARCHIVER, ANONYMOUS)
 NAME_RULE: Final = (
     "a name has 1 to 64 characters from A-Z a-z 0-9 . _ @ -, starts with a letter or digit,"
@@ -51,7 +51,8 @@ def read_text(path: Path) -> str:
         return ""
     if size > MAX_BYTES or not path.is_file():
         raise ValueError(f"it must be a regular file of at most {MAX_BYTES} bytes")
-    # Other users may be able to create files beside the operator token.
+    # By default, this file is in the operator token's directory. Other users may be able to create
+    # it there, and so grant themselves access.
     if path.lstat().st_uid not in (0, os.geteuid(), path.parent.stat().st_uid):
         raise ValueError("it must belong to root, this user, or the owner of its directory")
     return decoded(path.read_bytes())
@@ -63,8 +64,9 @@ def digests_in(text: str) -> set[str]:
 
 
 def parse(text: str) -> tuple[dict[str, Holder], str]:
-    """The holders in the valid lines by digest, and an error message for the first invalid line.
-    That message is public, and the line may contain a token, so it quotes nothing."""
+    """Return the valid lines' holders by digest, and an error message for the first invalid line.
+    The message never quotes the line, because the message is public and the line may contain a
+    token."""
     holders: dict[str, Holder] = {}
     names: set[str] = set()
     first_problem = ""

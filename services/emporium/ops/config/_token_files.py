@@ -1,7 +1,8 @@
 """Reads token files for clients. During a rotation, a file has the new token above the old token.
 
 Clients send the old token for as long as it is in the file: processes read the file at startup, so
-only the old token is valid both before and after a restart. It is removed once all have restarted.
+only the old token is valid both before and after a restart. The old token is removed once all
+processes have restarted.
 """
 
 from __future__ import annotations
@@ -21,8 +22,9 @@ def read_tokens(path: str | Path) -> list[str]:
 
 
 def token_to_send(path: str | Path, content: bytes = b"") -> str:
-    """The token that every process accepts; empty for an empty file. A client's own copy may have
-    notes, so lines that look generated take precedence. Raises OSError and UnicodeError."""
+    """The token that every process accepts; empty for an empty file. A user may have added notes to
+    a copy of the file, so if any lines look like generated tokens, the other lines are ignored.
+    Raises OSError and UnicodeError."""
     lines = uncommented_lines(path, content)
     generated = [line for line in lines if is_long_word(line) and line[0] != "#"]
     return "".join(_tokens_in(generated or lines)[-1:])
@@ -41,6 +43,6 @@ def _tokens_in(lines: list[str]) -> list[str]:
 
 
 def archive_token(operator_token: str) -> str:
-    """The token that can only read the ledger for an archive. It is derived, so that every store
-    has one, which is rotated with the operator token and does not reveal it."""
+    """The token that can only read the ledger for an archive. It is a hash of the operator token,
+    so it needs no setup, is rotated with the operator token, and does not reveal that token."""
     return hashlib.sha256(f"emporium-archive:{operator_token}".encode()).hexdigest()

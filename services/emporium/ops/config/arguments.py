@@ -13,7 +13,7 @@ _T = TypeVar("_T")
 
 
 def of_kind(kind: Kind[_T]) -> Callable[[str], _T]:
-    """A type for argparse: a value of a setting."""
+    """A type for argparse that parses its argument like a setting of this `kind`."""
 
     def parse(text: str) -> _T:
         try:

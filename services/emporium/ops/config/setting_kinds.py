@@ -115,7 +115,7 @@ def file(allowed: str) -> Kind[str]:
 def uncommented_lines(path: str | Path, content: bytes = b"") -> list[str]:
     """The lines of a token or secret file, without blank lines and `#` comments. If `content` is
     given, the file is not read. Raises OSError and UnicodeError."""
-    # A rotation that prepends a line moves the byte order mark to the second line.
+    # If a token rotation has prepended a line, the file's byte order mark is now on line 2.
     text = decoded(content or Path(path).read_bytes()).replace("\n\ufeff", "\n")
     lines = [line for line in map(str.strip, text.splitlines()) if line and not _is_comment(line)]
     if any("\ufffd" in line for line in lines):
@@ -150,8 +150,9 @@ def secret_lines(most: int) -> Kind[tuple[str, ...]]:
 
 
 def _parse_peer_secrets(path: str) -> tuple[str, ...]:
-    """Up to 0.4.0, a UTF-8 byte order mark was part of the first secret, and a rolling upgrade
-    needs a secret in common with those processes."""
+    """Read the peer secrets. If a file with one secret has a UTF-8 byte order mark, also return the
+    secret with that mark. Releases up to 0.4.0 read the mark as part of the secret, and a rolling
+    upgrade needs a secret in common with their processes."""
     lines = secret_lines(2).parse(path)
     if len(lines) == 1 and Path(path).is_file() and codecs.BOM_UTF8 in Path(path).read_bytes():
         return (*lines, f"\ufeff{lines[0]}")
@@ -286,7 +287,8 @@ class Setting(Generic[T]):
 
 
 def own_host(values: Mapping[str, Any]) -> str:
-    """IPv6 loopback if the role's address list has it for this id, otherwise IPv4 loopback."""
+    """The default listen address: ::1 if that is this process's host in its role's address list,
+    and otherwise 127.0.0.1."""
     listed, replica = values.get(values["role"], ()), values["replica"]
     return "::1" if replica < len(listed) and listed[replica].host == "::1" else "127.0.0.1"
 
@@ -299,5 +301,5 @@ def own_port(values: Mapping[str, Any]) -> int:
 
 
 def common_mode(values: Mapping[str, Any]) -> str:
-    """The mode of both groups."""
+    """The default election mode of a group, which is the `mode` setting for both groups."""
     return str(values["mode"])

@@ -1,7 +1,7 @@
 """The table of all settings: one frozen record per role.
 
-A new setting needs a field here, a line in the chart and `make docs`. `emporium up` accepts and
-remembers it, unless `_SCOPES` says otherwise.
+A new setting needs a field here, a line in the Helm chart, and a run of `make docs`. `emporium up`
+accepts and remembers it, unless `_SCOPES` says otherwise.
 """
 
 from __future__ import annotations
@@ -58,7 +58,9 @@ CONNECTED_TO: Final = ("catalog", "order", "cache")  # the roles that others ope
 LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
 AS_THE_EDITION: Final = -1
 WAITERS_KEPT_FREE: Final = 2  # threads kept free to respond while all others wait (PROTOCOL 5.1)
-_SCOPES: Final = {  # name patterns; the first match applies, and the default is "store"
+# The patterns of setting names for each `Setting.scope`, which says how `emporium up` treats a
+# setting. The first match applies, and the default is "store".
+_SCOPES: Final = {
     "machine": "ARCHIVE HTTPS_CERT_FILE HTTPS_KEY_FILE HTTPS_OFFSET",
     "data": "EDITION DIALECT PRICE_DECIMALS MODE CATALOG_MODE ORDER_MODE ITEMS_*",
     "run": "FAULTS FAIL_STORE STORE_DELAY_MS",
@@ -401,8 +403,8 @@ class CommonSettings:
 
     @property
     def operator_token(self) -> str:
-        """The operator token to send, which during a rotation is the old token. Where it is
-        empty, no token is valid."""
+        """The operator token to send, which during a rotation is the old token. It is empty if no
+        operator token is configured, and no token is then valid in its place."""
         return "".join(self.operator_tokens[-1:])
 
     @property
@@ -487,8 +489,10 @@ class ReplicaSettings(CommonSettings):
         return self.fail_store[1] if own else 0
 
     def core(self, data: str = "") -> CoreSettings:
-        """The settings of the core. `data` is the data set for a bootstrap entry (JSON text)."""
-        # Where only an up-to-date log wins votes, a lagging follower would lengthen failover.
+        """The settings of the consensus core. `data` is a new group's initial data, as JSON."""
+        # A leader may delay and batch its appends to followers that the majority does not need
+        # (`spare_batch_ms`). This is disabled in modes where only an up-to-date log wins votes,
+        # because a lagging follower would lengthen failover there.
         may_lag = not policy_of(self.modes[self.role]).votes_gated_by_log
         return CoreSettings(
             role=self.role,

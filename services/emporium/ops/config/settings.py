@@ -101,9 +101,14 @@ def read(environ: Mapping[str, str], role: str = "") -> Settings:
 
 
 def _adjacent_files(environ: Mapping[str, str]) -> dict[str, str]:
-    """Default token and HTTPS files to those beside the operator's. The launcher, the chart and
-    Compose rely on this, because older releases exit on unknown settings. The owner must match,
-    since other users may be able to create files in that directory."""
+    """Return defaults for the token and HTTPS file settings, from the files in the operator token's
+    directory.
+
+    `emporium up`, the Helm chart and Compose rely on these defaults instead of setting the
+    variables, because an older release exits on a variable that it does not know. A file must have
+    the same owner as the operator token, since other users may be able to create files in that
+    directory.
+    """
     operator = environ.get(SETTINGS["operator_tokens"].variable, "").strip()
     found = {}
     for name, file in _ADJACENT.items() if operator else ():
@@ -113,7 +118,8 @@ def _adjacent_files(environ: Mapping[str, str]) -> dict[str, str]:
             if trusted and not environ.get(variable, "").strip() and not path.samefile(operator):
                 found[variable] = str(path)
     named = SETTINGS["tokens_file"].variable
-    if operator and not environ.get(named, "").strip():  # its reader checks the owner at each load
+    # This file may be created later, so `_named_tokens` checks its owner at each load instead.
+    if operator and not environ.get(named, "").strip():
         found[named] = str(Path(operator).parent / "tokens")
     return found
 
@@ -230,14 +236,16 @@ class _Reader:
             raise self._refused("fail_store", f"order-0 to order-{orders - 1}")
 
     def _check_decimals(self) -> None:
-        """The course designs fix the format of prices in their routes, items and logs."""
+        """The course editions allow only the default decimal places, because their routes, items
+        and logs have a fixed price format."""
         edition, decimals = self.values["edition"], self.values["price_decimals"]
         if decimals != DEFAULT_DECIMALS and edition in {"bookstore", "stocks", "toys"}:
             allowed = f"2 in the edition {edition}; use the edition shop for other currencies"
             raise self._refused("price_decimals", allowed)
 
     def _check_tokens(self) -> None:
-        """Equal tokens would give the holder of the lower rank the higher rank's access."""
+        """No two access levels may share a token, because a holder of the lower level would get the
+        higher level's access."""
         ranked = ("operator_tokens", "manage_tokens", "sell_tokens", "read_tokens")
         for higher, lower in combinations(ranked, 2):
             if set(self.values[lower]) & set(self.values[higher]):
@@ -251,7 +259,7 @@ class _Reader:
 
     def _check_encryption(self) -> None:
         """A server must have the TLS files that its settings need. Client jobs are exempt, because
-        they share the servers' settings."""
+        they get the servers' settings without serving anything themselves."""
         if self.values["role"] == "client":
             return
         for name, other in permutations(("https_cert_file", "https_key_file")):
@@ -263,7 +271,8 @@ class _Reader:
             raise self._refused("tls_mode", f"no value, unless {PREFIX}TLS_CERT_FILE is set")
 
     def _check_secrets(self) -> None:
-        """Without a secret, only loopback may listen. TLS has all of its files, or none."""
+        """Without a peer secret, a process may listen only on loopback. The three TLS files must be
+        set together or not at all."""
         host = self.values["host"]
         if not self.values["secrets"] and host not in LOOPBACK:
             raise self._refused("secrets", f"a secret file, which is required to listen on {host}")

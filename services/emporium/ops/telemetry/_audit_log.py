@@ -1,4 +1,8 @@
-"""Writes and reads audit lines. They look like log lines, but no level or rate limit applies."""
+"""Writes and reads the audit log, which records what each token's holder has done.
+
+Audit lines look like log lines, but no log level or rate limit applies. Frequent events do not get
+a line each: they are added up, and each sum is written periodically as one line.
+"""
 
 from __future__ import annotations
 
@@ -24,11 +28,11 @@ LINE: Final = re.compile(
 )
 SUM_MS: Final = 600_000.0
 MAX_SUMS: Final = 32
-"""The maximum number of separate sums per message and token name. Further events share a sum that
-has only the name."""
+"""The maximum number of sums per message and token name. Each combination of fields has its own
+sum. Beyond the limit, new combinations share one sum, whose only field is the token's name."""
 BULK_RECORDS: Final = 1_000
-"""A sum is written early once it has this many records, except for archivers, which read every
-row."""
+"""A sum is written before the next flush once its requests have read this many records. Archivers
+are exempt, because they routinely read every ledger row."""
 _APPEND: Final = os.O_RDWR | os.O_APPEND | os.O_CREAT
 _Fields = tuple[tuple[str, object], ...]
 _log = logs.logger("web")
@@ -47,8 +51,9 @@ class AuditLog:
     def count(
         self, message: str, fields: Mapping[str, object], records: int = 0, **details: object
     ) -> bool:
-        """Like `write`, for a frequent event. The first with these `fields` is written at once,
-        with its `details`. Later events are summed until `flush`, or up to `BULK_RECORDS`."""
+        """Like `write`, for a frequent event. The first event with these `fields` is written at
+        once, with its `details`. Later events are summed until `flush`, or until their `records`
+        (the number of records read) reach `BULK_RECORDS`."""
         name, kind = fields["name"], tuple(fields.items())
         amounts = +Counter(requests=1, records=records)
         with self._lock:
@@ -79,7 +84,8 @@ class AuditLog:
     def write(self, message: str, lines: Iterable[Mapping[str, object]]) -> bool:
         """Write the lines without an fsync, and return whether that succeeded."""
         now, source = SYSTEM.stamp_ms(), ("audit", "info")
-        trace = ""  # omitted, because a caller may use its idempotency key as the trace id
+        # The trace id is omitted, because a client may use its secret idempotency key as that id.
+        trace = ""
         text = "".join(f"{self._format(now, source, trace, message, each)}\n" for each in lines)
         with self._lock:
             if self.path:
@@ -97,7 +103,7 @@ class AuditLog:
 
 
 def _append(path: Path, text: str) -> None:
-    """Opens the file each time, so that it can be rotated by renaming it."""
+    """Append to the file. It is opened each time, so that it can be rotated by renaming it."""
     try:
         file = os.open(path, _APPEND, 0o666)
     except FileNotFoundError:
@@ -105,7 +111,7 @@ def _append(path: Path, text: str) -> None:
         file = os.open(path, _APPEND, 0o666)
     try:
         last = os.pread(file, 1, max(os.lseek(file, 0, os.SEEK_END) - 1, 0))
-        torn = last not in b"\n"  # by a full disk or a power cut
+        torn = last not in b"\n"  # a full disk or a power cut has left the last line incomplete
         data = b"\n" * torn + text.encode(errors="backslashreplace")
         while data:
             data = data[os.write(file, data) :]
@@ -114,7 +120,7 @@ def _append(path: Path, text: str) -> None:
 
 
 def unfinished(lines: Iterable[str]) -> set[str]:
-    """The requests in these audit lines, oldest first, that started and have no outcome."""
+    """The ids of the requests that started but have no outcome. `lines` must be oldest first."""
     requests: set[str] = set()
     for found in filter(None, map(LINE.match, lines)):
         (requests.add if found[1] == STARTED else requests.discard)(found[2])

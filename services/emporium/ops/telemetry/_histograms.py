@@ -18,7 +18,7 @@ from emporium.ops.clock import SYSTEM
 @dataclass(slots=True)
 class _Series:
     created_s: float
-    counts: list[int]  # cumulative, by bound
+    counts: list[int]  # for each bucket, the number of values up to its upper bound
     total: float = 0.0
 
 

@@ -1,8 +1,8 @@
 """Writes the activity log: one line per operation, in the format of the course designs.
 
-File names such as `catalog0_log` and `order1_log` include the id. `cache_log` and `client_log`
-include it only from the second process on. The only replica of a group writes `catalog_log` or
-`order_log`, as in course design 001.
+File names such as `catalog0_log` and `order1_log` include the process's id. A cache or client with
+id 0 omits it, as in `cache_log` and `client_log`. The only replica of a group writes `catalog_log`
+or `order_log`, as in course design 001.
 
 The lines are for people, and for comparison with the course designs' logs. No guarantee depends on
 them, so nothing waits for them. `write` puts a line into a bounded queue, and a thread appends the
@@ -58,7 +58,7 @@ def open_log(
 
     Raises SettingsError when the file can't be opened."""
     if not output_dir:
-        show_everything()  # a line that it can't encode would be lost
+        show_everything()  # otherwise a line that standard output cannot encode would be lost
         return ActivityLog(sys.stdout, owned=False, line_of=line_of)
     path = Path(output_dir) / file_name(role, replica, alone=alone)
     try:
@@ -80,9 +80,9 @@ class ActivityLog:
         path: Path | None = None,
         line_of: Callable[[Any], str] = str,
     ) -> None:
-        """`line_of` formats a fact as the edition's line, or returns "" to skip it. An `owned`
-        stream is closed with the log. With a `path`, the file is rotated to path.1 and so on, and
-        the oldest file is deleted."""
+        """`line_of` formats a record from `contracts.activity` as a line in the edition's format,
+        or returns "" to skip it. An `owned` stream is closed with the log. With a `path`, the file
+        is rotated to path.1 and so on, and the oldest file is deleted."""
         self._stream = stream
         self._path = path
         self._line_of = line_of
@@ -100,8 +100,8 @@ class ActivityLog:
 
     @best_effort
     def write(self, fact: object) -> None:
-        """Queue a fact's line without blocking. Line breaks become spaces, and terminal control
-        characters are escaped."""
+        """Queue the line for the activity record `fact`, without blocking. Line breaks become
+        spaces, and terminal control characters are escaped."""
         text = self._line_of(fact)
         if not text.isprintable():
             text = in_a_line(" ".join(text.splitlines()))

@@ -1,7 +1,8 @@
 """Updates metrics in batches.
 
-A Prometheus observation takes two locks and walks the buckets. Between other work, that code is no
-longer in the CPU's caches, and costs several times as much as in a loop.
+A Prometheus observation takes two locks and walks the buckets. If observations are made one at a
+time, other work evicts that code from the CPU's caches in between. Each observation then costs
+several times as much as in a batch.
 """
 
 from __future__ import annotations
@@ -47,7 +48,8 @@ class DeferredUpdates(Collector):
         return batch.add
 
     def add(self, *updates: tuple[Callable[[float], None], float]) -> None:
-        """Make calls such as `(counter.inc, 1)`. Kept for programs written against 0.4.0."""
+        """Call each function with its value at once, as in `add((counter.inc, 1))`. This method
+        remains for programs written against release 0.4.0."""
         for update, value in updates:
             update(value)
 

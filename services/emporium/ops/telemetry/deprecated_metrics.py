@@ -47,7 +47,8 @@ class ExportedMetrics(Collector):
         if self._deprecated:
             _add_aliases(metrics)
         for metric in metrics:
-            # The library's own switch for these series applies to every metric in the process.
+            # Filter the `_created` series here, because `prometheus_client` can only disable them
+            # for all metrics of the process.
             if not (self._deprecated and metric.name in deprecated_names.CREATED):
                 created = f"{metric.name}_created"
                 metric.samples = [each for each in metric.samples if each.name != created]

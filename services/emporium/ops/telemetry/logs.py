@@ -4,9 +4,9 @@
     message="leader begins" epoch=4
 
 The example is wrapped here. Every line names the role, the id and, while a request is served, its
-trace id, which `traced` binds to the thread or the task; calls to other processes propagate it. It
-may be the text of a W3C `traceparent`, of which lines show the trace id. Further fields are added
-with `fields`:
+trace id, which `traced` binds to the thread or the task; calls to other processes propagate it. If
+the bound value is a whole W3C `traceparent`, lines show only its trace id part. Further fields are
+added with `fields`:
 
     log = logs.logger("driver")
     log.info("leader begins", extra=logs.fields(epoch=4))
@@ -198,7 +198,9 @@ class RateLimit(logging.Filter):
     def _count(self, record: logging.LogRecord) -> bool:
         kind = (record.name, record.levelno, str(record.msg))
         if kind not in self._windows and len(self._windows) >= MOST_KINDS:
-            kind = ("", 0, "")  # too many kinds, as with preformatted messages: share one window
+            # Beyond the limit, all new kinds share one window. This happens with preformatted
+            # messages, because each distinct text counts as a kind.
+            kind = ("", 0, "")
         window = self._windows.get(kind) or self._windows.setdefault(kind, _Window(record.created))
         window.count += 1
         bound = MORE_LINES.get((record.name, str(record.msg)), LINES_A_WINDOW)
@@ -252,7 +254,7 @@ def one_write() -> Iterator[None]:
         yield
     finally:
         text, own.stream = own.stream.getvalue(), stream
-        with suppress(OSError, ValueError):  # a handler does not raise either
+        with suppress(OSError, ValueError):  # ignore write errors, as logging handlers do
             stream.write(text)
             stream.flush()
         own.release()

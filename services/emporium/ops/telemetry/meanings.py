@@ -98,8 +98,8 @@ NAMES: Final = frozenset(
         *("catalog_leader", "catalog_epoch", "order_leader", "order_epoch"),
     }
 )
-"""Status fields that identify a process or its leadership, and are not exported. The first two are
-labels, and the replicas' `leading` and `epoch` metrics cover the rest."""
+"""Status fields that identify a process or its leadership, and are not exported. `id` and `replica`
+already appear as the label `id`, and the replicas' `leading` and `epoch` metrics cover the rest."""
 
 
 def meaning(name: str) -> tuple[str, bool] | None:

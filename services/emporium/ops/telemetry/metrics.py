@@ -30,7 +30,8 @@ from emporium.ops.telemetry.request_load import REQUEST_LOAD, RequestLoad
 SECONDS: Final = (0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10)
 SIZES: Final = (1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024)
 LEADERSHIP_OPEN: Final = "leadership_open"
-"""The event that has a counter of its own."""
+"""The event of a new leader committing its first entry. It is counted in
+`emporium_leadership_changes_total` instead of `emporium_events_total`."""
 RECORDED, REPEATED, REFUSED = "recorded", "repeated", "refused"
 FAILED, UNKNOWN = "failed", "unknown"
 OUTCOMES: Final = (
@@ -175,7 +176,8 @@ class Metrics:
     def _recorder(
         self, histogram: BatchHistogram | None, counter: Counter | None = None, **labels: str
     ) -> Callable[[float], None]:
-        """A function that adds a value to the histogram's series with `labels`, and counts it."""
+        """Return a function that adds a value to the histogram's series with `labels`, and
+        increments `counter`."""
 
         def apply(values: list[float]) -> None:
             if histogram is not None:
@@ -183,7 +185,7 @@ class Metrics:
             if counter is not None:
                 counter.inc(len(values))
 
-        apply([])  # the series exists from now on
+        apply([])  # create the series now, so that it is exported before its first value
         return self._deferred.batched(apply)
 
     def _route_recorder(self, route: str, status: int) -> Callable[[float], None]:

@@ -38,11 +38,11 @@ class Problem(Protocol):
 
     @property
     def kind(self) -> str:
-        """Such as `link_down`."""
+        """The type of the problem, such as `link_down`."""
 
     @property
     def processes(self) -> tuple[str, ...]:
-        """Both ends of a link, or the owner of a disk."""
+        """The affected processes, such as both ends of a link or the owner of a disk."""
 
     @property
     def ms(self) -> int | None:
@@ -57,7 +57,8 @@ class ProblemCollector(Collector):
         self._problems, self._replica = problems, replica
 
     def collect(self) -> Iterator[Metric]:
-        """One gauge for all problems, and one for each kind that has further labels or a time."""
+        """Yield `emporium_problem` with series for all problems, and a more detailed gauge for each
+        kind in `_GAUGES`."""
         problems = self._problems()
         gauge = GaugeMetricFamily(
             "emporium_problem",

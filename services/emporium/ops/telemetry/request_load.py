@@ -1,6 +1,7 @@
 """Tracks the load on the public port: waiting requests, rejected requests and busy threads.
 
-The HTTP worker and the request permits update the counts, and the health port reports them.
+The HTTP worker and the concurrency limiter (`RequestPermits`) update the counts, and the health
+port reports them.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ class RequestLoad:
             self._refused[reason] += count
 
     def waiting(self, change: int) -> None:
-        """Change the number of requests that wait for a permit."""
+        """Change the number of requests that wait for a concurrency slot."""
         with self._lock:
             self._waiting += change
 

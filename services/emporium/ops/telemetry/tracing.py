@@ -67,8 +67,8 @@ class Tracer:
         self._inner, self._error = SpanKind.INTERNAL, StatusCode.ERROR
 
     def begin(self, name: str, kind: str, parent: str, **attributes: str | int) -> Span:
-        """A new span. `kind` is client, server or inner; `parent` is a context, and without one the
-        span begins a trace. For `attributes` see `prefixed`."""
+        """A new span. `kind` is client, server or inner; `parent` is the parent's `traceparent`. If
+        that is empty, the span begins a trace. For `attributes` see `prefixed`."""
         return self._tracer.start_span(
             name,
             self._read({"traceparent": parent}),
@@ -133,7 +133,7 @@ def configure(role: str, replica: int, environ: Mapping[str, str]) -> None:
         # Without a host name, trace viewers mistake work after a response for clock skew.
         "host.name": socket.gethostname(),
     }
-    # OTEL_SERVICE_NAME and others take precedence.
+    # Attributes from the environment, such as OTEL_SERVICE_NAME, override those in `own`.
     named = resources.OTELResourceDetector().detect()
     try:
         provider = trace.TracerProvider(resource=resources.Resource.create(own).merge(named))
