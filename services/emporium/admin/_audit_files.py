@@ -57,7 +57,8 @@ def read_lines(path: Path, start: int, end: int) -> Iterator[str]:
 
 
 def download(release: Pods, directory: Path, note: Callable[[str], None]) -> bool:
-    """Save the logs that Kubernetes still has, and say how far back they reach."""
+    """Save the pod logs that Kubernetes still has, and tell `note` how far back they reach. Returns
+    whether logs were found and all of them could be read."""
     beginnings = []
     selector = release.selector("backup")
     pods = json.loads(release.run("get", "pods", "-l", selector, "-o", "json"))["items"]

@@ -25,8 +25,8 @@ def add_ca_file(parser: argparse.ArgumentParser, otherwise: str = "the public CA
 
 
 def ca_file_of(arguments: argparse.Namespace, token_file: str = "") -> str:
-    """The file from the option, from the variable or beside `token_file`; empty for none. Raises
-    CommandLineError."""
+    """The path of the CA file: from `--ca-file`, else from the environment, else the file
+    `ADJACENT` next to `token_file`. Empty if there is none. Raises CommandLineError."""
     source, path = "--ca-file", vars(arguments).get("ca_file")
     if path is None:
         source, path = VARIABLE, os.environ.get(VARIABLE, "").strip()

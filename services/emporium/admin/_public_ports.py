@@ -40,8 +40,8 @@ class PublicPorts:
     def request(
         self, method: str, address: Address | str, path: str, *, timeout: float, **more: Any
     ) -> requests.Response:
-        """`direct_request`, which reads the CA file each time. Raises OSError, or its subclass
-        `requests.exceptions.SSLError` for a failed verification."""
+        """Send a request with `direct_request`, which reads the CA file each time. Raises OSError,
+        or its subclass `requests.exceptions.SSLError` for a failed verification."""
         url = self.url(address) + path
         return direct_request(method, url, timeout=timeout, ca_file=self.ca_file, **more)
 

@@ -34,5 +34,7 @@ def without_token(text: str, name: str) -> list[str] | None:
     own = [line for line in lines if line.partition("#")[0].lower().split()[:1] == [name.lower()]]
     if not own:
         return None
-    digests = digests_in("\n".join(own))  # else a duplicate under another name would become valid
+    # Also remove lines with the same token under another name. Otherwise the revoked token would
+    # become valid under that name.
+    digests = digests_in("\n".join(own))
     return [line for line in lines if line not in own and not digests & digests_in(line)]

@@ -44,8 +44,8 @@ class TokenFile:
             raise LocalError(f"cannot read {self}: {error}") from None
 
     def change(self, edit: Edit) -> None:
-        """Replace the text. The file keeps its owner and mode, or else gets the operator token's,
-        so that the processes can read it."""
+        """Replace the contents. An existing file keeps its owner and mode. A new file gets those of
+        the operator token's file, so that the store's processes can read it."""
         models = (self._path, self._path.with_name("operator-token"))
         try:
             directory = os.open(self._path.parent, os.O_RDONLY)
@@ -60,7 +60,8 @@ class TokenFile:
 
 
 class TokenSecret:
-    """The Secret that a release mounts. Helm does not own it, so no rollback revives a token."""
+    """The Secret that a Helm release mounts. Helm does not manage it, so `helm rollback` cannot
+    bring back a revoked token."""
 
     DELAY: Final = "Pods usually apply the change within seconds, but kubelet may take 2 minutes."
 
@@ -99,7 +100,7 @@ class TokenSecret:
                 before, secret = secret, self._get()
                 if secret == before:
                     raise
-                if _decoded(secret) == text:  # only the response was lost
+                if _decoded(secret) == text:  # the write succeeded, but its response was lost
                     break
         # A change of a pod makes kubelet refresh its volumes now, instead of at its next sync.
         with contextlib.suppress(LocalError):

@@ -114,8 +114,9 @@ class InClusterPods:
 
     def _get(self, path: str) -> dict[str, Any] | None:
         """Fetch an API object, or return None if it does not exist. Raises LocalError."""
-        # Verifies the chain and the name. The default context of Python 3.13 and later also
-        # requires X.509 extensions that the CAs of older clusters lack.
+        # This context verifies the certificate chain and the host name. The default context is not
+        # used, because from Python 3.13 on it requires X.509 extensions that older clusters' CAs
+        # lack.
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         try:
             context.load_verify_locations(ACCOUNT / "ca.crt")
@@ -154,7 +155,9 @@ class InClusterPods:
             with contextlib.closing(connection):
                 while not end:
                     message = connection.recv()
-                    if not message or isinstance(message, str):  # closed; data arrives as bytes
+                    # Data always arrives as bytes, so anything else means that the connection
+                    # closed.
+                    if not message or isinstance(message, str):
                         break
                     match message[0]:
                         case Channel.OUTPUT:
@@ -245,7 +248,8 @@ def move_to_bucket(
     ledger = read_ledger(made)
     with scratch_in(made.parent) as scratch:
         index = BucketIndex(s3, bucket, prefix, scratch, say)
-        # Write the record first, so that every backup has one and the newest object is a backup.
+        # Write the index record before the backup. Then an interruption leaves no backup without a
+        # record, and the newest object in the bucket is a backup rather than a record.
         index.record(made.name, made.stat().st_size, ledger.end if ledger else None)
         s3.upload_file(str(made), bucket, f"{prefix}{made.name}")
         others = index.others(made.name.rpartition("-")[0], made.name)

@@ -32,7 +32,9 @@ def add_voter(folder: StoreFolder, role: str, replica: int, report: Report) -> l
     if replica >= len(launcher.plan.of(role)):
         _grow(launcher, role, replica, report)
     name = f"{role}-{replica}"
-    if launcher.state(name) == "up":  # fetching the rows may take longer than `CHANGE_S`
+    # Wait for the replica to catch up first, because fetching the ledger may take longer than the
+    # timeout of the membership change.
+    if launcher.state(name) == "up":
         wait_until_serves(launcher, name, SERVES_S, report)
     return _change(launcher, role, replica, report, voter=True)
 

@@ -129,7 +129,8 @@ def _archive_state(get: Get) -> tuple[str, int | None] | None:
                 return found, replica.get("archive_verified_at")
     except (OSError, ValueError, KeyError, TypeError) as error:
         return f"frontend request failed: {error}", None
-    # The chart sets this variable, because a new leader reports its archive gauges late.
+    # The chart sets this variable if the store has an archive. The status alone cannot show that,
+    # because a new leader takes a while to report on its archive.
     if os.environ.get("STORE_HAS_ARCHIVE"):
         return "the catalog's leader does not report it", None
     return None

@@ -23,7 +23,8 @@ from emporium.replication import levels
 
 RETRY_S: Final = 1.0
 MAX_WAIT_S: Final = 86_400
-# Timeout without progress; a 0.5.0 replica reports none while it counts its orders.
+# How long to wait without progress. A replica of release 0.5.0 reports no progress while it
+# recounts its orders for the new feature level.
 _STALLED_S: Final = 120.0
 _FINALIZE: Final = "/v1/cluster/finalize"
 
@@ -45,7 +46,7 @@ class Frontends:
     token_file: str = ""  # for error messages
 
     def status(self) -> dict[str, Any]:
-        """The feature level and the processes that block the next one. Raises LocalError."""
+        """The feature level and the processes that block the next level. Raises LocalError."""
         return self._request("GET", "/v1/cluster/upgrade")
 
     def finalize(self, wait_s: float, progress: Callable[[str], object]) -> dict[str, Any]:

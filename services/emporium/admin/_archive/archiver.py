@@ -2,7 +2,10 @@
 
 An archiver needs no queue: it finds the last archived row in the archive, and reads the later rows
 from the store's ledger. It appends to a history only if the ledger contains that history's last
-hash. The newest header of a history is called its tip.
+hash. Otherwise it starts a new *branch*, that is, another history of the same catalog group.
+
+Every archive object begins with a header that describes its last row. The newest header of a
+history is its *tip*. A *marker* is a small object that records the tip (see `markers`).
 """
 
 from __future__ import annotations
@@ -34,9 +37,9 @@ from emporium.replication import wire
 from emporium.replication._proofs import RowProof
 
 IDLE_MARK_MS: Final = 10_000
-"""How often the archive is marked as complete while nothing is sold."""
+"""How often a new marker confirms that the archive is up to date while nothing is sold."""
 MAINTENANCE_S: Final = 300
-_EVERY_ROW: Final = 2**53  # the highest row that a leader accepts
+_EVERY_ROW: Final = 2**53  # the highest row number that the leader accepts in a query
 _UPLOAD, _BRANCHES, _CHECK, _TARGET, _WRITERS = _DUTIES = (
     "upload",
     "comparison with the store",
@@ -98,7 +101,8 @@ class Archiver:
                 self._announced = None
                 self._failed(_UPLOAD, error)
                 if isinstance(error, NoLeader) and self.history is None:
-                    self._failures -= 1  # starting before the store is no reason for an alert
+                    # An archiver may start before its store, so do not count this as a failure.
+                    self._failures -= 1
                 with contextlib.suppress(Exception):
                     self._report()
             return False
@@ -140,13 +144,16 @@ class Archiver:
         return History.of(self._objects, page.group, branch)
 
     def _append(self, history: History, page: RowPage) -> bool:
-        # Read before every write: the write replaces the marker, which would hide a lost archive.
+        # Check where the archive ends before every write. The write replaces the marker, after
+        # which nothing would show that the archive had been lost.
         known = self._tip if 0 <= page.now - self._searched < 1000 * MAINTENANCE_S else None
         end = follow_end(history, known) if known else find_end(history)
         if end.tip is None and self.was_in_use:
             history.expect_mounted()
         if not self._is_tested:
-            if end.tip:  # compare first, to detect a rollback even if the target rejects writes
+            # Compare with the store before testing the target, so that a rollback is detected even
+            # if the target rejects writes.
+            if end.tip:
                 read_after(self._source, history, end.tip.last, end.tip.chain)
             self._note(_TARGET, check_target(self._objects))
             self._is_tested = True
@@ -175,7 +182,8 @@ class Archiver:
         tip, unmarked, self._unmarked = end.tip, self._unmarked, None
         if tip is None:
             origin = Origin(page.began, page.length, page.inherited, page.reset_row)
-            # This branch did not result from a deliberate restore.
+            # A later branch results from a rollback, not from a deliberate restore. It therefore
+            # begins now, and has no `inherited` rows.
             if self.history and self.history.branch > 1:
                 origin = Origin(page.now, page.length, reset_row=page.reset_row)
             tip = Header(VERSION, origin, page.store, page.store.base)
@@ -186,7 +194,8 @@ class Archiver:
         )
 
     def _mark(self, history: History, header: Header, end: End) -> None:
-        # A restore by 0.3.0 reads only `latest`.
+        # When stopping, also rewrite the ledger's `latest` object, because a restore by release
+        # 0.3.0 reads that object and ignores markers.
         replaced = mark(history, header, end._replace(latest=None) if self._is_stopping else end)
         if end.doubt and self._tip:
             self._failures += 1
@@ -194,7 +203,9 @@ class Archiver:
         try:
             self._objects.delete(replaced)
         except StorageError:
-            if not self._problems[_TARGET]:  # a known problem must not slow the uploads
+            # Test the target again, unless its problem is already reported: repeated tests would
+            # slow the uploads.
+            if not self._problems[_TARGET]:
                 self._is_tested = False
                 raise
 
@@ -227,8 +238,8 @@ class Archiver:
             self.checks += 1
 
     def _compare_branches(self, history: History) -> None:
-        """Report the rows that the store's own group has archived, but no longer has. If the store
-        started empty, also report the orders that it should have been restored with."""
+        """Report a problem if the store lacks rows of another branch of its own group, or orders of
+        an earlier store from which it should have been restored."""
         with self._doing(_BRANCHES):
             self._proofs = proofs_before(history)
             self._compared = history
@@ -248,9 +259,12 @@ class Archiver:
         return tip is not None and self._source(ReadRows(tip.last)).previous != tip.chain
 
     def _unrestored_tip(self, other: History) -> Header | None:
-        """The end of an earlier store's history with orders, if this store started empty, or from
-        the same restored rows as that store. The latter happens with a disk snapshot taken between
-        a restore and the first start."""
+        """The tip of `other` if this store should have been restored from it; otherwise None.
+
+        That is the case if `other` is an earlier history with orders, and this store started either
+        empty or from the same restored rows as `other`. Two stores start from the same rows if a
+        disk snapshot was taken between a restore and the first start.
+        """
         if (own := self._tip) is None or (tip := find_end(other).tip) is None:
             return None
         is_repeated = own.origin.inherited in (0, tip.origin.inherited)
@@ -289,8 +303,9 @@ class Archiver:
         return f"lacks {rows} with {plural(orders - tip.orders, 'order')}, and is {since}"
 
     def _send_proofs(self) -> None:
-        """Send the proofs of lost rows to the catalog. Every report repeats them, because the
-        leader may run an older release, or may have been rolled back."""
+        """Send the catalog the number and hash of archived rows that it has lost (`proofs`). Every
+        report repeats them, because the leader may run an older release, or may have been rolled
+        back."""
         for proof in self._proofs:
             self._source(ReadRows(proof=wire.encode(proof)))
 
@@ -312,7 +327,7 @@ class Archiver:
         try:
             yield
         except NoLeader:
-            pass  # `sync` reports it, unless it is a failover
+            pass  # `sync` reports a missing leader if the outage lasts longer than a failover
         except Exception as error:  # noqa: BLE001 - as in `sync`
             self._failed(duty, error)
 
@@ -333,8 +348,8 @@ class Archiver:
         self._note(duty, problem, f"will retry after: {error}")
 
     def _note(self, duty: str, problem: str, details: str = "") -> None:
-        """Record or clear a duty's problem, and log any change. The problem appears in public
-        status pages, so only the log gets the details."""
+        """Record or clear the problem of one of the tasks in `_DUTIES`, and log any change. The
+        problem appears in public status pages, so only the log gets the details."""
         self._failures += bool(problem)
         if problem != self._problems[duty]:
             self._problems[duty] = problem
@@ -350,7 +365,7 @@ def _is_current(tip: Header, page: RowPage) -> bool:
 
 
 def _as_of(page: RowPage, header: Header, before: Header) -> Header:
-    """Set the header's timestamps. `written` orders the markers, so it increases even if the clock
-    does not."""
+    """Set the header's timestamps. Markers are sorted by `written`, so that field must increase
+    even if the clock does not."""
     complete = page.now if header.last >= page.length else 0
     return replace(header, written=max(before.written + 1, page.log_time), complete=complete)

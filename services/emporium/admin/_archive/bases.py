@@ -1,5 +1,8 @@
 """Keeps a history restorable: verifies and repairs it, takes base backups, and applies retention.
 
+A base backup is a second copy of the ledger's first rows, in large objects. Like the archived
+ledger, it is a `Run`: a sequence of objects with consecutive rows.
+
 A restore reads the newest base backup and the ledger after it. One loop reads those objects, and
 rewrites every unreadable object from the store's ledger. The same loop takes a new base backup, by
 treating it as a `Run` whose objects are all missing.
@@ -56,13 +59,14 @@ class Maintenance:
     ) -> None:
         self._source, self.history, self._retention = source, history, retention
         self._say, self._damaged = say, damaged
-        self._read: dict[str, _Read] = {}  # by run
+        self._read: dict[str, _Read] = {}  # by the key prefix of each run
         self._base = self._read_since = 0
         self.verified = 0  # the log time at which the last successful check began
 
     def run(self, tip: Header) -> Iterator[None]:
         """Verify the rows up to `tip`, and take or prune base backups if that is due. Yields after
-        a large object's worth of rows, so that the caller sets the pace. Raises LocalError."""
+        every `OBJECT_CHARACTERS` of rows read, so that the caller sets the pace. Raises
+        LocalError."""
         history, interval = self.history, self._retention.base_interval_hours * HOUR_MS
         page = read_after(self._source, history, tip.last, tip.chain)
         now, age = page.log_time, abs(page.now - tip.origin.time)  # the clock may have been reset
@@ -78,7 +82,9 @@ class Maintenance:
         if base:
             damaged = self._damaged if base in complete else lambda _: None
             row = yield from self._complete(run := history.base(base), tip, row, base, damaged)
-            if not run.latest() and (end := run.tip()):  # `latest` reveals a lost last object
+            # Store the last header in the `latest` object, so that a loss of the base backup's last
+            # object can be detected.
+            if not run.latest() and (end := run.tip()):
                 run.objects.put(run.key(), encode(end, ()))
             if base not in complete:
                 self._say(f"base backup of {base:,} rows is complete")
@@ -92,7 +98,8 @@ class Maintenance:
     def _complete(
         self, run: Run, tip: Header, previous: str, last: int, damaged: Say
     ) -> Generator[None, None, str]:
-        """Make the rows after the row `previous` readable up to row `last`, and return that row."""
+        """Verify the rows after the row `previous` up to row number `last`, and rewrite missing or
+        corrupt objects. Returns the text of the last verified row."""
         read, characters = self._resume(run, previous, last), 0
         copied_after, exists = -1, True
         while number_of(read.row) < last:
@@ -105,7 +112,9 @@ class Maintenance:
                         yield
             except BadObject as error:
                 if copied_after == number_of(read.row):
-                    if not read.row and not exists:  # each retry would leave another base backup
+                    # The run's first object is unreadable although it was just created. Delete it,
+                    # because every retry would otherwise leave another unusable base backup.
+                    if not read.row and not exists:
                         run.objects.delete([run.key(1)])
                     raise
                 damaged(str(error))
@@ -139,8 +148,9 @@ class Maintenance:
         (run.overwrite if exists else run.append)(header, rows)
 
     def _prune(self, rows: int, bases: Iterable[int]) -> None:
-        """Delete what the base backup of `rows` rows supersedes. The ledger keeps the object with
-        that row, so that it is never empty."""
+        """Delete the older base backups and the ledger objects that the base backup of `rows` rows
+        supersedes. The ledger object with row number `rows` is kept, so that the archived ledger is
+        never empty."""
         ledger = self.history.ledger
 
         def superseded() -> Iterator[int]:

@@ -67,9 +67,12 @@ class Survey:
         return name
 
     def rivals(self, name: str, began: int) -> list[str]:
-        """The other histories with changes whose stores still ran after the time `began`. An
-        ancestor that ended before a clock reset is excluded, because its times are not
-        comparable."""
+        """The other histories that have changes, and whose stores were still running after the time
+        `began`.
+
+        A history that `name` continues is excluded if it ended before a clock reset, because times
+        before and after a reset are not comparable.
+        """
         reset_row = self.tips[name].origin.reset_row if name in self.tips else 0
         return [
             other
@@ -79,8 +82,8 @@ class Survey:
         ]
 
     def continuation(self, name: str) -> str:
-        """Among this history and the later ones, the first that has the changes of all. Empty if
-        they conflict, or if a history is unreadable."""
+        """Among the history `name` and all later histories, the first that includes every change of
+        the others. Empty if they conflict, or if a history is unreadable."""
         names = list(self.tips)
         if name not in names or self.doubts.keys() - self.tips.keys():
             return ""
@@ -102,7 +105,8 @@ class Survey:
         return f"{name}: {', '.join(filter(None, [*facts, self.doubts.get(name)]))}"
 
     def _current(self, until: int) -> tuple[str, str]:
-        """The most likely history, and any reason to doubt it."""
+        """The history that the store most likely had at the time `until`, and any reason to doubt
+        that choice."""
         tips = self.tips
         used = [name for name, tip in tips.items() if tip.is_used or self._may_be_cut(name)]
         begun = [name for name in used if not until or _may_have_begun(tips[name], until)]
@@ -112,7 +116,9 @@ class Survey:
             return name, f"history {name} is incomplete"
         if set(earlier) & set(self.rivals(name, tip.origin.time)):
             return name, f"another store still ran after history {name} began"
-        # In an archive of 0.3.0, a restored store replaces its source with its first change.
+        # Require that the history includes all earlier histories, with one exception: in an archive
+        # of release 0.3.0 (`complete` is None), a restored store supersedes its source as soon as
+        # it has made a change of its own.
         if tip.complete is not None or not tip.last > tip.origin.inherited > 0:
             for other in sorted(earlier, key=lambda each: -tips[each].orders):
                 if not self._includes(name, other):

@@ -31,7 +31,8 @@ class HttpsConnections:
         address = public.shifted(self._offset)
         try:
             if line := self._idle.pop(address, None):
-                with contextlib.suppress(ConnectionError, ssl.SSLError):  # closed while idle
+                # The server may have closed the idle connection; if so, open a new one below.
+                with contextlib.suppress(ConnectionError, ssl.SSLError):
                     return self._exchange(address, line, path, token)
             context = self._ca.refresh()
             line = HTTPSConnection(str(address), timeout=self._timeout_s, context=context)

@@ -1,8 +1,8 @@
 """The layout of an archive (docs/internals/formats.md).
 
-    HISTORY/ledger/FIRST_ROW.jsonl.gz       the rows of about a second
-    HISTORY/base/ROWS/FIRST_ROW.jsonl.gz    the first ROWS rows again, in large objects
-    HISTORY/markers/HOUR/ROWS-TIME.jsonl.gz where the ledger ends
+    HISTORY/ledger/FIRST_ROW.jsonl.gz       the rows committed in about one second
+    HISTORY/base/ROWS/FIRST_ROW.jsonl.gz    a base backup: the first ROWS rows, in large objects
+    HISTORY/markers/HOUR/ROWS-TIME.jsonl.gz a marker, which records where the ledger ends
 
 The first two directories are runs, that is, sequences of objects with consecutive rows. An object
 is named after its first row and is created only if that name is free, so concurrent writers agree
@@ -55,17 +55,18 @@ class MissingObject(BadObject):
 
 
 class Origin(msgspec.Struct, frozen=True):
-    """The start of a history, when the store's ledger had `rows` rows. Until that many are
-    archived, the history lacks acknowledged orders."""
+    """The start of a history. At that `time`, the store's ledger already had `rows` rows. Until all
+    of those rows are archived, the history lacks acknowledged orders."""
 
     time: int
     rows: int
-    inherited: int = 0  # the rows that its store was restored with
+    inherited: int = 0  # the number of ledger rows that the store was restored with
     reset_row: int = 0  # row of the newest clock reset before the history began
 
     @property
     def rank(self) -> tuple[int, int]:
-        """The sort key. A history sorts after its ancestors, even if their clock was ahead."""
+        """The sort key. A history sorts after the histories that it was restored from, even if the
+        clock was ahead in those and has since been reset."""
         return self.reset_row, self.time
 
 
@@ -91,12 +92,13 @@ class Header(msgspec.Struct, frozen=True):
 
     @property
     def is_partial(self) -> bool:
-        """Whether the first copy of the ledger is unfinished."""
+        """Whether some rows that existed when the history began are not archived yet."""
         return self.last < self.origin.rows
 
     @property
     def is_used(self) -> bool:
-        """Whether the store may have more than its initial items."""
+        """Whether the store may have had any order or item change since it got its initial
+        items."""
         return bool(self.stamp) or self.is_partial
 
 
@@ -269,15 +271,16 @@ def encode(header: Header, rows: Sequence[str]) -> bytes:
 
 @dataclass(frozen=True)
 class History:
-    """One ledger of one catalog group. A restored or reinitialized store is another group."""
+    """The archived ledger of one catalog group. A restored or reinitialized store has a new group,
+    and therefore a new history."""
 
     objects: Objects
     name: str
 
     @staticmethod
     def of(objects: Objects, group: str, branch: int) -> History:
-        """The history of a group's branch. A group needs a new branch after it was started from an
-        old copy of its disks."""
+        """The history of a group with this branch number. A group starts a new branch when it was
+        rolled back to an old copy of its disks, and so no longer continues its history."""
         return History(objects, f"{group[:16]}-{branch}")
 
     @staticmethod
@@ -342,8 +345,8 @@ class History:
         return None
 
     def expect_mounted(self) -> None:
-        """Raise StorageError for a directory without any history: writing to it would probably
-        fill the disk below a missing volume."""
+        """Raise StorageError if the target is a directory without any history. Its volume is then
+        probably not mounted, and writes would fill the disk that has the mount point."""
         if not is_url(url := self.objects.url) and not History.all(self.objects):
             raise StorageError(
                 url,

@@ -1,8 +1,9 @@
 """Records and finds the end of a history, so that a loss of its newest objects is noticed.
 
-A marker is a header without rows. Servers limit the writes and versions of one key, so each marker
-has a new key, and replaces the earlier ones by deleting them. Deleted keys slow the listings of a
-versioned bucket, so each hour has its own prefix, and the ledger's `latest` names the current hour.
+A marker is an archive object that has only a header, which names the last archived row. Object
+stores limit the writes and versions of one key, so each marker has a new key, and replaces the
+earlier ones by deleting them. Deleted keys slow the listings of a versioned bucket, so each hour
+has its own prefix, and the ledger's `latest` object names the current hour.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from emporium.admin._archive.layout import (
     read_header,
 )
 
-_MAX_MARKERS: Final = 1_000  # more exist only where deletions fail
+_MAX_MARKERS: Final = 1_000  # a history has more markers only if deleting them fails
 
 
 class End(NamedTuple):
@@ -58,7 +59,8 @@ def find_end(history: History) -> End:
 
 
 def follow_end(history: History, known: Header) -> End:
-    """`find_end` for a caller that has seen the marker `known`, mostly with one request."""
+    """Like `find_end`, for a caller that has already seen the marker with the header `known`. It
+    usually needs only one request."""
     own = history.marker_key(known)
     prefix, _, name = own.rpartition("/")
     if keys := list(history.markers_in(prefix, name[:-1])):

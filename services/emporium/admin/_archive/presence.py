@@ -20,9 +20,9 @@ _POLL_S: Final = 5
 
 
 def has_lost_store(objects: Objects, say: Say) -> bool:
-    """Whether the archive may hold a store that should be restored. False only if the target
-    certainly has no change of any store. Raises LocalError if it is unreachable, or if a store
-    still writes to it."""
+    """Whether the archive may hold a store that should be restored. False only if it is certain
+    that no store has archived an order or item change there. Raises LocalError if the archive is
+    unreachable, or if a store still writes to it."""
     survey = Survey(objects)
     if survey.tips:
         say(f"Watching {objects.url} for {_WATCH_S} s, in case its store is still running.")
@@ -37,8 +37,9 @@ def has_lost_store(objects: Objects, say: Say) -> bool:
 
 
 def _expect_no_writer(survey: Survey) -> None:
-    """Raise LocalError if a history changes while it is watched. Even an idle store renews its
-    marker. Checking the marker's age instead would depend on that store's clock."""
+    """Raise LocalError if a history changes while it is watched. Even an idle store regularly
+    renews the marker object that records the end of its history. Checking the marker's age instead
+    would depend on that store's clock."""
     for _ in range(_WATCH_S // _POLL_S):
         sleep(_POLL_S)
         for name, tip in Survey(survey.objects).tips.items():

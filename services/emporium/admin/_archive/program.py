@@ -32,16 +32,16 @@ PERIOD_S: Final = 1.0
 WAIT_S: Final = 4.0
 """How long starting and stopping wait for the archive."""
 OUTAGE_MS: Final = 20_000
-"""After this long without any working archiver, a failing archiver also reports ready, so that it
-can replace the others."""
+"""After this long without any working archiver, even a failing archiver reports that it is ready,
+so that a rollout can replace the old archiver pods, which are failing too."""
 
 
 @contextlib.contextmanager
 def archiving(
     source: Source, target: str, retention: Retention, state_file: Path | None, say: Say, ended: Say
 ) -> Iterator[None]:
-    """Archive in the background during the block, and once more at its end. `ended` then gets a
-    sentence about what the archive has. Raises LocalError."""
+    """Archive in the background during the `with` block, and once more at its end. `ended` is then
+    called with a message that says whether the archive is complete. Raises LocalError."""
     started, stopping, verified = threading.Event(), threading.Event(), threading.Event()
 
     def tell(line: str) -> None:
@@ -105,7 +105,7 @@ def _maintain(archiver: Archiver, stopping: threading.Event) -> None:
 
 
 class _StateFile:
-    """Exists once the archiver is ready, and names the target that was last written to."""
+    """A file that exists once the archiver is ready. It names the target last written to."""
 
     def __init__(self, path: Path | None) -> None:
         self._path = path

@@ -1,8 +1,11 @@
 """Detects rollbacks by using the archive as proof of committed rows (PROTOCOL 1.18).
 
-A store writes to the first branch of its group that its ledger continues. An earlier branch
-therefore has rows that the store has lost. A later branch may come from a clone of the machine, and
-another group's history from a drill or a deliberate restore, so neither proves anything.
+A *proof* (`RowProof`) is the number and hash of a ledger row that is known to be committed. The
+*branches* of a catalog group are its numbered histories in the archive.
+
+A store writes to the first branch that is a prefix of its ledger. An earlier branch therefore has
+rows that the store has lost. A later branch may come from a clone of the machine, and another
+group's history from a recovery drill or a deliberate restore, so neither proves anything.
 """
 
 from __future__ import annotations
@@ -33,15 +36,16 @@ WAIT_S: Final = 5.0
 
 
 def proofs_before(own: History) -> list[RowProof]:
-    """The proofs of the branches that precede a store's own. Raises LocalError."""
+    """A proof for the last row of each branch before the branch `own`. Raises LocalError."""
     earlier = [each for each in _branches(own.objects, own.name) if each.branch < own.branch]
     return _with_source(own.objects, _proofs(earlier))
 
 
 def place_proofs(target: str, directories: Sequence[Path], warn: Say) -> bool:
-    """Give the end of the archive to stopped catalog replicas, so that their leader checks it
-    before the first write. A failure is only a warning, because it must not prevent sales.
-    Returns whether the archive has a history of their group."""
+    """Write a proof of the last archived row to the directories of stopped catalog replicas, so
+    that their leader checks its ledger for that row before the first write. A failure is only a
+    warning, because it must not prevent sales. Returns whether the archive has a history of their
+    group."""
     groups = {path: outline(path, connect_read_only).group for path in directories}
     try:
         found = {group: _read_in_time(target, group) for group in set(groups.values()) if group}
@@ -100,7 +104,7 @@ def _branches(objects: Objects, group: str) -> list[History]:
 
 def _proofs(histories: list[History]) -> list[RowProof]:
     """A proof for the last row of each history. Its `witness` id includes the history's start time,
-    because a name is reused after a deletion."""
+    because a new history can get the name of a deleted history."""
     return [
         RowProof(each.name[:16], f"{each.name}@{tip.origin.time}", ARCHIVE, tip.last, tip.chain)
         for each in histories

@@ -55,8 +55,10 @@ class Restored:
     table: Path
     earliest: int  # the first time that can be restored
     undone: list[str]  # warnings about the omitted rows
-    rows_read: int  # up to the chosen time
-    rows_kept: int  # archived rows in the backup; any further rows, such as a recount, are new
+    rows_read: int  # the number of archived rows up to the chosen time
+    # The number of archived rows in the backup. The restore may append rows of its own, for example
+    # to correct item counts.
+    rows_kept: int
 
     @property
     def tip(self) -> Header:
@@ -110,9 +112,12 @@ def read_archive(
     history: str = "",
     check: Callable[[Header, dict[str, Header]], None] = lambda _tip, _tips: None,
 ) -> Restored:
-    """The store after its last change at or before `until` (0: at the end). The backup needs a file
-    in the directory `scratch`. Before the download, `check` gets the end of the chosen history and
-    of all histories. Raises LocalError."""
+    """Build a backup of the store as it was at the time `until` (0: at the end of the archive).
+
+    The backup's rows are kept in a file in the directory `scratch`. Before the download, `check` is
+    called with the newest header of the chosen history, and with that of every history. Raises
+    LocalError.
+    """
     progress(f"reading {objects.url}")
     survey = Survey(objects)
     name = survey.choose(history, until, warn)
@@ -123,7 +128,8 @@ def read_archive(
 def read_history(
     survey: Survey, name: str, scratch: Path, warn: Say, progress: Progress, until: int
 ) -> Restored:
-    """`read_archive` for a history that has a header. Raises LocalError."""
+    """Like `read_archive`, for the history `name`, which must be in `survey.tips`. Raises
+    LocalError."""
     objects, tip = survey.objects, survey.tips[name]
     chosen, undone = History(objects, name), list[str]()
     if tip.is_partial:
@@ -150,7 +156,8 @@ def read_history(
         if (end := stored.text(tip.last)) and decode_row(end).chain != tip.chain:
             raise BadObject(f"row {tip.last} does not have the hash in the marker of {name}")
         states = _rebuild(stored, store, progress)
-        # An object ends with a whole command, except among the rows that a group began with.
+        # Archive objects normally end at a command boundary. The rows that a group started with do
+        # not record those boundaries, so a restore that ends there may split an item batch.
         read, length = stored.last, states[1].orders.length
         if length < tip.origin.rows and (text := cut_batch(states[1].orders, length)):
             warn(text)
@@ -198,7 +205,8 @@ def read_history(
 
 
 def settings_of(chosen: Header, tips: dict[str, Header]) -> dict[str, str]:
-    """The settings of a history. It is also private if the store became private in a later one."""
+    """The store settings of the `chosen` history. If the store was private in any later history,
+    the restored store is private too."""
     later = (tip.store.settings for tip in tips.values() if tip.origin.rank > chosen.origin.rank)
     return chosen.store.settings | (PRIVATE if any(map(is_private, later)) else {})
 
@@ -213,8 +221,8 @@ def _pages(
     later: IO[str],
 ) -> Iterator[list[str]]:
     """The verified rows up to the last whose time is at most `until`. `undone` gets warnings about
-    the omitted rows. Rows with a later time are buffered in the file `later`, because they are
-    needed after all if a clock reset follows them."""
+    the omitted rows. Rows with a later time are buffered in the file `later`, because a subsequent
+    clock reset can move the time back before `until`, and they must then be restored too."""
     stamp = first_later = newest = 0
     try:
         for rows in pages:
@@ -230,7 +238,10 @@ def _pages(
                 first_later = first_later or decode_row(rows[count]).stamp
                 later.writelines(f"{row}\n" for row in rows[count:])
     except LocalError as error:
-        if first_later and newest <= tip.stamp:  # otherwise the unread rows include a reset
+        # The error lies beyond `until`, so only the warnings are incomplete. That is uncertain if a
+        # row is newer than the history's last row: the unread rows then include a clock reset, and
+        # may be needed.
+        if first_later and newest <= tip.stamp:
             undone.append(f"cannot list all changes to orders that are undone: {error}")
         elif not isinstance(error, BadObject):
             raise
@@ -264,14 +275,15 @@ def _drained(file: IO[str]) -> Iterator[list[str]]:
 
 def _all_pages(history: History, tip: Header, doubt: str, warn: Say) -> Iterator[list[str]]:
     """Every row, from the newest base backup and the ledger after it. The rows of a bad object are
-    taken from any other run that has them. Raises BadObject."""
-    end = max(history.ledger.firsts(tip.last), default=tip.last)  # an unreadable object counts too
+    taken from another base backup or from the ledger, if possible. Raises BadObject."""
+    # Objects after `tip` have no readable header, but still show that more rows existed.
+    end = max(history.ledger.firsts(tip.last), default=tip.last)
     if tip.complete is not None:
         end = max(end, tip.origin.rows)
     runs = [(run, found.last) for run in history.bases().values() if (found := run.tip())]
     runs = [*reversed(runs), (history.ledger, end)]
     previous, done = "", 0
-    failed: dict[str, BadObject] = {}  # runs that failed to supply the next row, by prefix
+    failed: dict[str, BadObject] = {}  # by prefix, the sources that failed to supply the next row
     while done < end:
         run, last = next(
             (each for each in runs if each[1] > done and each[0].prefix not in failed), (None, 0)
@@ -302,7 +314,8 @@ def _rebuild(
     table: RowsOfFile, store: StoreInfo, progress: Progress
 ) -> tuple[CatalogState, OrderState]:
     order, length = OrderState(table), table.last
-    length -= continues(decode_row(table.text(length) or ""))  # drop an incomplete replacement
+    # Replacing an order takes two rows. Drop the last row if it is only the first of them.
+    length -= continues(decode_row(table.text(length) or ""))
     order.level = store.level
     order.orders.resume(length, decode_row(table.text(length) or "").chain)
     catalog = catalog_from_baseline(order.orders, sells_within_stock=store.sells_within_stock)

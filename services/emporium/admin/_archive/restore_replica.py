@@ -1,11 +1,13 @@
 """The init container that restores one catalog replica from an archive.
 
 Each replica restores for itself. The group forms only if all of them have the same state (PROTOCOL
-1.8), and the order group then copies its ledger. Once the group exists, `--if-exists` only gives
-the replica the end of its archive, because one volume cannot tell a rollback from its own lag.
+1.8), and the order group then copies its ledger. Once the group exists, `--if-exists` restores
+nothing, because a volume that is behind the archive may be merely lagging rather than rolled back.
+It only records the last archived row in the volume, for the leader to check.
 
-Nothing is archived before the group forms, which needs every replica. With `--if-exists`, a late
-replica of a first installation therefore finds the same empty archive as the others.
+Nothing is archived before the group forms, and it forms only once every replica has started. With
+`--if-exists`, a replica that starts late in a first installation therefore finds the same empty
+archive as the others.
 """
 
 from __future__ import annotations
@@ -47,9 +49,11 @@ from emporium.storage.restore import has_old, place, placed_backup
 from emporium.storage.sqlite_access import connect_read_only
 
 _OWN: Final = "init-container"
-"""The group name in a state that this program has placed, as opposed to `emporium pods place`."""
+"""The group name that marks a restored state as written by this program, rather than by `emporium
+pods place`."""
 _PENDING: Final = "init-pending"
-"""A file in a volume that this program found empty, and has not seen in a group since."""
+"""A marker file. It is created in a volume that has no store, and removed by the first later run
+that finds a store there."""
 _SHUTDOWN_S: Final = 17
 """A peer that still responds after this long was not merely shutting down."""
 _REJOINS: Final = "Not restoring: the store is running, and this replica recovers from its peers."
@@ -64,7 +68,8 @@ _UNREACHABLE: Final = (
 
 
 def _rejoins(given: argparse.Namespace) -> bool:
-    """If a peer has a group, keep this replica from forming another, and return True."""
+    """Whether a peer already belongs to a group. If so, also write the `REJOIN` file, which keeps
+    this replica from forming a second group."""
     for delay_s in (0, _SHUTDOWN_S) if given.if_exists else (0,):
         sleep(delay_s)
         if not any((read_status(str(peer)) or {}).get("group") for peer in given.catalog):
@@ -74,9 +79,12 @@ def _rejoins(given: argparse.Namespace) -> bool:
 
 
 def _is_in_use(data: Path) -> bool:
-    """Whether the volume has a store that must be kept. Until the replica has a group, each new pod
-    decides again: the options may have changed, or the peers that it waits for may have lost their
-    volumes too."""
+    """Whether the volume has a store that must be kept.
+
+    An earlier result of this program is kept only once the replica has joined a group. Until then,
+    each new pod decides again whether to restore: the options may have changed, or the peers that
+    the replica waits for may have lost their volumes too.
+    """
     if placed := placed_backup(data, "catalog"):
         return placed.group != _OWN or ((data / JOURNAL).exists() and _may_have_joined(data))
     names = [each.name for each in data.iterdir()]
@@ -86,14 +94,16 @@ def _is_in_use(data: Path) -> bool:
 
 
 def _may_have_joined(data: Path) -> bool:
-    if outline(data, connect_read_only).group:  # without reading a large journal
+    # A fast check that avoids reading a large journal in full.
+    if outline(data, connect_read_only).group:
         return True
     report = read_log("catalog", data).report
     return bool(report.group or report.problems)
 
 
 def _check_headers(given: argparse.Namespace, chosen: Header, tips: dict[str, Header]) -> None:
-    """Raise LocalError if the headers already show that the download is of no use."""
+    """Raise LocalError if the archive's headers already rule out the restore, so that no rows are
+    downloaded in vain."""
     store = chosen.store
     if (store.edition, store.price_decimals) != (given.edition, given.price_decimals):
         raise LocalError(
@@ -112,7 +122,8 @@ def _check_headers(given: argparse.Namespace, chosen: Header, tips: dict[str, He
 def _check_not_continued(
     given: argparse.Namespace, chosen: Header, tips: dict[str, Header], rows: int
 ) -> None:
-    """Raise LocalError if a later history has continued from the first `rows` rows."""
+    """Raise LocalError if a store was already restored from the first `rows` rows, and has archived
+    further changes in a later history."""
     if given.archive not in ("", given.source):
         with open_target(given.archive, patient=True) as own:
             tips = tips | Survey(own).tips
@@ -136,8 +147,9 @@ def _check_state(given: argparse.Namespace, found: Restored) -> None:
 
 
 def _check_orders(given: argparse.Namespace, found: Restored | None) -> None:
-    """Raise LocalError if the order group has survived with more than the archive has. The catalog
-    would diverge from it, for example by expiring a hold that was confirmed."""
+    """Raise LocalError if the order group has survived with more rows than the archive has. The
+    restored catalog would diverge from the order group, for example by expiring a hold that was
+    confirmed."""
     field, known = ("ledger_rows", found.rows_kept) if found else ("sales", 0)
     for peer in given.order:
         if (read_status(str(peer)) or {}).get(field, 0) > known:
@@ -182,7 +194,8 @@ def _restore(given: argparse.Namespace) -> str:
         scratch_in(data) as scratch,
         open_target(given.source, patient=True) as objects,
     ):
-        # Ask the peers again afterwards: their NetworkPolicies admit a new pod only after a moment.
+        # Ask the peers again after reading the archive. The first attempt may have been blocked,
+        # because NetworkPolicies take a moment to admit a new pod.
         try:
             found = _read(given, objects, scratch)
         except LocalError:
@@ -199,10 +212,12 @@ def _restore(given: argparse.Namespace) -> str:
             shutil.rmtree(set_aside(data))
         table = found.table.replace(data / f"{RESTORED_ROWS}.new")
         record_decimals(data, given.price_decimals)
-        record_private(data, private=False)  # the chart's value decides
+        # The chart's value `private` decides whether the restored store is private.
+        record_private(data, private=False)
         place(data, replace(found.backup.catalog, group=_OWN), table)
     warnings = [*broken_rules(found.backup.catalog.head), _RECONCILE]
-    if given.private_unset:  # the chart of 0.5.0 did not archive the setting
+    # The lost store may have been private: the chart of 0.5.0 did not archive that setting.
+    if given.private_unset:
         warnings.append(_PUBLIC)
     return "\nWarning: ".join([f"Restored. {found.summary()}", *warnings])
 
@@ -216,7 +231,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--edition", required=True)
     parser.add_argument("--price-decimals", type=int, required=True)
     parser.add_argument("--archive", default="", help="where the restored store will archive")
-    # The chart sets variables, because a pinned older image would reject these options.
+    # The chart passes the following options as environment variables, because a pinned older image
+    # would reject unknown arguments.
     parser.add_argument(
         "--order", type=of_kind(ADDRESSES), default=os.environ.get("RESTORE_ORDER") or ()
     )

@@ -40,8 +40,12 @@ class OtherHistory(LocalError):
 
 
 class CatalogLeader:
-    """A `Source` over HTTP. `known` has fields of `StoreInfo` that the replicas lack. `token`
-    returns the operator token or, without `derive`, the archive token."""
+    """Reads ledger rows from the catalog's leader over HTTP.
+
+    `known` supplies the fields of `StoreInfo` that the replicas do not know. With `derive`, `token`
+    returns the operator token, from which the archive token is derived. Otherwise it returns the
+    archive token itself.
+    """
 
     def __init__(
         self,
@@ -60,7 +64,8 @@ class CatalogLeader:
 
     def __call__(self, query: ReadRows) -> RowPage:
         """Send the query to each replica until the leader responds. Raises NoLeader."""
-        problem = in_a_line(query.problem)[:MAX_PROBLEM]  # or the report would be rejected
+        # The leader accepts only a single line of limited length as the problem.
+        problem = in_a_line(query.problem)[:MAX_PROBLEM]
         query = replace(query, problem=problem, counted=self._counted.get(query.archiver, 0))
         reasons = []
         for address in sorted(self._addresses(), key=lambda each: each != self._leader):
@@ -99,7 +104,8 @@ class CatalogLeader:
 
 
 def read_after(source: Source, history: History, row: int, chain: str, last: int = 0) -> RowPage:
-    """The page after a row of `history` that has the hash `chain`. Raises OtherHistory."""
+    """Read the page of rows after row number `row`. Raises OtherHistory unless the store belongs to
+    `history`, and has the hash `chain` at that row."""
     return _continuing(source(ReadRows(row, last)), history, row, chain)
 
 
@@ -112,9 +118,10 @@ def _continuing(page: RowPage, history: History, row: int, chain: str) -> RowPag
 def next_object(
     source: Source, history: History, tip: Header, last: int, first_page: RowPage | None = None
 ) -> tuple[Header, list[str]]:
-    """The object that follows `tip` and ends at or before row `last`. It ends with a whole log
-    entry, so that a restore never has half of an item batch or of a replacement. A
-    `first_page` that is already read must begin after `tip`. Raises OtherHistory."""
+    """The header and rows of the archive object that follows `tip` and ends at or before row
+    `last`. It never splits the rows of one Raft log entry, so that a restore never has half of an
+    item batch or of a replacement. A `first_page` that is already read must begin after `tip`.
+    Raises OtherHistory."""
     rows: list[str] = []
     chain, characters = tip.chain, 0
     while True:
@@ -138,7 +145,11 @@ def next_object(
 
 
 def _in_whole_entries(rows: Sequence[str]) -> int:
-    """The number of rows before those of the last log entry, which may continue. The rows that a
-    group began with all have index 0."""
+    """The number of rows, without those of the last Raft log entry, which may have more rows on the
+    next page.
+
+    A row's last field is the index of its entry. The rows that a group started with all have index
+    0, and may be split anywhere.
+    """
     index = rows[-1][rows[-1].rindex(",") :]
     return len(rows) if index == ",0]" else sum(not row.endswith(index) for row in rows)

@@ -11,7 +11,7 @@ from typing import Final, TypeVar
 from emporium.admin._backup.object_store import Objects, StorageError, Throttled
 
 PREFIX: Final = "check"
-MAX_LEFT: Final = 16  # leftover test objects; far more than the number of concurrent checks
+MAX_LEFT: Final = 16  # limit on leftover test objects; far above the number of concurrent checks
 ABANDONED_S: Final = 3600
 REWRITE_S: Final = 1.1
 _NAME: Final = re.compile(r"[0-9]{12}-[0-9a-f]{16}")

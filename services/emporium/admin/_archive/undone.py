@@ -1,9 +1,10 @@
 """Warns about orders that a point-in-time restore reverts to an earlier state.
 
-Each order is listed once, according to the end of its chain of replacements. If order 1 was
-replaced by order 2, its row says `cancelled`, but cancelling it again would release paid units. If
-order 2 was then cancelled, cancelling order 1 is the right advice. If order 2 has expired, order 1
-is a hold as well, and expires by itself.
+Each order is listed once, according to the end of its chain of replacements. For example, suppose
+that order 2 replaced order 1 after the restore point. The omitted rows show order 1 as `cancelled`,
+but the operator must not cancel it again, because that would release paid units. If order 2 was
+later cancelled too, cancelling order 1 is the right advice. If order 2 expired, no warning is
+needed: order 1 is then also a hold, and expires by itself.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ from emporium.ops.terminal import plural
 
 MAX_NAMED: Final = 50
 REPLACED: Final = "replaced"
-ADVICE: Final = {  # cancellations come first, because the others may need their units
+ADVICE: Final = {  # cancellations come first, because they free units that the other steps may need
     CANCELLED: "Cancel them again.",
     REPLACED: "Do not cancel them. Before sales reopen, repeat their replacements in order, and"
     " confirm any new hold that was paid. The successors may get other numbers.",
@@ -48,7 +49,8 @@ def undone_changes(omitted: Iterable[list[str]]) -> Iterator[str]:
 def _fates(omitted: Iterable[LedgerRecord]) -> dict[int, str]:
     """The final state, or REPLACED, of each restored order that these records change."""
     kept, fates = -1, dict[int, str]()
-    origins: dict[int, int] = {}  # the restored order that an omitted order descends from
+    # Maps each omitted order to the restored order that it replaces, directly or indirectly.
+    origins: dict[int, int] = {}
     for record in omitted:
         if kept < 0:
             kept = order_count(record) - places_order(record)
@@ -72,5 +74,5 @@ def _steps(record: LedgerRecord) -> Iterator[tuple[int, str, int]]:
             yield change.number, change.state, order_attributes(change).replaced_by
         elif replaced := order_attributes(
             change
-        ).replaces:  # an expired hold gets no row of its own
+        ).replaces:  # if an expired hold is replaced, only the new order's row records that
             yield replaced, REPLACED, change.number

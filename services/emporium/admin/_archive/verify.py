@@ -99,7 +99,7 @@ def _bad_objects(history: History, progress: Progress, *, scan: bool) -> Iterato
 
 
 def _scan(run: Run, start: int, progress: Progress) -> Iterator[str]:
-    done: int | None = start  # unknown after a corrupt object
+    done: int | None = start  # the last row read; None after a corrupt object
     previous = ""
     for first, data in run.download(run.firsts()):
         progress(f"reading {run.key(first)}")

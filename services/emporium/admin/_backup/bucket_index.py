@@ -4,7 +4,8 @@
 
 Rotation can then list these keys instead of downloading each backup. Object metadata would not do:
 reading it requires `s3:GetObject`, which the job's role does not need to have, and it cannot be
-added to the backups of earlier releases. A record counts only while its backup has that size.
+added to the backups of earlier releases. Such a key is called a record, and is valid only while its
+backup has the size SIZE.
 """
 
 from __future__ import annotations
@@ -46,8 +47,8 @@ class BucketIndex:
             self._records.setdefault(name, []).append(key)
 
     def others(self, store: str, new: str) -> dict[str, Position | None]:
-        """The ledger's end in each backup of a store but `new`; None where it is unknown. A backup
-        without a record is downloaded once. Raises boto3's errors."""
+        """The ledger's end in each backup of a store except `new`; None where it is unknown. A
+        backup without a record is downloaded once. Raises boto3's errors."""
         known: dict[tuple[str, int], Position | None] = {}
         for key, _ in self._list(f"{self._prefix}{FOLDER}{store}-"):
             match = RECORD.fullmatch(key.removeprefix(self._prefix + FOLDER))
@@ -64,8 +65,8 @@ class BucketIndex:
         return found
 
     def prune(self, remaining: set[str], new: str) -> None:
-        """Delete the records of backups that are gone. A name after `new` may belong to an upload
-        in progress. Raises boto3's errors."""
+        """Delete the records of backups that are gone. Records whose names sort after `new` are
+        kept, because they may belong to an upload in progress. Raises boto3's errors."""
         for name, keys in self._records.items():
             if name < new and name not in remaining:
                 for key in keys:

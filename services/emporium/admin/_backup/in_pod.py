@@ -2,7 +2,7 @@
 `python3 -c`, so the image does not need to include it.
 
     copy     write the journals as a tar to standard output, even while the replica runs
-    backup   the same, without the quarantined journals that the replica has overtaken
+    backup   the same, without the quarantined journals that the live journal has caught up with
     place    install a backup from standard input as a stopped replica's bootstrap state
     newest   write the newest backup in the backup directory to standard output
     read     the same for the backup with a given name
@@ -27,7 +27,8 @@ from typing import BinaryIO
 
 from emporium.admin._inspect.quarantine import SUPERSEDED, Outline, outline, quarantined
 
-# Import only released module paths: the pod may run an older release than the sending command.
+# Import only module paths that earlier releases also have, because the pod may run an older release
+# than the `emporium pods` command that sends this program.
 try:
     from emporium.contracts.ledger import keys_of_rows  # type: ignore[import-not-found]
     from emporium.ops.errors import DataFolderInUse, JournalError
@@ -44,9 +45,10 @@ except ImportError as error:
 ENDS = frozenset({signal.SIGTERM, signal.SIGINT})
 SUFFIX = ".backup"
 _DECIMALS = "price-decimals"  # `DECIMALS_FILE`, which older images lack
-_PRIVATE = "private"  # likewise `PRIVATE_FILE`
-_CONFLICT = "conflict"  # likewise
-_PROOFS = "missing-rows"  # likewise
+_PRIVATE = "private"  # `PRIVATE_FILE`, which older images lack
+_CONFLICT = "conflict"  # `CONFLICT`, which older images lack
+# The file with proofs of committed rows; older images lack its constant too.
+_PROOFS = "missing-rows"
 _NOTES = (POISONED, _CONFLICT, _DECIMALS, _PROOFS)
 COPIED = ("mark", HIGH_WATER_MARK, JOURNAL, f"{JOURNAL}-wal", *_NOTES)
 """The files to copy, in order. `mark` is the durability marker of a journal that is not migrated
@@ -54,8 +56,11 @@ yet."""
 
 
 def copy(folder: Path, out: BinaryIO, *, overtaken: bool = True) -> None:
-    """Write the journal of a data directory as a tar, then the quarantined journals that are not
-    superseded. Raises OSError and sqlite3.Error."""
+    """Write a tar with the journal of a data directory, followed by its quarantined journals.
+
+    Journals that a restore or `force-new` has superseded are omitted. If `overtaken` is false, so
+    are those that the live journal has caught up with. Raises OSError and sqlite3.Error.
+    """
     live = (
         Outline(folder) if overtaken or (folder / POISONED).exists() else outline(folder, _connect)
     )
@@ -98,19 +103,23 @@ def _has_overtaken(live: Outline, old: Outline) -> bool:
 
 
 def _add(tar: tarfile.TarFile, folder: Path, prefix: str) -> None:
-    """Add one journal.
+    """Add the files of one journal to the tar, even while its replica writes to them.
 
-    The durability marker goes first, since the journal only moves ahead of it. Then an open read
-    transaction keeps SQLite from restarting the write-ahead log over pages that the journal lacks,
-    so that the journal and the log after it are consistent. Raises OSError and sqlite3.Error.
+    The durability marker is copied first. A marker copied after the journal could be newer than the
+    journal's copy, which would then seem to have lost transactions.
+
+    A read transaction stays open while the database file and then its write-ahead log (WAL) are
+    copied. It keeps SQLite from overwriting WAL pages that the copied database lacks, so the two
+    copies are consistent. Raises OSError and sqlite3.Error.
     """
     with contextlib.ExitStack() as stack:
         for name in COPIED:
             with contextlib.suppress(FileNotFoundError):
                 if name == JOURNAL and (folder / name).stat():
                     stack.enter_context(_reader(folder / name))
-                # Open until the end: closing any descriptor of the journal drops the reader's POSIX
-                # lock, and a replica that stops would then delete the write-ahead log.
+                # Keep the file open until all files are copied. Closing any descriptor of the
+                # journal drops the read transaction's POSIX lock, and a replica that stops would
+                # then delete the WAL.
                 file = stack.enter_context((folder / name).open("rb"))
                 tar.addfile(tar.gettarinfo(arcname=prefix + name, fileobj=file), file)
 
@@ -126,7 +135,8 @@ def _reader(path: Path) -> Iterator[None]:
             connection.execute("BEGIN")
             connection.execute("SELECT count(*) FROM sqlite_schema").fetchone()
         except sqlite3.DatabaseError as error:
-            # A corrupt journal is copied as it is, or it would count as possibly intact.
+            # Copy a corrupt journal anyway. If the copy failed, recovery would have to assume that
+            # the missing journal is intact, and would refuse to continue without it.
             if error.sqlite_errorcode not in (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB):
                 raise
         yield
@@ -174,8 +184,8 @@ def main(arguments: list[str]) -> int:
             case ["place"]:
                 lines = io.TextIOWrapper(sys.stdin.buffer, "utf-8", newline="\n")
                 print(*place_restore([folder], lines, keys_of_rows))
-                # The caller has checked the new state against these settings, and the replica
-                # records them again when it starts.
+                # Remove the old store's recorded settings. The caller has checked that the new
+                # state matches the pods' settings, and the replica records those when it starts.
                 (folder / _DECIMALS).unlink(missing_ok=True)
                 (folder / _PRIVATE).unlink(missing_ok=True)
             case ["newest" | "read", *names]:

@@ -23,14 +23,17 @@ CONNECTIONS: Final = 16
 # Minimum client lifetime: a new client costs CPU time, and may request credentials.
 MIN_CLIENT_S: Final = 5
 _MAX_DELETED: Final = 1_000  # keys per request
-_CONFLICT: Final = "ConditionalRequestConflict"  # with a concurrent write, which may still fail
+# S3's error code for a collision with a concurrent write. That write may still fail, so the object
+# need not exist.
+_CONFLICT: Final = "ConditionalRequestConflict"
 _UNSUPPORTED: Final = "NotImplemented"
 _BUSY: Final = (429, 503)
 _CAUSES: Final = {"MissingDependencyException": "the package botocore[crt] is required"}
 
 
 class StorageError(LocalError):
-    """A request failed, and may still have taken effect. `code` names no bucket or account."""
+    """A request failed, and may still have taken effect. `code` is safe to publish, because it
+    names no bucket or account."""
 
     def __init__(self, where: str, code: str, detail: object = "") -> None:
         super().__init__(f"{where}: {detail or code}")
@@ -201,8 +204,11 @@ def _mounted_keys() -> dict[str, str]:
 
 
 def _use_md5(params: dict[str, Any], **_: object) -> None:
-    """Some servers reject boto3's checksums, or store their framing as data. Content-MD5 is the
-    portable checksum, and satisfies Object Lock and DeleteObjects, which require one."""
+    """Replace boto3's checksum of a request with Content-MD5.
+
+    Some servers reject boto3's checksums, or store their chunk framing as data. Content-MD5 is
+    portable, and satisfies Object Lock and DeleteObjects, which require a checksum.
+    """
     body, digest = params["body"], hashlib.md5(usedforsecurity=False)
     if isinstance(body, bytes):
         digest.update(body)
@@ -216,9 +222,12 @@ def _use_md5(params: dict[str, Any], **_: object) -> None:
 
 
 class _Bucket(Objects):
-    """Stores objects in S3. The client is created with the first request, and replaced after a
-    failure: it reads a credentials file only once, and servers report bad credentials in many
-    ways."""
+    """Stores objects in S3.
+
+    The client is created with the first request. It reads a credentials file only once, so it must
+    be replaced when the credentials change. Servers report bad credentials in many ways, so any
+    unexpected failure causes a replacement.
+    """
 
     def __init__(self, url: str, *, patient: bool) -> None:
         self.url, self._patient = url, patient

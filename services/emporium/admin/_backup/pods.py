@@ -359,8 +359,8 @@ def _decimals(statefulset: dict[str, Any]) -> int:
 
 def pull(pods: Source, folder: StoreFolder) -> Iterator[str]:
     """Copy every journal that can be reached into a new directory. Yields a status message for
-    each. An unreachable replica whose volume still exists is marked, so that it doesn't count as
-    lost. Raises LocalError."""
+    each. An unreachable replica whose volume still exists gets a `NOT_PULLED` file, so that
+    recovery does not treat its journal as lost. Raises LocalError."""
     return (sentence for sentence, _ in pull_checked(pods, folder))
 
 
@@ -385,7 +385,8 @@ def pull_checked(pods: Source, folder: StoreFolder) -> Iterator[tuple[str, bool]
     store["made"] = f"{pods.namespace}/{pods.store}, {time.strftime('%Y-%m-%d %H:%M:%S')}"
     write_json(folder.store_file, store | decimals_record(configured))
     recorded: list[int] = []
-    # Orders first: the catalog's ledger, read later, then includes them all.
+    # Copy the order replicas first. The catalog's journals are then newer, and include every copied
+    # order.
     for name in (
         f"{role}-{number}" for role in ("order", "catalog") for number in range(store[role])
     ):
@@ -411,7 +412,9 @@ def pull_checked(pods: Source, folder: StoreFolder) -> Iterator[tuple[str, bool]
                 recorded.append(decimals)
         except JournalError as error:
             yield f"{name}: {error}", False
-    if recorded:  # the StatefulSets may have a changed value, which their new pods reject
+    # Prefer the price decimals that the replicas have recorded. The StatefulSets may since have
+    # been given another value, which their new pods reject.
+    if recorded:
         write_json(folder.store_file, store | decimals_record(statistics.mode(recorded)))
 
 
@@ -469,7 +472,8 @@ def place(pods: Pods, folder: StoreFolder) -> Iterator[str]:
         yield f"{role}: starting {len(states)} replicas"
     for role, states in parts.items():
         for number in range(len(states), GROUP_SIZES[-1]):
-            with contextlib.suppress(LocalError):  # the store runs; this is only a hint
+            # The restore has succeeded, so a failure to give this hint is not an error.
+            with contextlib.suppress(LocalError):
                 if claim := pods.claim(f"{pods.store}-{role}-{number}"):
                     yield (
                         f"{claim} holds the old group's data: delete it before adding {role}"
@@ -496,8 +500,8 @@ def _placed_lines(directory: Path, role: str) -> Iterator[str]:
 
 
 def _use_up(folder: StoreFolder, role: str, replicas: int) -> None:
-    """Mark bootstrap states as used, because placing them again would undo all later changes.
-    Raises LocalError."""
+    """Mark bootstrap states as used, because writing them to the volumes again would undo all later
+    changes. Raises LocalError."""
     try:
         for number in range(replicas):
             use_up(folder.replica(f"{role}-{number}"))

@@ -1,8 +1,9 @@
 """Decides which old backups a new backup replaces.
 
 A backup may be deleted only if the new backup's ledger extends its ledger, that is, has the same
-chain hash after the same number of rows. After a total loss or a restore, other backups hold orders
-that exist nowhere else. They stay, as do unreadable backups, and do not count towards `keep`.
+chain hash after the same number of rows. After a total loss or a restore, the backups that it does
+not extend may hold orders that exist nowhere else. They are kept, as do unreadable backups, and do
+not count towards `keep`.
 """
 
 from __future__ import annotations
@@ -43,11 +44,13 @@ class BackupLedger:
     row_texts: RowTexts
 
     def extends(self, others: Iterable[Position]) -> set[Position]:
-        """The ledgers that this ledger equals or continues. Reads the rows at most once. Raises
-        LocalError."""
+        """A set that includes each of `others` whose ledger is a prefix of this ledger, or equal to
+        it. Reads the rows at most once. Raises LocalError."""
         shorter = {each.length for each in others if 0 < each.length < self.end.length}
         found = {self.end}
-        if self.end.length:  # an empty ledger has no order to lose, whatever items it began with
+        # A backup with an empty ledger has no orders to lose, so it counts as a prefix even if its
+        # initial items differ.
+        if self.end.length:
             found |= {each for each in others if not each.length}
         try:
             rows = islice(self.row_texts("catalog"), max(shorter, default=0))
@@ -91,8 +94,8 @@ def replaced(
     keep: int,
     say: Callable[[str], object],
 ) -> list[str]:
-    """The names of the backups to delete, so that `keep` of the new backup's history remain.
-    Reports the backups outside that history. Raises LocalError."""
+    """The names of the backups to delete, so that `keep` backups of the new backup's history
+    remain. Reports the backups outside that history. Raises LocalError."""
     if new is None:
         return []
     extended = new.extends([each for each in old.values() if each])
@@ -104,6 +107,7 @@ def replaced(
             history.append((end.length, name))
         else:
             say(f"kept {name}: another history, with {end.length:,} ledger rows")
-    # Shortest first: the empty backups between a loss and its restore must not displace older ones.
+    # Delete the shortest ledgers first, rather than the oldest. Otherwise the empty backups taken
+    # between a data loss and its restore would displace older backups that have orders.
     names = [name for _, name in sorted(history)]
     return [*names, new.name][: -max(keep, 0)]

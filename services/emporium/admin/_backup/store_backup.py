@@ -7,10 +7,10 @@
     the lines of the catalog's backup
 
 Each group's part has its own checksums (`storage/backup.py`). The catalog's part is taken after the
-order's, so that the ledger includes every order. `restore` puts each part into the data directory
-of every replica of its group. They start as new groups (PROTOCOL 1.8), so that no part of the old
-groups can mix with them. Files are read and written line by line. Versions 1 and 2 are read whole,
-by `migrations.backups`.
+order group's part, so that its ledger includes every order. `restore` puts each part into the data
+directory of every replica of its group. They start as new groups (PROTOCOL 1.8), so that no part of
+the old groups can mix with them. Files are read and written line by line. Versions 1 and 2 are read
+whole, by `migrations.backups`.
 """
 
 from __future__ import annotations
@@ -83,11 +83,12 @@ from emporium.storage.row_table import RowsOfFile
 
 FORMAT, VERSION = "emporium-store-backup", 3
 ROLES = ("order", "catalog")
-"""The parts of a file, in their order."""
+"""The groups, in the sequence in which a backup file contains them."""
 PRESET = ("like", "dialect")
 """Fields of store.json that a backup keeps. Backups of earlier releases lack them."""
 _ALL_SETTINGS_VERSION = 9
-"""An older backup may come from a release that did not remember every option of `up`."""
+"""The first backup version that certainly has all settings. An older backup may come from a release
+that did not save every option of `emporium up`."""
 SHOWN_ROWS = 100_000
 
 Progress = Callable[[str], None]
@@ -108,9 +109,10 @@ class StoreBackup:
     row_texts: RowTexts
     preset: dict[str, str] = field(default_factory=dict)  # see PRESET
     settings: dict[str, str] = field(default_factory=dict)  # the saved options of `up`
-    order_counts: dict[str, int] = field(default_factory=dict)  # by role; default: one per row
+    # The number of orders by role. If a role is absent, each ledger row counts as one order.
+    order_counts: dict[str, int] = field(default_factory=dict)
     price_decimals: int = DEFAULT_DECIMALS
-    table: Path | None = None  # the catalog's rows, if they are in a table already
+    table: Path | None = None  # an SQLite file that already has the catalog's rows, if any
 
     def orders(self, role: str) -> int:
         """The number of orders in one group's part."""
@@ -147,7 +149,8 @@ def back_up(
 
     If a journal turns out to be corrupt, the backup starts again without it. Raises LocalError, for
     example if the readable journals are not a majority. It also raises after saving a partial
-    backup: the state before a FailedEntry, or the more complete of two conflicting histories.
+    backup: the state before a log entry that cannot be applied, or the more complete of two
+    conflicting histories.
     """
     damaged: set[str] = set()
     while True:
@@ -180,8 +183,12 @@ def back_up(
 def _protect(
     path: Path, new: StoreBackup, catalog: ReplayedState, warn: Callable[[str], object]
 ) -> None:
-    """Raise LocalError unless `path` is new, empty or a backup. Keep a copy of a backup that the
-    new ledger does not extend: it is of another store, or from before a restore."""
+    """Guard against overwriting data at `path`.
+
+    Raises LocalError unless the file is missing, empty or a backup. If it is a backup whose ledger
+    the new ledger does not extend, a copy is kept, because it comes from another store or from
+    before a restore.
+    """
     check_target(path)
     if not exists(path) or not path.stat().st_size:
         return
@@ -207,7 +214,7 @@ def _protect(
 
 def _survey(folder: StoreFolder, role: str, replicas: int, damaged: set[str]) -> GroupSurvey:
     """Read a group's journals. Raises LocalError unless a majority of the disks is readable,
-    because the other disks may have more committed rows."""
+    because a minority may lack committed rows."""
     names = [f"{role}-{number}" for number in range(replicas)]
     logs = [read_log(name, folder.replica(name)) for name in names]
     logs = [replace(log, contents=None) if log.name in damaged else log for log in logs]
@@ -227,7 +234,8 @@ def _choose(
     """Each group's part of the most complete history, and the histories that contradict it."""
     catalogs, orders = groups["catalog"].histories, groups["order"].histories
     candidates = [*catalogs, *orders]
-    # If the store works, a quarantined journal is used only if it extends the current history.
+    # If the catalog has a majority, a quarantined journal is used only if it extends the current
+    # history.
     if not groups["catalog"].no_majority:
         current = most_complete([each for each in candidates if not each.is_quarantined])
         candidates = [current, *(each for each in catalogs if current.is_in(each.state))]
@@ -443,8 +451,11 @@ def _check_rows(backup: StoreBackup, progress: Progress) -> dict[str, int]:
 
 
 def _orders_up_to(row: str) -> int:
-    """The number of orders up to this row. An event row stores it in its third field. A sale row
-    has its item there, and its row number is the count."""
+    """The number of orders up to and including this ledger row.
+
+    An event row stores that number in its third field. In a `Sale` row, the third field is the
+    item's id. Only other sales precede such a row, so its row number is the number of orders.
+    """
     number, _, orders, *_ = json.loads(row)
     return orders if isinstance(orders, int) else int(number)
 
@@ -538,7 +549,8 @@ def dropped_by(folder: StoreFolder, backup: StoreBackup) -> str:
 
 
 def _extends_every_disk(backup: StoreBackup, folder: StoreFolder, store: dict[str, Any]) -> bool:
-    """Whether an archive's ledger includes that of each journal, as it does after a rollback."""
+    """Whether the backup was built from an archive, and has the committed rows of every journal in
+    `folder`. That is the case when the disks were rolled back."""
     if backup.table is None:
         return False
     rows = RowsOfFile(backup.table)
@@ -617,8 +629,8 @@ def _replace_groups(
 
 
 def _preset(folder: StoreFolder, backup: StoreBackup) -> dict[str, str]:
-    """The backup's design and dialect. If it records neither, a store of the same edition keeps its
-    own."""
+    """The backup's preset and dialect. If the backup records neither, they are taken from the
+    existing store in `folder`, provided that it has the same edition."""
     source = backup.preset
     if not source:
         with contextlib.suppress(LocalError):  # a restore also replaces a corrupt store.json

@@ -14,9 +14,12 @@ _IF_EXISTS: Final = "if_exists"
 
 
 def mark_if_empty(folder: StoreFolder) -> bool:
-    """Mark a directory without a store for `restore --if-exists`; False if it has a store. The
-    marker stays after any failure. Raises LocalError, also if a plain restore has not placed any
-    data."""
+    """Write the `restoring` marker file for `restore --if-exists`, unless the directory has a
+    store. Returns False if it has a store.
+
+    The marker stays after any failure. Raises LocalError, also if an earlier restore without
+    `--if-exists` was interrupted before it wrote any replica's data.
+    """
     folder.check()
     marker = read_json(folder.restoring_file) or {}
     if FORCED_ROLE in marker or not marker.keys() & {_IF_EXISTS, "backup"}:
@@ -28,7 +31,8 @@ def mark_if_empty(folder: StoreFolder) -> bool:
 
 
 def unmark(folder: StoreFolder) -> bool:
-    """Undo `mark_if_empty`; False if a restore has already placed data."""
+    """Undo `mark_if_empty`. Returns False, and keeps the marker, if a restore has already written
+    replica data."""
     if is_empty := _IF_EXISTS in (read_json(folder.restoring_file) or {}):
         folder.restoring_file.unlink()
     return is_empty
@@ -36,14 +40,18 @@ def unmark(folder: StoreFolder) -> bool:
 
 @contextlib.contextmanager
 def restoring(folder: StoreFolder) -> Iterator[None]:
-    """Create the directory, and mark it as being restored unless it has a store, which stays usable
-    until it is replaced. After a failure, the marker is removed only if the backup or archive was
-    rejected. Raises LocalError."""
+    """Create the directory, and mark it as being restored during the `with` block.
+
+    A directory that has a store is not marked, so that the store stays usable until it is replaced.
+    After a failure, the marker is removed only if the backup or archive was rejected. Raises
+    LocalError.
+    """
     is_empty = is_rejected = False
     folder.check()
     with folder.removed_on_failure(keep=lambda: not is_rejected):
         folder.make()
-        with contextlib.suppress(LocalError):  # such a directory does not start anyway
+        # If `read_store` fails, no store can start from the directory, so it needs no marker.
+        with contextlib.suppress(LocalError):
             is_empty = read_store(folder) is None
         if is_empty:
             write_json(folder.restoring_file, {})

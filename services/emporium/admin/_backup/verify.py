@@ -31,7 +31,7 @@ def verify_backup(path: Path, progress: Progress) -> list[Finding]:
         names = {role: [f"{role}-0"] for role in GROUPS}
         logs = read_groups(folder, names, progress, every_row=False)
         findings = check_files(folder, logs, progress, compare=True)
-    # No checksum covers these values, so show them.
+    # No checksum covers these values, so show them for the operator to check.
     access = "private" if is_private(backup.settings) else "not private"
     detail = f"{backup.edition} of {backup.made}, {backup.price_decimals} price decimals, {access}"
     return [Finding(RESTORABLE, passed=True, detail=detail), *findings]

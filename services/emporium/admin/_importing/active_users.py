@@ -11,7 +11,8 @@ from emporium.client.http_client import Client
 
 
 def active_users(store: Client, items: Sequence[str], *, holds_only: bool) -> list[str]:
-    """The other items that use these, and have live orders or an open or scheduled sale."""
+    """The other items that use the stock of `items`, and have held or confirmed orders, or are or
+    will be on sale. With `holds_only`, only holds count."""
     stored = {each.item: each for each in store.items()}
     users = list(users_of(items, stored.values()))
     active = {name for name in users if stored[name].held}

@@ -20,7 +20,8 @@ _MONTHS: Final = "jan feb mar apr may jun jul aug sep oct nov dec".split()
 _DATE_PART: Final = re.compile(rf"\d+|{MONTHS}")
 _CENTURY: Final = re.compile(r"(?<!\d)(?:19|20)(?=\d\d(?!\d))")
 _SAVED_DATE: Final = re.compile(
-    r"(?P<derived>\d+-\d+-\d+)-[0-9a-f]{10}"  # the id of 01/02/26
+    # The id that the importer derives from a date such as 01/02/26.
+    r"(?P<derived>\d+-\d+-\d+)-[0-9a-f]{10}"
     r"|\d{4}-[01]\d-[0-3]\d|[0-3]\d[.-][0-3]\d[.-](?:\d\d){1,2}"
     rf"|\d+-(?:{MONTHS})(?:-\d+)?|(?:{MONTHS})-\d+",
     re.IGNORECASE,
@@ -31,13 +32,14 @@ _DIGITS: Final = 15  # significant digits that a spreadsheet keeps
 
 
 class ConvertedIds:
-    """The items of a store that a file does not list under their own ids."""
+    """Matches a file's unknown ids with the store's items that the file does not list."""
 
     def __init__(self, unlisted: Iterable[ReadItem]) -> None:
         self._numbers: dict[str, str] = {}
         self._dates: dict[tuple[int, ...], list[ReadItem]] = defaultdict(list)
         self._spellings: dict[str, str] = {}
-        self._unprotected: dict[str, str] = {}  # exported without an apostrophe
+        # The ids that an export writes without the apostrophe that prevents conversion, by hash.
+        self._unprotected: dict[str, str] = {}
         for each in unlisted:
             self._spellings[_spelling(each.item)] = each.item
             if is_converted(each.item):
@@ -47,10 +49,12 @@ class ConvertedIds:
                 self._unprotected |= by_hash([each.item])
 
     def original(self, new_id: str, title: str, record: str | None = None) -> str:
-        """The id that a new id was converted from, or an empty string. `title` is empty if the file
-        has none. Dates are matched by their parts. That is weak evidence, so the titles must match
-        too. An export's `record` reveals locale-dependent conversions, such as that of the id
-        3pm."""
+        """The stored id that `new_id` was converted from, or an empty string.
+
+        Dates are matched by their day, month and year. That is weak evidence, so the row's `title`
+        must match too, if it has one. `record` is the row's `exported` cell, which has a hash of
+        the original id. It reveals locale-dependent conversions, for example of the id `3pm`.
+        """
         if found := self._numbers.get(new_id) or self._spellings.get(_spelling(new_id)):
             return found
         row = _ID_OF_A_VALUE.fullmatch(new_id) and parse_record(record or "")
@@ -79,7 +83,7 @@ def _saved_forms(item: str) -> Iterator[str]:
         yield from ids_of((number, number.replace(".", ",")))
         if item.isdigit():
             yield number[:_DIGITS].ljust(len(number), "0")
-    if re.fullmatch(r"\d+(?:\.\d{3})+", item):  # where the dot separates thousands
+    if re.fullmatch(r"\d+(?:\.\d{3})+", item):  # some locales read the dot as a thousands separator
         yield item.replace(".", "")
 
 

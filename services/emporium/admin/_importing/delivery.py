@@ -2,7 +2,8 @@
 
 Each item is written under an idempotency key that derives from its id and the delivery's name, and
 the ledger keeps that key forever. A repeated run therefore adds only the missing items, on any
-machine. Batches would lose that property as soon as a row is corrected.
+machine. Items are not batched, because correcting one row would change the whole batch, and the
+store could no longer recognize it as a retry.
 """
 
 from __future__ import annotations
@@ -27,7 +28,8 @@ from emporium.local.errors import LocalError
 
 class Delivery:
     """Imports a delivery, with the same interface as `ItemImport`. Without a `name`, the delivery
-    is named after its file, because a correction can change any of its content."""
+    is identified by the file's name. The content cannot identify it, because staff may correct any
+    row and import the file again."""
 
     def __init__(
         self, client: Client, file: ItemFile, name: str = "", *, skip_invalid: bool = False
@@ -71,7 +73,7 @@ class Delivery:
 
     def apply(self, plan: ImportPlan, progress: Callable[[int, int], None]) -> None:
         """Restock the items that no earlier run has added. Raises StoreError, and LocalError if the
-        other items may belong to a new delivery that reuses the name."""
+        skipped items may in fact belong to a new delivery with the same name."""
         if plan.writes and self._is_copy(plan) and not self._is_named:
             raise LocalError(
                 "a delivery with another name had the same items and quantities; nothing was added",
@@ -103,9 +105,10 @@ class Delivery:
     def _is_copy(self, plan: ImportPlan) -> bool:
         """Whether the same quantities were first delivered under another name.
 
-        This sends two restocks of 0 units. The first idempotency key includes the name, and the
-        second does not. The second has the lower commit index only if another delivery has used its
-        key.
+        This sends two restocks of 0 units. The first idempotency key is derived from the delivery's
+        name and its rows, and the second from the rows alone. A repeated key returns its original
+        commit index, so the second index is lower only if another delivery has used that key
+        before.
         """
         rows = sorted((each.item, self._units[each.item]) for each in plan.writes)
         nothing = [{"item": rows[0][0], "restock": 0}]
@@ -119,8 +122,9 @@ class Delivery:
         """Restock one item. Returns False if an earlier run has added the item."""
         key = f"delivery-{_digest([self.name, write.item])}"
         [result] = self._client.change_items([write.request()], key)
-        # A repeated write returns its original index, which can exceed the current one after a
-        # restore.
+        # The write is new if its commit index lies between the index at planning time and the
+        # current index. A repeated write returns its original index, which is either older or,
+        # after a restore, possibly higher than the current index.
         index, planned = result.commit_index, write.before.commit_index if write.before else 0
         if is_new := planned < index <= self._client.lookup(write.item).commit_index:
             before = replace(result, stock=result.stock - self._units[write.item])

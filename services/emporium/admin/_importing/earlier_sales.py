@@ -1,4 +1,9 @@
-"""Predicts how a change of an item's `uses` affects earlier orders, and formats the warnings."""
+"""Predicts how a change of an item's `uses` affects earlier orders, and formats the warnings.
+
+For example, a ticket is changed to use the seats of a hall. Its existing orders now *need* seats
+that they have not *taken* from the hall's stock. If the hall has `deduct_earlier_sales`, the store
+*deducts* those seats from its stock. An item with a capacity is called a room.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +67,7 @@ class Forecast:
 
 def forecast(client: Client, uses: Mapping[str, Mapping[str, int]]) -> Forecast:
     """The effect of giving existing items these `uses`. Below feature level 6, it assumes that
-    their orders took the current `uses`. Raises StoreError."""
+    their orders were placed under the current `uses`. Raises StoreError."""
     result = Forecast(level_of(client))
     for entry in sales_of(client, list(uses)):
         item = entry["item"]
@@ -87,8 +92,9 @@ def level_of(client: Client) -> int:
 
 
 def capacity_advice(name: str) -> str:
-    """Advice on giving a room, such as a hall, a capacity. A part of a bundle should keep a plain
-    stock instead, because its sold units are gone."""
+    """Advice on giving a capacity to an item such as a hall. The advice is conditional, because a
+    used item may also be a product in a bundle. Such an item should keep a plain stock, since its
+    sold units leave the store."""
     command = f"emporium edit-item {name} --capacity N"
     return f"if {name} is a room, run `{command}`, where N counts all its seats, sold or not"
 

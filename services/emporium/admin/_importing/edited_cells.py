@@ -1,7 +1,10 @@
 """Merges an edited export into the store by a three-way comparison of each cell.
 
-The three versions are the exported value (kept in the row's `RowRecord`), the value in the file,
-and the current value in the store.
+The three versions are the exported value (kept in the row's *record*, a `RowRecord` in the column
+`exported`), the value in the file, and the current value in the store.
+
+An item's *supply* is the total of all units that it has received. Restocks change it, but orders do
+not.
 """
 
 from __future__ import annotations
@@ -40,17 +43,18 @@ _NOT_EDITED: Final = (
 
 
 class Version(NamedTuple):
-    """An item with its `supply_of` and revision, which is empty below feature level 6."""
+    """An item's current state in the store. `revision` is empty below feature level 6."""
 
     item: ReadItem
     supply: int
     revision: str
-    occupied: int  # units that orders would occupy if it had a capacity; 0 below level 7
+    # Units that orders would occupy if the item had a capacity; 0 below feature level 7.
+    occupied: int
 
 
 Versions = Callable[[list[str]], Mapping[str, Version]]
 Supply = Callable[[ReadItem], int | None]
-"""An item's `supply_of`, if it is known. Unlike `Versions`, it is cheap for a whole catalog."""
+"""Returns an item's supply, if known. Unlike `Versions`, it is cheap to call for every item."""
 
 
 def version_of(item: ReadItem, ordered: int, revision: str = "", occupied: int = 0) -> Version:
@@ -136,7 +140,9 @@ class Edits:
         now = _fields(version.item)
         different = _differing(row.edited, now)
         if row.record is None:
-            if different.get("stock") == version.supply:  # an earlier run has created the item
+            # The cell equals all units that the item has received, so an earlier import of this row
+            # has created the item.
+            if different.get("stock") == version.supply:
                 del different["stock"]
             if different:
                 yield (
@@ -175,9 +181,9 @@ class Edits:
         elif is_room(item) or not record.had("capacity", None):
             return "stock was edited, but the capacity determines it; edit the capacity instead"
         elif version.supply == record.supply + added or unsold == new + record.held:
-            return ""  # it has been imported already
+            return ""  # an earlier import has already applied this edit
         elif not self._set_stock:
-            values["stock"] = new  # the plan counts and drops it
+            values["stock"] = new  # `plan_import` drops this value, and counts it in `stock_kept`
             self.warnings["stock was edited, but is kept without --set-stock"].append(row.line)
         elif (version.supply, unsold) == (record.supply, record.stock + record.held):
             if item.stock + added < 0:
@@ -207,7 +213,8 @@ def _differs(cell: str, number: int) -> bool:
 
 
 def _is_restocked(row: _Row, item: ReadItem, supply: Supply) -> bool:
-    """Whether an unedited stock hides a restock, such as a typo imported from the same file."""
+    """Whether the row's stock is unedited, but the item was restocked since the export. For
+    example, staff may have imported a typo, and then changed the cell back to undo it."""
     if not row.record or "stock" in row.edited or is_room(item):
         return False
     if (units := supply(item)) is None:
@@ -216,7 +223,8 @@ def _is_restocked(row: _Row, item: ReadItem, supply: Supply) -> bool:
 
 
 def _has_two_sizes(item: InitialItem, cells: ExportCells, record: RowRecord | None) -> bool:
-    """Whether a new row has a capacity, and another stock that was not merely copied."""
+    """Whether a new item's row has a capacity and a different stock. A stock that was merely copied
+    from an exported row does not count."""
     capacity = fields_of(item)["capacity"]
     is_copied = record and not _differs(cells.stock, record.stock)
     return capacity is not None and _differs(cells.stock, capacity) and not is_copied
@@ -231,11 +239,13 @@ def _has_lost_letters(old: str, new: str) -> bool:
 
 
 def _names_agree(name: str, item: str) -> bool:
-    """Whether `name`, which is not protected from spreadsheet conversion, matches the item's id."""
+    """Whether the cell `name` is the item's id, or what a spreadsheet may have converted it to."""
     if name in {"", item}:
         return True
     if not is_converted(item):
         return False
-    if item.isalpha() or not ITEM_ID.fullmatch(name):  # such as WAHR, 1/2/26 or 1E+12
+    # Accept conversions that cannot be traced back, such as WAHR (German for TRUE), 1/2/26 or
+    # 1E+12.
+    if item.isalpha() or not ITEM_ID.fullmatch(name):
         return True
     return bool(ConvertedIds([ReadItem(item, "", "", 0, 0, 0, cached=False)]).original(name, ""))

@@ -62,8 +62,9 @@ def plan_import(
 ) -> ImportPlan:
     """Plan the writes of an import. `has_sales` is called only for items whose stock, title or
     rules would change. `shortfall` predicts the effect on earlier orders, as
-    `earlier_sales.forecast` does. Without `versions`, no item has confirmed orders.
-    Raises LocalError if the file cannot be imported completely."""
+    `earlier_sales.forecast` does. `versions` reads the current state of items; without it, the plan
+    assumes that no item has confirmed orders. Raises LocalError if the file cannot be imported
+    completely."""
     if set_stock and not any({"stock", "capacity"} & {*source.given} for source in file.sources):
         raise LocalError(
             f"{file.name} has no stock for --set-stock",
@@ -143,7 +144,8 @@ def stock_is_capacity(file: ItemFile) -> bool:
 
 
 def _ambiguity(file: ItemFile, before: ReadItem, values: Mapping[str, Any]) -> str:
-    """Why the quantity in a row without an export record is ambiguous; empty if it is not."""
+    """The reason why a row's quantity is ambiguous; empty if it is not. This applies to rows
+    without an `exported` cell, in which an export records the original values."""
     if is_room(before) and file.unread_capacity:
         column = shlex.quote(file.unread_capacity)
         return (
@@ -173,7 +175,8 @@ def _warn_of_open_users(
 def _check_rules(
     file: ItemFile, ids: list[str], writes: list[ItemWrite], stored: Mapping[str, ReadItem]
 ) -> None:
-    """Raise LocalError if the store would reject a batch, after accepting those before it."""
+    """Raise LocalError if a write would break an item rule. Without this check, the store would
+    reject that batch after accepting the earlier batches, and leave a partial import."""
     later = {each.name: each.kind for each in LATER_ITEM_ATTRIBUTES}
     changes = {
         write.item: {n: later[n].from_json(v) for n, v in write.values.items() if n in later}
@@ -192,7 +195,7 @@ def _check_rules(
         if changes.get(name) and (found := first_problem({name: after[name]}, after.get, users)):
             if found.field in file.columns:
                 cause = f"{file.columns[found.field]}: {found.rule}"
-            else:  # only a new start can conflict with a stored value
+            else:  # the invalid field is not in the file, so the cause is a new `sale_starts_at`
                 cause = f"{file.columns['sale_starts_at']}: the stored {found.field} {found.rule}"
             errors.append(f"{file.name}:{source.line}: {cause}")
     if errors:
@@ -205,8 +208,12 @@ def _listed(cause: str, rows: list[str]) -> str:
 
 
 def _stable_ids(file: ItemFile, stored: Mapping[str, ReadItem]) -> list[str]:
-    """The id of each row. In a shop's export, an id changes when the product gets an SKU or its SKU
-    is reused. Such a row keeps the id that the store has, or its stock would be added twice."""
+    """The item id of each row.
+
+    In a file exported from other shop software, a row's id changes when the product gets an SKU or
+    its SKU is reused. Such a row keeps the id from the earlier import. Otherwise it would create a
+    second item, and its stock would be added twice.
+    """
     ids = [item.item for item in file.items]
     unclaimed = stored.keys() - ids
     candidates = [
@@ -245,17 +252,20 @@ def _changes(item: InitialItem, source: ItemSource, before: ReadItem | None) -> 
         new = attributes[name] if name in attributes else getattr(item, name)
         if name == "stock":
             new = _available(item.stock, source.held, before)
-        # The reader trims cells, which is no reason to change a stored text.
+        # The file reader trims cells, so a difference in surrounding whitespace is not a change.
         if (old.strip() != new.strip()) if type(old) is type(new) is str else (old != new):
             changes[name] = new
     return changes
 
 
 def _available(stock: int, held: int, before: ReadItem) -> int:
-    """The available stock for a row without an export record. Such a row counts all unsold units,
-    including held units."""
+    """The stock to write for a row without an `exported` cell. The row's `stock` and `held` add up
+    to all unsold units, so the units that are held now are subtracted."""
     if stock == before.stock and held > before.held:
-        return stock  # its holds have been confirmed, or belong to the row that was copied
+        # Do not add the row's extra held units: those holds have since been confirmed, or the row
+        # was copied from another item.
+        return stock
     new = max(0, stock + held - before.held)
-    # Importing a room's original size again must not undo the deduction of earlier sales.
+    # The store may have deducted earlier sales from a used item, such as a hall. Importing the
+    # hall's original size again must not put those units back on sale.
     return before.stock if max(0, new - deducted(before)) == before.stock else new

@@ -25,7 +25,7 @@ from emporium.client.http_client import Client, ReadItem, RejectedError, StoreEr
 from emporium.editions.item_files.drafts import ItemFile
 
 MAX_BATCH_ITEMS: Final = 500
-"""A replica applies a batch in one step, during which orders wait."""
+"""Limits how long purchases wait, because a replica applies a batch without interruption."""
 MAX_BATCH_BYTES: Final = 64_000
 MAX_CONFLICTS: Final = 10
 _CONFLICTS: Final = ("item_exists", "out_of_stock", "item_changed")
@@ -33,8 +33,9 @@ _AUDIT_S: Final = 5.0
 
 
 class ItemImport:
-    """One import. `written` lists the acknowledged writes, also after an error. `on_compared`
-    gets the progress of reading the items that were edited in an export."""
+    """One import of an item file. `written` lists the acknowledged writes, even after an error.
+    `on_compared` is a progress callback, which is called while the items that were edited in an
+    exported file are read from the store."""
 
     def __init__(
         self,
@@ -112,8 +113,12 @@ class ItemImport:
         return found
 
     def _replanned(self, pending: Iterable[ItemWrite]) -> ImportPlan:
-        """The pending writes after a conflict. Unless the rows have records, a new comparison alone
-        would also undo the sales and edits since the first one, without a warning."""
+        """Plan the `pending` writes again after a conflict with another client.
+
+        A fresh comparison is used only for items that were created in the meantime, and for rows of
+        an export, which record their original values. For other rows, it would silently undo the
+        sales and edits since the first comparison, so they keep their planned writes.
+        """
         stored, writes = self._stored(), []
         plan = self._plan(stored)
         fresh = {each.item: each for each in plan.writes}
@@ -164,7 +169,8 @@ class ItemImport:
 def _corrections(
     batch: Sequence[ItemWrite], results: Sequence[ReadItem]
 ) -> Iterator[dict[str, Any]]:
-    """Remove stock above the file's count, as when two imports have added the same difference."""
+    """The requests that remove any stock above the file's count. Stock is sent as a difference, so
+    two concurrent imports can both add it."""
     for write, result in zip(batch, results, strict=True):
         if write.before and "stock" in write.values:
             stock = max(0, write.values["stock"] + write.before.held - result.held)
@@ -173,13 +179,16 @@ def _corrections(
 
 
 def _first_batch(steps: Sequence[Step], max_items: int) -> Sequence[Step]:
-    """The first step, and the following ones of its kind that fit into a request."""
+    """The steps (groups of writes that must be atomic) for the next request: always the first, and
+    as many more as fit. A request either creates or updates items, never both."""
     size = count = 0
     for index, step in enumerate(steps):
         count += len(step)
         for each in step:
             size += len(json.dumps(each.request())) + len(", ")
-            if each.before:  # the event and the response repeat the unchanged texts
+            # The ledger event and the response include the title and topic even if they are
+            # unchanged.
+            if each.before:
                 size += len((each.before.title + each.before.topic).encode())
         is_other_kind = bool(step[0].before) != bool(steps[0][0].before)
         if index and (size > MAX_BATCH_BYTES or count > max_items or is_other_kind):

@@ -1,4 +1,5 @@
-"""Warns when a write closes a used item, but the items that use it remain on sale."""
+"""Warns when a write ends the sale of an item, such as a hall, while the items that use its stock,
+such as tickets, remain on sale."""
 
 from __future__ import annotations
 
@@ -16,7 +17,8 @@ _KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES if each.name i
 def open_users(
     stored: Mapping[str, ReadItem], written: Mapping[str, Mapping[str, Any]]
 ) -> Iterator[tuple[list[str], str]]:
-    """The warnings for writing these fields, which are in the API's form."""
+    """Yield each warning with the ids of the items that it concerns. `written` has the new field
+    values of each item, in the API's JSON form."""
     changed = {name: values for name, values in written.items() if RULES & values.keys()}
     if not changed:
         return
@@ -34,13 +36,14 @@ def open_users(
 def after_write(
     client: Client, item: ReadItem, fields: Mapping[str, Any], *, is_new: bool = False
 ) -> list[str]:
-    """The warnings for an item whose `fields` were written, except for those that are None."""
+    """The warnings after `fields` were written to an item. Fields that are None are ignored."""
     values = {name: getattr(item, name) for name in RULES if fields.get(name) is not None}
     try:
         if item.uses and values:
             related = [item, *map(client.lookup, item.uses)]
         elif not is_new and (values.get("on_sale") is False or any(map(values.get, WINDOW))):
-            related = client.items()  # the store has no query for an item's users
+            # Read all items, because the store cannot be queried for those that use a given item.
+            related = client.items()
         else:
             return []
     except StoreError as error:

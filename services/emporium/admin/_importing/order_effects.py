@@ -23,8 +23,8 @@ Shortfall = Callable[[Mapping[str, Mapping[str, int]]], Counter[str] | Forecast]
 
 
 class OrderEffects:
-    """Adds deductions and warnings to a plan that already has the writes of all rows. `lines` maps
-    each item to its line in the file."""
+    """Completes a plan that already has the writes of all rows, by adding warnings and, on request,
+    writes that enable `deduct_earlier_sales`. `lines` maps each item to its line in the file."""
 
     def __init__(
         self,
@@ -50,8 +50,9 @@ class OrderEffects:
         }
         effect = shortfall(changed)
         self._effect = effect if isinstance(effect, Forecast) else Forecast(0, added=effect)
-        # File lines, keyed by used item: `_users` for the items that will use it, and `_leaving`
-        # for the items whose orders move out of it.
+        # Line numbers in the file, by used item (such as a hall). `_users` has the lines of the
+        # items that will use the hall, and `_leaving` those of the items whose orders move out of
+        # it.
         self._users: dict[str, list[int]] = defaultdict(list)
         self._leaving: dict[str, list[int]] = defaultdict(list)
         for name, line in lines.items():
@@ -64,7 +65,7 @@ class OrderEffects:
                 self._leaving[room].append(lines[name])
 
     def _seats(self, name: str) -> list[Counter[str]]:
-        """The seats that a unit takes in each room, before and after its change of `uses`."""
+        """The seats that one unit of this item takes in each room, before and after the import."""
         return [
             Counter({used: n for used, n in (uses or {}).items() if used in self._plan.rooms})
             for uses in (self._stored[name].uses, self._written[name]["uses"])
@@ -78,7 +79,8 @@ class OrderEffects:
         return fields | self._written.get(name, {})
 
     def deduct(self) -> None:
-        """Deduct earlier sales from each item without a capacity that the file's items use."""
+        """Enable `deduct_earlier_sales` on each item that the file's items use, unless it has a
+        capacity. The store then reduces its stock by the units that earlier orders need."""
         for used in self._users:
             if used not in self._plan.rooms and not self._fields(used).get(DEDUCT):
                 if used not in self._written:
@@ -87,8 +89,9 @@ class OrderEffects:
                 self._written[used][DEDUCT] = True
 
     def check(self, file: ItemFile, recorded: Container[str]) -> None:
-        """Raise LocalError if an old or incomplete file may be taking units from orders. The
-        changes of the `recorded` items are known to be edits."""
+        """Raise LocalError if existing orders would lose units, possibly because the file is
+        outdated or incomplete. The rows of the `recorded` items come from an export that records
+        their original values, so their changes are known to be deliberate."""
         if self._leaving and file.invalid:
             cause = "no row can be skipped while orders change rooms, because half a swap oversells"
             rows = map(in_a_line, _invalid_rows.messages(file.name, file.invalid))
@@ -113,8 +116,9 @@ class OrderEffects:
             )
 
     def warn(self, supply: Supply, *, stock_is_total: bool) -> None:
-        """Add the warnings, and fill `plan.returning`. With `stock_is_total`, the file's numbers
-        probably include the sold units, so even a lower stock puts them on sale again."""
+        """Add the warnings, and list in `plan.returning` the items whose sold units may go on sale
+        again. With `stock_is_total`, the file's numbers probably include the sold units, so an item
+        is listed even if its stock decreases."""
         plan, lines = self._plan, set()
         for name in dict.fromkeys([*self._users, *self._sized, *self._effect.rooms]):
             if text := self._effect.notice(self._fields(name)):

@@ -15,7 +15,7 @@ _OPENS: Final = "the import opens a sale"
 
 
 def retitled(name: str) -> str:
-    """The warning for a new title of an item that may have orders."""
+    """The warning for changing the title of an item that may have orders."""
     return (
         f"any existing orders of {name} show the new title too; if this is a new event, change the"
         " title back, and give the event a new ID with `emporium add-item`"
@@ -25,8 +25,8 @@ def retitled(name: str) -> str:
 def rule_changes(
     before: ReadItem, values: Mapping[str, Any], has_sales: Callable[[ReadItem], bool]
 ) -> Iterator[str]:
-    """Warn if the sale opens or closes, a rule is dropped, or a rule or the title changes after
-    orders."""
+    """Warn if the item's sale opens or closes, if a sale rule (an attribute such as the limit per
+    customer) is cleared, or if a rule or the title changes although the item has orders."""
     if "title" in values and (before.held or has_sales(before)):
         yield retitled("the item")
     changed = [each.name for each in ITEM_ATTRIBUTES if each.name in values]
@@ -38,7 +38,8 @@ def rule_changes(
     for name in changed:
         if toggles and name == "on_sale":
             continue
-        if values[name] is None or values[name] is False:  # a capacity can be 0
+        # Compare by identity, because a capacity of 0 is not a cleared value.
+        if values[name] is None or values[name] is False:
             yield f"the import clears {name}"
         elif name == "on_sale":
             yield "the import sets on_sale, so the item will sell during its sale window"

@@ -1,4 +1,4 @@
-"""Orders an import's writes so that the store is valid and safe wherever a batch ends."""
+"""Sorts an import's writes so that the items are valid, and cannot oversell, after every batch."""
 
 from __future__ import annotations
 
@@ -14,9 +14,12 @@ Step = list[ItemWrite]
 
 
 def steps_of(writes: Sequence[ItemWrite], rooms: Collection[str]) -> list[Step]:
-    """Group the writes into atomic steps, in the order of execution. `rooms` are the items that
-    have or get a capacity. Their changes come first, after the new items that they need, so that no
-    sale opens before its room is right. Raises LocalError."""
+    """Group the writes into atomic steps, in the sequence in which they must be sent.
+
+    `rooms` are the items that have or get a capacity. Changes that involve rooms come first,
+    preceded only by the new items that they refer to, so that no sale opens before its room is up
+    to date. Raises LocalError.
+    """
     moves = list(_moves([each for each in writes if each.before], rooms))
     moved = {each.item for step in moves for each in step}
     needed = {used for step in moves for each in step for used in each.values.get("uses") or ()}
@@ -30,7 +33,8 @@ def steps_of(writes: Sequence[ItemWrite], rooms: Collection[str]) -> list[Step]:
 
 def _moves(updates: Sequence[ItemWrite], rooms: Collection[str]) -> Iterator[Step]:
     """Group the updates that are connected to a room through changes of `uses`. Each group must be
-    atomic: half of a room swap would free the seats that the other half needs."""
+    atomic. For example, if two ticket types swap rooms, moving only the first would put seats on
+    sale that the orders of the second need."""
     by_item, neighbors = {each.item: each for each in updates}, defaultdict(list)
     for each in updates:
         if "uses" in each.values:
@@ -57,8 +61,12 @@ def _moves(updates: Sequence[ItemWrite], rooms: Collection[str]) -> Iterator[Ste
 
 
 def _rank(write: ItemWrite) -> tuple[bool, bool, bool]:
-    """The sort key of a write. An item gets `uses` only after the items that it names exist and use
-    nothing, and after its own users have left. Otherwise, updates come first."""
+    """The sort key of a write.
+
+    An item cannot both use other items and be used. So a write that sets `uses` must wait until the
+    items that it names exist and use nothing, and until no item uses the written item. Apart from
+    that, updates come before creations.
+    """
     if not write.values.get("uses"):
         return False, write.before is None, False
     return True, write.before is None, not (write.before and write.before.uses)

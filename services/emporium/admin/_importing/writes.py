@@ -40,7 +40,8 @@ class Returning(NamedTuple):
 
 @dataclass(slots=True)
 class ImportPlan:
-    """The result of the comparison. `warnings` maps causes to lines of the file."""
+    """The result of comparing a file with the store. `warnings` maps each warning's text to the
+    line numbers that it concerns."""
 
     writes: list[ItemWrite] = field(default_factory=list)
     stock_kept: int = 0
@@ -48,5 +49,6 @@ class ImportPlan:
     warnings: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
     returning: list[Returning] = field(default_factory=list)
     repriced: list[ItemWrite] = field(default_factory=list)  # price changes that may be accidental
-    revisions: dict[str, str] = field(default_factory=dict)  # of the edited items of an export
+    # The revision at which each item that was edited in an export was compared with the store.
+    revisions: dict[str, str] = field(default_factory=dict)
     rooms: set[str] = field(default_factory=set)  # the items that have or get a capacity

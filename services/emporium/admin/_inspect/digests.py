@@ -16,8 +16,8 @@ from emporium.contracts._messages.audit_requests import StateSummary
 
 @dataclass(frozen=True, slots=True)
 class AutomaticRestock:
-    """The store's automatic restock policy: a stock under `below` is raised to `level`. These
-    restocks do not appear in the clients' recorded histories."""
+    """The store's automatic restock policy: a stock under `below` is raised to `level`. No client
+    requests these restocks, so a test's record of client requests lacks them."""
 
     below: int
     level: int

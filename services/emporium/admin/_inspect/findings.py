@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """The result of one check: its name, whether it passed, and the numbers or the first
+    """The result of one check. `detail` summarizes what was checked, or lists the first
     failures."""
 
     name: str

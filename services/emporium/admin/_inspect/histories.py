@@ -1,8 +1,9 @@
 """Determines each journal's committed ledger rows, and finds the most complete history.
 
 A journal that is poisoned (marked as failed), behind its durability marker or quarantined may have
-forgotten a vote, so it never counts towards an election. If its checksums are valid, it is still
-*evidence* of what was committed. Commands only read it, and copy the verified data to new files.
+forgotten a vote, so it never counts towards an election. If its checksums are valid, such an
+untrusted journal is still *evidence* of what was committed. Commands only read it, and copy the
+verified data to new files.
 """
 
 from __future__ import annotations
@@ -50,11 +51,14 @@ class History:
 
     @staticmethod
     def of(log: ReplicaLog, state: ReplayedState, *, whole: bool = False) -> History:
-        """Find the committed part of `state`. With `whole`, every entry counts, because a new
-        leader would commit it. Raises DamagedState."""
+        """Find the committed part of `state`. Pass `whole` for the log that the next leader would
+        adopt: all its entries then count, because that leader would commit them. Raises
+        DamagedState."""
         ledger, commit, rows = state.sales, state.index, state.sales.length
         with reading(log.name):
-            # The order group records only committed rows, and a catalog stores only applied rows.
+            # All rows of an order replica are committed, because it receives no others. A catalog
+            # replica writes a row to its table only after applying the entry, so the last stored
+            # row proves that its entry is committed.
             if not whole and not isinstance(state.machine, OrderState):
                 commit, stored = _commit_index(log), min(log.table.last, rows)
                 if stored and log.table.text(stored) == ledger.rows.text(stored):
@@ -73,8 +77,8 @@ class History:
 
 
 def most_complete(histories: Sequence[History]) -> History:
-    """The history with the most committed orders. Ties go to the most rows, then to the most
-    identical journals, then to the first."""
+    """The history with the most committed orders. In a tie, prefer the history with more rows, then
+    the history that more journals share, then the first in the list."""
     copies = Counter(each.chain for each in histories)
     return max(histories, key=lambda each: (each.orders, each.rows, copies[each.chain]))
 
@@ -125,15 +129,17 @@ def listed(histories: Iterable[History]) -> str:
 
 
 def includes(log: ReplicaLog, other: ReplicaLog) -> bool:
-    """Whether `log` still shows that it has every entry of `other`."""
+    """Whether `log` has every entry of `other`. False also if `log` has been compacted past the
+    last entry of `other`, so that the hashes cannot be compared."""
     return log.chains.get(other.report.last_index) == other.report.last_chain
 
 
 def find_evidence(
     folder: StoreFolder, logs: Sequence[ReplicaLog], show_rows: Progress | None = None
 ) -> tuple[list[ReplicaLog], set[str]]:
-    """The untrusted and quarantined journals of the replicas with these `logs`, whether readable
-    or not, and the replicas that are `outdated`. `show_rows` is as in `read_log`."""
+    """The untrusted and quarantined journals of the replicas with these `logs`, whether readable or
+    not, and the replicas that were rolled back to a group that an operator has since replaced.
+    `show_rows` is as in `read_log`."""
     paths, groups, superseded = {}, {}, set[str]()
     for log in logs:
         directory = folder.replica(log.name)

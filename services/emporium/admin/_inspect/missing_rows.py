@@ -1,4 +1,8 @@
-"""Compares a ledger with the proofs of committed rows that the catalog's replicas have stored."""
+"""Compares a ledger with the proofs of committed rows that the catalog's replicas have stored.
+
+A proof is the number and hash of a row that a replica or the archive knows to be committed. A
+ledger that lacks such a row was rolled back.
+"""
 
 from __future__ import annotations
 

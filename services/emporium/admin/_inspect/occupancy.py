@@ -12,8 +12,11 @@ from emporium.ledger._live_orders import live_changes
 
 
 def miscounted(catalog: CatalogState) -> Iterator[str]:
-    """The items whose stock does not follow from their capacity. If there is a capacity, this reads
-    the whole ledger. Invalid `uses`, which are reported separately, must be corrected first."""
+    """Describe each item whose stock is not its capacity minus the units that orders occupy.
+
+    If any item has a capacity, this reads the whole ledger. Nothing is checked while an item is
+    invalid, for example in its `uses`; `rules.broken_rules` reports that.
+    """
     items = {item.item: item.attributes for item in catalog.inventory.all()}
     sizes = {name: each.capacity for name, each in items.items() if each.capacity is not None}
     if not sizes or first_problem(items):

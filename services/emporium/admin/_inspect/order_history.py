@@ -45,8 +45,8 @@ _PAGE_ROWS: Final = 10_000
 
 
 class OrderHistory:
-    """Iterates over a ledger's orders. It scans the ledger for the states first, which avoids an
-    index lookup for each order and takes 17 bytes per order."""
+    """Iterates over a ledger's orders. The constructor scans the ledger once for each order's final
+    state. That takes 17 bytes of memory per order, and avoids an index lookup for each."""
 
     def __init__(self, ledger: Ledger, progress: Callable[[str], None]) -> None:
         self._ledger, self._progress = ledger, progress
@@ -59,7 +59,9 @@ class OrderHistory:
         self.is_ascii = True
         self._set: set[str] = set()  # names of the `LATER_ORDER_ATTRIBUTES` in use
         self._successors: dict[int, int] = {}
-        # The first event is the baseline, which places no order. Only sales precede it.
+        # A ledger begins with `Sale` rows, each of which is one order, and continues with events.
+        # The first event lists the items and places no order. So the sales end at the first row
+        # whose number exceeds the number of orders.
         rows = range(1, ledger.length + 1)
         self._sale_count = bisect_left(rows, 1, key=lambda row: row - ledger.orders_at(row))
         for page in self._records(after=self._sale_count):
@@ -139,8 +141,9 @@ def detail_lines(
     keys: bool = False,
     times: Callable[[Order], Sequence[str]] = lambda _: (),
 ) -> str:
-    """A row of `DETAILS` for each line of each order, followed by the attributes `later`.
-    Idempotency keys are secret, so they follow only with `keys`. The `times` come last."""
+    """A row of `DETAILS` for each line of each order, followed by a cell for each optional order
+    attribute in `later`. Idempotency keys are secret, so they follow only with `keys`. The `times`
+    come last."""
     rows = []
     for order in orders:
         expiry = time_text(order.expires_at) if order.state in (HELD, EXPIRED) else ""

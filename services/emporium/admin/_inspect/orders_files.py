@@ -13,8 +13,8 @@ from emporium.ops.config.csv_directory import output_directory
 
 EQUAL_S = 20.0
 POLL_S = 0.2
-# A file seen in this many versions is still growing: it changes at most twice after the last
-# purchase.
+# A file changes at most twice after the last purchase. So if polling sees this many different
+# versions of it, the store is still selling.
 GROWING_VERSIONS = 4
 
 

@@ -1,7 +1,8 @@
-"""Checks a group that a restore or `force-new` has placed, and that has not formed yet.
+"""Checks a group that `restore` or `group force-new` has prepared, and that has not formed yet.
 
-Its state is loaded as at its first start (`storage/restore.py`). It forms only if every replica has
-the same state, so a majority is not enough.
+Those commands write a snapshot and ledger rows, the *placed state*, to each replica's directory.
+This module loads that state as the replica would at its first start (`storage/restore.py`). The
+group forms only if every replica has the same state, so an intact majority is not enough.
 """
 
 from __future__ import annotations
@@ -40,7 +41,8 @@ def is_placed(folder: StoreFolder, logs: list[ReplicaLog]) -> bool:
 def check_placed(
     folder: StoreFolder, role: str, logs: list[ReplicaLog], scratch: Path, progress: Progress
 ) -> tuple[list[Finding], ReplayedState | None]:
-    """The findings about one group, and its first intact state, which may use `scratch`."""
+    """The findings about one group, and the first intact state among its replicas. That state may
+    read its rows from a file in the directory `scratch`."""
     findings, rules, first = [], [], None
     alike: dict[tuple[str, int | None], list[str]] = {}
     for log in logs:

@@ -1,8 +1,13 @@
 """Finds a replica's quarantined journals, and tells which of them an operator has superseded.
 
-No release records why it quarantined a journal. However, `restore` and `group force-new` always
-form a new group, whose bootstrap entry names the digest of the placed state. That group supersedes
-every other group in the directory, except an order group that has formed by itself since.
+A journal is quarantined by moving it to a directory `set-aside-N`. That happens after a fault, when
+the journal may still be needed for recovery. It also happens when an operator deliberately replaces
+(*supersedes*) its group with `restore` or `group force-new`.
+
+The reason is not recorded, so this module infers it. Both commands write the initial state of a new
+group to the file `restore`, which becomes `restore.used` once it has been used. The new group's
+bootstrap entry has the digest of that state. That group supersedes every other group in the
+directory, except an order group that later formed without an operator.
 
 This module's source also runs in the pods of older releases (`in_pod`), so it imports nothing from
 Emporium.
@@ -19,7 +24,8 @@ from typing import NamedTuple
 
 SET_ASIDE = re.compile(r"set-aside-([0-9]+)")
 SUPERSEDED = "superseded"
-"""A file with group ids, which `pods pull` writes instead of copying those groups' journals."""
+"""A file with the ids of superseded groups. `emporium pods pull` writes it instead of copying those
+groups' journals."""
 Connect = Callable[[Path], sqlite3.Connection]
 _OUTLINE = """
 SELECT bootstrap, last_index, (SELECT coalesce(max(number), 0) FROM rows),
@@ -34,7 +40,7 @@ class Outline(NamedTuple):
     group: str = ""  # empty if the journal is missing, unreadable or in no group
     last_index: int = 0
     rows: int = 0
-    digest: str = ""  # of the state that the group was formed from
+    digest: str = ""  # of the initial state; empty if the bootstrap entry embeds that state
 
 
 def outline(directory: Path, connect: Connect) -> Outline:
@@ -50,8 +56,12 @@ def outline(directory: Path, connect: Connect) -> Outline:
 def quarantined(
     directory: Path, connect: Connect, *, interrupted: bool = False
 ) -> tuple[list[Outline], set[str]]:
-    """The quarantined journals that are not superseded, oldest first, and the superseded groups.
-    With `interrupted`, a placed state may be incomplete, so it supersedes nothing yet."""
+    """The quarantined journals that are not superseded, oldest first, and the ids of the superseded
+    groups.
+
+    Pass `interrupted` if a `force-new` is unfinished. The state that it has written to `restore`
+    may then be incomplete, so it supersedes nothing yet.
+    """
     names = (SET_ASIDE.fullmatch(path.name) for path in directory.glob("set-aside-*"))
     ordered = sorted(filter(None, names), key=lambda name: int(name[1]))
     found = [outline(directory / name[0], connect) for name in ordered]
@@ -79,7 +89,9 @@ def _since_placement(journals: list[Outline], directory: Path) -> list[Outline]:
 
 
 def _used_digest(path: Path) -> str | None:
-    """The digest of a placed state, as in `restore_bootstrap`; empty if the file is unreadable."""
+    """The digest of the state in a `restore.used` file, as the bootstrap entry of the restored
+    group has it (see `storage.restore.restore_bootstrap`). None if the file is missing, and empty
+    if it is unreadable."""
     try:
         with path.open("rb") as file:
             data = json.dumps({"restored": json.loads(file.readline())["body"]["head"]})

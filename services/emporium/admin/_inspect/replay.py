@@ -102,7 +102,7 @@ class ReplicaLog:
 
     @property
     def table(self) -> RowsOfFile:
-        """The rows of the state in this journal."""
+        """The ledger rows that are stored in this journal."""
         return RowsOfFile(Path(self.report.path))
 
     @property
@@ -131,7 +131,7 @@ class ReplayedState:
     epoch: int
     chain: str
     machine: CatalogState | OrderState
-    failure: FailedEntry | None = None  # see `salvage`
+    failure: FailedEntry | None = None  # set by `salvage` if an entry could not be applied
 
     @cached_property
     def digest(self) -> str:
@@ -261,7 +261,7 @@ def has_sales(folder: StoreFolder) -> bool:
 
 
 def voters_at_end(log: ReplicaLog) -> VoterList:
-    """The voter set at the end of a log; empty when it holds no group."""
+    """The voter set at the end of a log; empty if the replica has not joined a group."""
     return voter_changes(log).at(log.report.last_index)
 
 
@@ -288,7 +288,8 @@ def logs_of_voters(logs: Iterable[ReplicaLog], voters: VoterList) -> list[Replic
 
 
 def require_access(logs: Iterable[ReplicaLog]) -> None:
-    """Raise LocalError for a journal that could not be checked: it must not count as lost."""
+    """Raise LocalError if a journal could not be accessed. It may be intact, so callers must not
+    treat it as lost."""
     for log in logs:
         if log.report.inaccessible:
             raise LocalError(f"{log.name}: {'; '.join(log.report.problems)}")

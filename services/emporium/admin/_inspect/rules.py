@@ -1,6 +1,7 @@
-"""Checks a whole catalog against the rules that writes enforce for the items they touch.
+"""Validates all items of a catalog, by the rules that a write checks only for the items it changes.
 
-A recovered ledger can end inside an item batch, whose first part need not be valid alone.
+Recovery can produce invalid items: a batch of item changes may span several ledger rows, and a
+recovered ledger may have only the first of those rows.
 """
 
 from __future__ import annotations
@@ -28,7 +29,8 @@ _SHOWN: Final = 20
 
 def broken_rules(catalog: CatalogState | str, *, count_orders: bool = False) -> list[str]:
     """What is wrong with the items of a catalog or its snapshot, and how to correct it. The ledger
-    is read only to `count_orders`. A long list ends with the number of further problems."""
+    is read only with `count_orders`, to recount the units that orders occupy. A long list ends with
+    the number of further problems."""
     if isinstance(catalog, str):
         head, catalog = catalog, CatalogState()
         catalog.load_without_sales(load_object(head))
@@ -40,7 +42,7 @@ def broken_rules(catalog: CatalogState | str, *, count_orders: bool = False) -> 
 
 
 def rules_finding(catalog: CatalogState) -> Finding:
-    """`broken_rules` for `verify`, one per line."""
+    """The result of `broken_rules` as a finding of `emporium verify`, with one problem per line."""
     problems = broken_rules(catalog, count_orders=True)
     return Finding(RULES, not problems, "".join(f"\n{'':9}{each}" for each in problems))
 
@@ -76,8 +78,11 @@ def _overfull(item: Item) -> str:
 
 
 def cut_batch(ledger: Ledger, row: int) -> str:
-    """A warning if an item batch may have continued after this row. A batch continues only after a
-    full row, whose JSON is longer than half the limit."""
+    """A warning if this row may be only the first part of an item batch; otherwise empty.
+
+    A batch is split only when a row is full, and the JSON of a full row is longer than half of
+    `ROW_CHARACTERS`.
+    """
     change = change_of(last := ledger.record(row))
     is_write = isinstance(change, ItemBatch) and change.action != BASELINE
     if not is_write or payload_bytes(last) <= ROW_CHARACTERS // 2:

@@ -23,8 +23,9 @@ from emporium.replication.messages import COMMAND, SetLevel
 
 
 def salvage(role: str, log: ReplicaLog) -> ReplayedState:
-    """Like `replay`, but a FailedEntry becomes the `failure` of the state before that entry. The
-    journal is replayed again, because the entry may be half applied."""
+    """Like `replay`, but if an entry cannot be applied, return the state before that entry, with
+    the error in its `failure`. That takes a second replay, because the failed entry may have been
+    partly applied."""
     try:
         return replay(role, log)
     except FailedEntry as failure:
@@ -36,8 +37,8 @@ def salvage(role: str, log: ReplicaLog) -> ReplayedState:
 
 
 def _with_later_rows(state: ReplayedState, log: ReplicaLog) -> ReplayedState:
-    """Add the rows of the entries after `state`. Order entries only carry rows that the catalog has
-    committed, so they need no `apply`."""
+    """Add the ledger rows of the log entries after `state`. The order group's entries only carry
+    rows that the catalog has committed, so the rows can be appended without calling `apply`."""
     machine = cast("OrderState", state.machine)
     for entry in log.contents.entries if log.contents else ():
         if entry.index <= state.index:

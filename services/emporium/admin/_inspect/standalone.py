@@ -2,8 +2,8 @@
 
 A journal identifies its replica: the bootstrap entry has role and edition, and the voter set maps
 the journal's incarnation to an id. So a data directory may have any name. The optional service.json
-beside the journal adds the course design and the place of the CSV file, and identifies a replica
-whose journal cannot.
+beside the journal adds the course design and the location of the CSV file. It also identifies the
+replica if the journal is missing or unreadable.
 """
 
 from __future__ import annotations
@@ -55,13 +55,15 @@ class ServiceRecord(msgspec.Struct):
 
 def prepare_directory(settings: ReplicaSettings, like: str) -> None:
     """Create the data directory of a replica that is about to start, unless another process uses
-    it. Raises OSError, and LocalError if its prices would change their meaning."""
+    it. Raises OSError, and LocalError if the stored prices have another number of decimal places
+    than the settings."""
     data = Path(settings.data_dir)
     if _in_use(data):
         return
     last = _record(data)
     recorded, decimals = last.price_decimals, settings.price_decimals
-    # The replica checks the decimals itself if it has recorded them. Release 0.3.0 did not.
+    # A replica checks the decimals itself against its `DECIMALS_FILE`. Release 0.3.0 did not write
+    # that file, so its directories are checked here against service.json.
     unrecorded = (data / JOURNAL).exists() and not (data / DECIMALS_FILE).exists()
     if last.name and recorded != decimals and unrecorded:
         raise LocalError(
@@ -97,8 +99,8 @@ def _record(data: Path) -> ServiceRecord:
 
 @dataclass(frozen=True, slots=True)
 class StandaloneFolder(StoreFolder):
-    """The data directory of one replica, or the parent of those of a whole store. `directories` has
-    an entry for each replica that should be there."""
+    """Either one replica's data directory, or a directory that contains the data directories of all
+    replicas. `directories` has an entry for each expected replica, even if it is missing."""
 
     directories: Mapping[str, Path]
     edition: str
@@ -178,7 +180,9 @@ def find_standalone(root: Path) -> StandaloneFolder | None:
     for data in replica_directories(root):
         record, voters = _identify(data)
         if not _NAME.fullmatch(record.name):
-            continue  # if it is a voter's, that voter is reported as missing
+            # Skip an unidentified directory. If it belongs to a voter, that voter is reported as
+            # missing.
+            continue
         if record.name in directories:
             raise LocalError(
                 f"{directories[record.name]} and {data} both hold {record.name}",
@@ -199,14 +203,15 @@ def find_standalone(root: Path) -> StandaloneFolder | None:
         raise LocalError(f"{root} has replicas of several editions: {', '.join(sorted(editions))}")
     if root not in directories.values():
         for name in expected - directories.keys():
-            taken = root / name in directories.values()  # by a replica with another id
+            # The directory with this name may hold another replica's data.
+            taken = root / name in directories.values()
             directories[name] = root / (f"{name} (missing)" if taken else name)
     edition = min(editions, default=DEFAULT)
     return StandaloneFolder(root, directories, edition, like, decimals, chosen, dialect)
 
 
 def _placed_voters(data: Path, role: str) -> list[str]:
-    """The replicas that a restored group needs to form."""
+    """The names of the voters in a restored state whose group has not formed yet."""
     with contextlib.suppress(JournalError, Unsupported, OSError):  # `verify` reports it
         if backup := placed_backup(data, role):
             return [f"{role}-{number}" for number in backup.voters]

@@ -30,8 +30,8 @@ from emporium.local.folder import StoreFolder, read_json
 NO_CONFLICT, COMPLETE = "no conflicting histories", "the store has every committed order"
 NOT_ROLLED_BACK = "no orders are known to be missing"
 PULLED = "pulled"
-"""A key in store.json that marks journals pulled from Kubernetes. Their votes are stale, so they
-must never start a store."""
+"""A key in store.json that marks journals pulled from Kubernetes. The pods may have voted again
+since, so a store must never start from these copies."""
 
 
 @dataclass(frozen=True)
@@ -48,7 +48,8 @@ class GroupSurvey:
 def survey_group(
     folder: StoreFolder, role: str, logs: list[ReplicaLog], damaged: Container[str] = ()
 ) -> GroupSurvey:
-    """Replay every journal that the group's log does not include. Raises LocalError."""
+    """Replay the log that the group's next leader would adopt, and every journal that may have
+    other entries. Without a majority, replay all journals. Raises LocalError."""
     found, old = find_evidence(folder, logs)
     evidence = [log for log in found if log.name not in damaged and log.name not in old]
     logs = [replace(log, contents=None) if log.name in old else log for log in logs]

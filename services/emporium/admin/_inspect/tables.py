@@ -115,11 +115,13 @@ def _items(catalog: CatalogState, edition: Edition, like: str, decimals: int) ->
     later = tuple(each.name for each in in_use(items) if each.name not in table.columns)
     table = replace(table, columns=table.columns + later)
     if "title" in table.columns and (extended or table.file == "catalog.csv"):
-        # The other files have the layout of a course's database.
+        # Record the exported values, so that an import can tell which cells were edited. Other item
+        # files omit this column, to keep the layout of a course design's database.
         table = replace(table, columns=(*table.columns, RECORD_COLUMN))
     if "title" in table.columns and any(is_converted(item.item) for item in items):
-        # The importer prefers `id`, which is protected from spreadsheet conversion. Programs still
-        # find the plain id in `name`.
+        # A spreadsheet would convert some of these ids to numbers or dates. Add the column `id`,
+        # which is escaped against that, and which the importer prefers. Other programs still find
+        # the unescaped id in `name`.
         table = replace(table, columns=(*table.columns, "id"))
     rows = (ItemFigures(x, catalog.inventory[x.item].bought - x.held, {}, "") for x in items)
     text = table.header + page_text(rows, decimals, header=False, columns=table.columns)
@@ -154,8 +156,8 @@ def write_orders(path: Path, history: OrderHistory, numbers: Container[int], dec
 
 
 def _export_keys(state: ReplayedState, path: Path, progress: Progress, decimals: int) -> str:
-    """Export all orders with their idempotency keys. The store reuses the order numbers of a
-    conflicting history, so only keys identify them."""
+    """Export all orders with their idempotency keys. This replica's history conflicts with the
+    store's, which gives the same numbers to other orders, so only the keys identify the orders."""
     with _reading(state.name, progress):
         numbers = range(1, state.sales.orders + 1)
         write_orders(path, OrderHistory(state.sales, progress), numbers, decimals)
@@ -186,7 +188,8 @@ def export(
     failures = []
     copies: dict[str, list[_Copy]] = defaultdict(list)  # by file name
     for name in names:
-        earlier = target / name.replace("-", "") / DETAILS.file  # refresh it if it already exists
+        # If an earlier export wrote the order details, write them again to keep them current.
+        earlier = target / name.replace("-", "") / DETAILS.file
         details = edition.name == SHOP or os.path.lexists(earlier)
         progress(f"reading {name}")
         try:
@@ -229,7 +232,7 @@ def write_file(path: Path, texts: Iterable[str], *, private: bool = False) -> No
         if real.exists() and not real.is_file():
             raise LocalError(f"{path}: not a regular file")
         try:
-            if private or path.name == DETAILS.file:  # it contains customer ids
+            if private or path.name == DETAILS.file:  # the order details contain customer ids
                 temporary.touch(mode=0o600)
             with temporary.open("w", encoding="utf-8") as file:
                 if real.exists():

@@ -87,8 +87,8 @@ def read_logs(
 def read_groups(
     folder: StoreFolder, names: dict[str, list[str]], progress: Progress, *, every_row: bool
 ) -> dict[str, list[ReplicaLog]]:
-    """The journals of both groups. The orders are read first, so that the catalog's ledger includes
-    them all even while the store sells."""
+    """The journals of both groups. The order group's are read first, so that the catalog's ledger
+    includes all their orders even while the store sells."""
     logs = {
         role: read_logs(folder, names[role], progress, every_row=every_row)
         for role in ("order", "catalog")
@@ -114,7 +114,8 @@ def check_journals(logs: list[ReplicaLog]) -> list[Finding]:
 
 
 def _check_journal(log: ReplicaLog, *, with_items: bool) -> tuple[Finding, Finding | None]:
-    """Replay a journal to its end, because the comparison stops at the last common entry."""
+    """Check a journal by replaying all its entries. `compare_journals` does not cover that, because
+    it stops at the last entry that all journals share."""
     report, name, items = log.report, f"journal of {log.name}", None
     detail = "; ".join(report.problems)
     if report.unsupported:
@@ -122,7 +123,7 @@ def _check_journal(log: ReplicaLog, *, with_items: bool) -> tuple[Finding, Findi
     try:
         machine = replay(log.name.partition("-")[0], log).machine
         items = rules_finding(machine) if with_items and isinstance(machine, CatalogState) else None
-    except LocalError as error:  # other findings report the other errors
+    except LocalError as error:  # errors that are not in `_REFUTED` appear in other findings
         if claim := _REFUTED.get(type(error)):
             detail = str(error).removeprefix(f"{log.name}: ")
             return Finding(f"{name} {claim}", passed=False, detail=detail), None
@@ -162,7 +163,9 @@ def _compare_summaries(groups: dict[str, list[Endpoint]], token: str) -> list[Fi
                 role, {r.name: fetch_summary(r.name, r.address, token, rows) for r in group}
             )
         time.sleep(POLL_S)
-    named = RunningStates()  # after a mismatch, it names the items if the store is idle
+    # Summaries only show that replicas differ. After a mismatch, fetch the item counts of every
+    # replica, which identify the differing items if the store is idle.
+    named = RunningStates()
     named.add(
         _digests(groups if compared.mismatches else {"catalog": groups["catalog"][:1]}, token)
     )
@@ -236,8 +239,9 @@ def _findings(states: ComparedStates[Any], errors: set[str], compared: str) -> l
 def check_files(
     folder: StoreFolder, logs: dict[str, list[ReplicaLog]], progress: Progress, *, compare: bool
 ) -> list[Finding]:
-    """Check each replica's journal, or the placed state of a group that has not formed yet. With
-    `compare`, also compare the journals of each group, and the two groups."""
+    """Check each replica's journal, or, if its group has not formed yet, the state that `restore`
+    or `force-new` has written for it. With `compare`, also compare the journals of each group, and
+    the two groups."""
     findings, compared, placed = [], [], {}
     with contextlib.ExitStack() as stack:
         for role in GROUPS:
@@ -255,7 +259,8 @@ def check_files(
 
 def compare_journals(role: str, logs: list[ReplicaLog]) -> list[Finding]:
     """Check that the intact journals, replayed up to their last common entry, give the same state.
-    A journal whose snapshot is after that entry must have the same sales up to there."""
+    A journal whose snapshot is after that entry cannot be replayed to it, and must only have the
+    same ledger rows up to there."""
     whole = [log for log in logs if log.contents is not None and log.report.group]
     name = f"{role} journals agree"
     if not whole:
@@ -303,8 +308,8 @@ def compare_groups(
     logs: dict[str, list[ReplicaLog]], placed: Mapping[str, ReplayedState | None] | None = None
 ) -> list[Finding]:
     """Check that the orders are a prefix of the catalog's ledger, and that the stock of each item
-    is conserved. A group that is not `placed` is replayed from the log that a new leader would
-    choose."""
+    is conserved. `placed` has the restored states of groups that have not formed yet. Any other
+    group is replayed from the log that a new leader would choose."""
     name = "orders are in the ledger"
     try:
         states = {

@@ -1,4 +1,4 @@
-"""Removes items from orders, and derives the refunds from the store.
+"""Implements `emporium cancel-item`: removes items from all orders, and lists the refunds due.
 
 Nothing is kept between runs. Each write takes effect only if the order is still in the state that
 was read, and an order is cancelled or replaced at most once, so runs can repeat or overlap.
@@ -21,7 +21,9 @@ from emporium.contracts._rules.shop_limits import MAX_HOLD_SECONDS
 DEADLINE_LEVEL: Final = 7
 """The feature level that the `keep_deadline` option of an order needs."""
 _ATTEMPTS: Final = 50  # limits the retries for an order that its buyer keeps replacing
-_SUCCESSORS: Final = 32  # replacements per read; those of one run have consecutive numbers
+# How many orders are read at once when looking up a replacement. One run's replacements have
+# consecutive numbers, so one read serves many lookups.
+_SUCCESSORS: Final = 32
 
 
 class Removal(NamedTuple):
@@ -56,8 +58,9 @@ class ItemCancellation:
         self._store, self._items, self._progress = store, items, progress
         self._holds_only = holds_only
         self._orders = self._list()
-        self.removed: list[Removal] = []  # by this run's own writes
-        self.spared: list[int] = []  # holds that were paid during a run for holds only
+        self.removed: list[Removal] = []  # what this run's own writes have removed
+        # With `holds_only`, the holds that were kept because they were paid during the run.
+        self.spared: list[int] = []
         self.remaining: dict[int, str] = {}  # why an order still has the items
 
     def plan(self) -> list[Removal]:
@@ -80,7 +83,8 @@ class ItemCancellation:
             }
 
     def refunds(self) -> list[Refund]:
-        """Every refund of the items, whoever caused it, oldest first."""
+        """All refunds that are due for the items, including those that this run did not cause. This
+        run's refunds come last, and each part is sorted by time."""
         found, own = [], {each.order for each in self.removed}
         for order, amount in self._reductions():
             response = self._store.get(path_to("/v1/orders/{}/history", order.number))
@@ -96,7 +100,8 @@ class ItemCancellation:
         return sorted(found, key=lambda each: (not each.earlier, each.cancelled_at, each.order))
 
     def _reductions(self) -> Iterator[tuple[Order, int]]:
-        """The orders whose amount for the items fell, and by how much their totals fell."""
+        """The orders that were cancelled, or replaced by an order that spends less on the items.
+        Each comes with the amount by which its total fell."""
         known = {each.number: each for each in self._orders}
         cancelled = [each for each in self._orders if each.state == CANCELLED]
         for done, order in enumerate(cancelled):
@@ -167,8 +172,9 @@ class ItemCancellation:
     def _write(self, order: Order) -> OrderOutcome:
         """Cancel the order, or replace it with an order of its other lines.
 
-        A replacement gets a random idempotency key, because a key is also a credential, and because
-        the store would repeat an earlier rejection if the key were reused.
+        A replacement gets a random idempotency key, for two reasons. The key grants access to the
+        order, so it must not be guessable. And if a later run reused the key, the store would
+        repeat any earlier rejection.
         """
         number, key, is_held = order.number, order.request_id, order.state == HELD
         if not (kept := self._kept(order)):

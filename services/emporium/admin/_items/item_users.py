@@ -12,7 +12,7 @@ _MAX_NAMED: Final = 25
 
 def users_of(items: Iterable[str], stored: Iterable[ReadItem]) -> dict[str, set[str]]:
     """Map each other item that uses any of `items` to the IDs in `items` that it uses. The result
-    has the order of `stored`."""
+    is sorted like `stored`."""
     named = set(items)
     return {
         each.item: used

@@ -32,7 +32,8 @@ def scan(
     *,
     newest_first: bool = False,
 ) -> Iterator[dict[str, Any]]:
-    """The orders of a list, read on demand. Empty parameters are omitted. Raises StoreError."""
+    """Yield the orders that match `query`, fetching pages as needed. Empty parameters are omitted.
+    Raises StoreError."""
     route, cursor = ("/v1/ledger", "before") if newest_first else ("/v1/orders", "after")
     given = {name: value for name, value in query.items() if value}
     while True:
@@ -46,8 +47,8 @@ def scan(
 
 
 def indirect_orders(store: Client, items: Sequence[str]) -> dict[str, str]:
-    """A warning for each of these items that other items use. Raises StoreError, also for an
-    unknown item."""
+    """For each of `items` whose stock other items use, a warning that a search omits the orders of
+    those other items. Raises StoreError, also for an unknown item."""
     known = [store.lookup(item).item for item in items]
     users = users_of(known, store.items() if known else ())
     return {

@@ -13,7 +13,7 @@ from emporium.migrations import store_files
 
 
 def preset_record(design: str | None) -> dict[str, str]:
-    """The part of store.json that names the design."""
+    """The part of store.json that names the course design."""
     return {"like": design} if design else {}
 
 
@@ -21,7 +21,8 @@ def check_same_store(
     existing: dict[str, Any] | None, requested: dict[str, Any], folder: StoreFolder
 ) -> None:
     """Raise LocalError if the existing data has other replica counts or modes, or another edition
-    or preset. Options cannot override the voters and items that are already in the logs."""
+    or preset. Options cannot override the voters and items that are already in the replicas'
+    journals."""
     if existing is None:
         return
     if existing.get("format") == store_files.FORMAT:  # this old format did not record the preset
@@ -59,7 +60,7 @@ def _listed(content: dict[str, Any], names: list[str]) -> str:
 
 
 def describe(plan: Plan) -> dict[str, Any]:
-    """The part of a plan that its data depends on."""
+    """The settings of a launch plan that the stored data depends on, as store.json records them."""
     counts = plan.counts()
     return {
         "edition": plan.edition,

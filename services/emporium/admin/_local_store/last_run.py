@@ -1,7 +1,7 @@
 """Compares a run of `up` with the last run: its settings, and the location of its data directory.
 
-The record is part of settings.json. Earlier releases drop it when they rewrite that file, so after
-a downgrade the last run is unknown rather than outdated.
+The last run is recorded in settings.json. Earlier releases drop that record when they rewrite that
+file, so after a downgrade the last run is unknown rather than outdated.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ class Run:
     """One run of `up`. `settings` is keyed by the names that users see in messages."""
 
     settings: dict[str, str]
-    was_copied: bool  # before this run or any earlier one
+    was_copied: bool  # whether the data directory was copied or moved at any time before this run
     place: Place | None = None
 
     def record(self, folder: StoreFolder) -> dict[str, Any]:
@@ -66,7 +66,8 @@ def next_run(
             "pass --archive '' or a target of its own; if this directory replaces the original,"
             " rename the original first",
         )
-    # The original's variable may still be exported when a copy starts for the second time.
+    # A copy's archive target must be confirmed once with `--archive`. Check that at every start,
+    # not only the first, because the shell may still export the original's EMPORIUM_ARCHIVE.
     confirmed = "" if is_copy else before.get(_ARCHIVE, "")
     if run.was_copied and not names_archive and now.get(_ARCHIVE, "") not in ("", confirmed):
         raise CommandLineError(
@@ -83,7 +84,8 @@ def next_run(
 
 
 def is_copy_without(folder: StoreFolder, archive: str) -> bool:
-    """Whether the directory is a copy that has not taken over this archive from its original."""
+    """Whether the directory is a copy of another store's directory, and has not replaced that store
+    as the writer of `archive`."""
     if (last := _read(folder)) is None:
         return False
     if last.place and may_be_copy(folder, last.place) and is_occupied(last.place):

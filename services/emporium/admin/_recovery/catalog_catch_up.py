@@ -3,6 +3,8 @@
 From feature level 3 on, every change of an item or order is an event, so the result is exact. Below
 that level the ledger has only sales. An item then gets the price of its last sale, and a sale that
 exceeds the stock proves a lost restock of at least the difference.
+
+The *baseline* is the list of all items that a catalog writes to its ledger when it reaches level 3.
 """
 
 from __future__ import annotations
@@ -60,8 +62,9 @@ def catalog_from_baseline(ledger: Ledger, *, sells_within_stock: bool) -> Catalo
     catalog.level, catalog.sells_within_stock = EVENTS_LEVEL, sells_within_stock
     for change in map(change_of, records(ledger, ledger.orders_at(end.number), end.number)):
         for state in change.items if isinstance(change, ItemBatch) else ():
-            # A baseline omits units that were sold back earlier, so its stock can be negative.
-            # `catch_up` sets the real stock when it reaches this row.
+            # A baseline states the stock as it was before all purchases and sell-backs. That can be
+            # negative if units that customers sold back were later removed. `catch_up` sets the
+            # real stock when it reaches this row.
             catalog.inventory.create(replace(state, stock=max(state.stock, 0)))
     return catalog
 
@@ -72,17 +75,22 @@ def catch_up(
     level: int,
     applied: Callable[[tuple[LedgerRecord, ...]], None] = lambda _: None,
 ) -> dict[str, int]:
-    """Apply the rows of `source` that follow the catalog's own, and raise its feature level to at
-    least `level`, unless the rows end before the count of earlier sales that the level requires.
-    Returns the units by item that had to be restocked to cover the sales. `applied` gets each page
-    of records. If the rows end before a baseline or a count is complete, the catalog appends the
-    rest.
+    """Apply the rows of `source` that follow the catalog's last row, and raise the catalog's
+    feature level to at least `level`.
 
-    Raises BrokenLedger, BrokenInventory or KeyError if the rows are not of this catalog.
+    Reaching level 6 or 7 recounts the units that existing orders use, and writes the results to the
+    ledger. If the rows end before such a recount, the catalog stays below that level. If they end
+    in the middle of a recount or a baseline, the catalog appends the missing rows.
+
+    `applied` is called with each page of records. Returns, by item, the units that had to be
+    restocked to cover the sales. Raises BrokenLedger, BrokenInventory or KeyError if the rows
+    belong to another catalog.
     """
     applier, known = _Applier(catalog), catalog.ledger.length
     if source.length > known:
-        catalog.rows.table = _RowsAsTable(source.rows)  # appending would keep every row in memory
+        # Read the rows directly from `source`, because appending them would keep them all in
+        # memory.
+        catalog.rows.table = _RowsAsTable(source.rows)
         catalog.ledger.resume(source.length, source.chain)
         for page in _pages(source, known, source.length):
             for record in page:
@@ -103,7 +111,9 @@ def catch_up(
 def _recount(catalog: CatalogState) -> None:
     capacity = Capacity(catalog.inventory, lambda: catalog.level)
     if items := capacity.recount(UsedUnits(catalog.ledger, catalog.holds)):
-        catalog.stamp += 1  # otherwise a retry would mistake these rows for part of its batch
+        # The rows of an item batch are recognized by their common timestamp. Use a new timestamp,
+        # so that a client's retry of the last batch is not answered with these rows.
+        catalog.stamp += 1
         ItemWrites(catalog.inventory, catalog.ledger).record_changes(0, catalog.cluster_time, items)
 
 
@@ -136,7 +146,8 @@ class _Applier:
             self._apply_items(change)
 
     def complete_baseline(self) -> None:
-        """Record the items whose baseline rows were lost, since the feed needs all of them."""
+        """Record the items whose baseline rows were lost, since the event feed must list every
+        item."""
         rest = Inventory()
         rest.load(
             each.row() for each in self._inventory.all() if each.item not in self._in_baseline
@@ -157,7 +168,8 @@ class _Applier:
                 self._inventory.create(state)
                 continue
             item, stock = self._inventory[state.item], state.stock
-            if batch.action == BASELINE:  # it omits earlier sales, but includes every restock
+            # A baseline's stock includes every restock, but ignores the sales before it.
+            if batch.action == BASELINE:
                 stock += item.sold_back - item.bought
                 self._in_baseline.add(item.item)
                 self.restocked.pop(item.item, None)
@@ -188,6 +200,7 @@ class _RowsAsTable:
 
     def after(self, number: int, count: int, max_characters: int | None = None) -> Sequence[str]:
         texts = self._rows.after(number, self.last, count, max_characters)
-        if len(texts) < count:  # a table also returns the row that exceeds the limit
+        # Unlike `Rows.after`, a `RowTable` also returns the row that exceeds `max_characters`.
+        if len(texts) < count:
             texts += self._rows.after(number + len(texts), self.last, 1)
         return texts

@@ -1,9 +1,10 @@
 """Decides whether the journals of a stopped group can elect a leader (PROTOCOL 1.5, 1.6 and 1.13).
 
-Counting the voters of the newest log is not enough. Suppose that replica 2 lost its disk, leader 0
-sent "replace 2" only to the new incarnation, and then lost its own disk. According to the log of
-replica 2, replicas 1 and 2 are a majority. However, 2 cannot know that the entry is committed, so
-it does not campaign, and 1 still expects the vote of the old incarnation.
+Counting the voters of the newest log is not enough. Suppose that replica 2 lost its disk, and
+restarted as a new incarnation. Leader 0 sent the membership entry that replaces the old incarnation
+only to replica 2, and then lost its own disk. According to the log of replica 2, replicas 1 and 2
+are a majority. However, 2 cannot know that the entry is committed, so it does not campaign, and 1
+still expects the vote of the old incarnation.
 """
 
 from __future__ import annotations
@@ -20,7 +21,8 @@ def can_elect(logs: Sequence[ReplicaLog]) -> bool:
 
 
 def _wins(candidate: ReplicaLog, logs: Sequence[ReplicaLog]) -> bool:
-    """Count the votes, sync the newest log among them, and recount by its voter set."""
+    """Simulate a campaign: count the votes, adopt the newest log among the voters (log sync), and
+    count again with that log's voter set."""
     commit, synced = _known_commit(candidate), candidate
     while True:
         voters = voter_changes(synced)

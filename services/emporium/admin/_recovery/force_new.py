@@ -93,7 +93,7 @@ def make_plan(
 
 
 def force_new(plan: ForceNewPlan, progress: Progress = lambda _: None) -> list[str]:
-    """Place the new group's bootstrap state in the directory of every replica. Returns a status
+    """Write the new group's initial state to the directory of every replica. Returns a status
     message for each. Raises LocalError."""
     check_stopped(plan.folder)
     saved = [each.save(progress) for each in plan.unmerged]
@@ -115,7 +115,8 @@ def _conflict(catalog: Remains, order: Remains) -> str:
 
 
 def _is_fenced(order: Remains, catalog: ReplayedState) -> bool:
-    """Whether the order group was rolled back to a group that the catalog has replaced."""
+    """Whether the order replicas were rolled back to an earlier order group, whose requests the
+    catalog rejects because it has since accepted a newer group."""
     former = cast("CatalogState", catalog.machine).former_groups
     return order.electable and order.survivors[0].log.report.group in former
 
@@ -145,7 +146,8 @@ def _plan_orders(folder: StoreFolder, catalog: Remains, order: Remains) -> Force
 def _plan_catalog(
     folder: StoreFolder, catalog: Remains, order: Remains, store: dict[str, Any], conflict: str
 ) -> ForceNewPlan:
-    # An overlooked order journal could later lead its group with rows that the new catalog lacks.
+    # All order journals must be read too. Otherwise a replica whose journal was skipped could later
+    # lead the order group with rows that the new catalog lacks.
     _require_all_disks(folder, order)
     _require_one_group(order)
     has_outsiders = catalog.outsiders or order.outsiders
@@ -178,10 +180,12 @@ def _plan_catalog(
 
 
 def _require_all_disks(folder: StoreFolder, group: Remains) -> None:
-    """Reject a journal that may be intact but could not be read, here or from its volume."""
+    """Raise LocalError if a journal may be intact, but is inaccessible or was not pulled from its
+    Kubernetes volume."""
     require_access([*group.logs, *group.removed])
     for log in group.unreadable:
-        # A quarantined journal of format 1 predates the migration, and is never read.
+        # A quarantined journal in format 1 is left over from before the format migration. It is
+        # never read, so it does not block recovery.
         if log.report.inaccessible and log.report.format_version != journal_1.VERSION:
             raise LocalError(f"{log.name}: {defect(log)}", f"make it readable; or, {KEEP_CURRENT}")
     marks = {log.name: folder.replica(log.name) / NOT_PULLED for log in group.logs}

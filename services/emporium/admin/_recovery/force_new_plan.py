@@ -19,17 +19,21 @@ class ForceNewPlan:
     role: str
     logs: tuple[ReplicaLog, ...]  # of all replicas, by id
     chosen: ReplicaLog
-    state: ReplayedState  # the state of `chosen`, with the additions
+    state: ReplayedState  # the state of `chosen`, plus the rows recovered from other disks
     other: ReplayedState | None  # the other group's state; None if it has lost its majority
     additions: Additions = field(default_factory=Additions)
     other_is_empty: bool = False  # the other group has no journal left
     electable: bool = False  # the group has a majority, but its ledger lacks orders
-    placed: bool = False  # `chosen` has a bootstrap state instead of a journal
-    conflict: str = ""  # why the store cannot continue even with its majorities
+    # `chosen` has no journal, only the initial state written by an earlier restore or `force-new`.
+    placed: bool = False
+    conflict: str = ""  # how the disks contradict each other, even if both groups have a majority
     with_orders: bool = False  # the order group is replaced along with the catalog
     unmerged: tuple[Unmerged, ...] = ()
-    evidence: tuple[ReplicaLog, ...] = ()  # untrusted and quarantined journals, readable or not
-    outdated: tuple[str, ...] = ()  # replicas that were rolled back to a superseded group
+    # Journals that cannot vote but may show what was committed, such as quarantined journals.
+    # Unreadable ones are included.
+    evidence: tuple[ReplicaLog, ...] = ()
+    # Replicas that were rolled back to a group that an operator has since replaced.
+    outdated: tuple[str, ...] = ()
 
     @property
     def missing(self) -> list[str]:
@@ -38,7 +42,7 @@ class ForceNewPlan:
 
     @property
     def contradicts(self) -> bool:
-        """Whether the orders include sales that the catalog's ledger lacks."""
+        """Whether the order group has ledger rows that the catalog lacks."""
         if self.other is None:
             return False
         both = (self.state, self.other)

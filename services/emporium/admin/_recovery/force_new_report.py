@@ -60,7 +60,8 @@ def explain(plan: ForceNewPlan) -> list[str]:
 
 def _proven_losses(plan: ForceNewPlan) -> Iterator[str]:
     source = lacking_source(plan.folder, plan.logs, plan.state) if plan.role == "catalog" else ""
-    if source and (is_history(source) or not plan.conflict):  # a conflict has its own warnings
+    # If the source is a replica with a conflicting history, `explain` already warns about it.
+    if source and (is_history(source) or not plan.conflict):
         yield (
             f"WARNING: the new catalog would sell without the changes of {source_text(source)}."
             f" Instead, {recovery_from(plan.folder, source)}."

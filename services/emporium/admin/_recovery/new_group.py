@@ -1,13 +1,14 @@
 """Replaces the journals of one group with a bootstrap state, so that an interruption loses nothing.
 
 1. The rows are staged in every replica's directory. A failure up to here changes nothing.
-2. The marker `restoring` is written. It keeps a mix of old and new replicas from starting.
+2. The marker file `restoring` is written. It keeps a mix of old and new replicas from starting.
 3. Each replica gets the state, and then its journal is quarantined.
-4. If the order group is replaced along with the catalog, it gets the placed catalog's ledger.
+4. If the order group is replaced along with the catalog, it gets the new catalog's ledger.
 5. The marker is removed.
 
-The state may combine several journals, so it cannot be computed again once one is quarantined. By
-then a replica has the complete state, and a second run copies it to the others.
+The bootstrap state is the snapshot and ledger from which the new group starts. It may combine
+several journals, so it cannot be computed again once any of them is quarantined. By then, at least
+one replica has the complete state, and a run after an interruption copies it to the others.
 """
 
 from __future__ import annotations
@@ -59,7 +60,7 @@ class UnfinishedRun:
         Raises LocalError."""
         check_stopped(self.folder)
         paths = _directories(self.folder, self.role, int(self.store[self.role]))
-        # Rewrite the source last, once copies exist.
+        # Rewrite the source's directory last, because it may have the only copy of the state.
         paths.sort(key=lambda path: path == self.source)
         with _failing():
             lines = placed_lines(paths[-1], self.role)
@@ -91,10 +92,12 @@ def place_group(
     *,
     with_orders: bool = False,
 ) -> list[str]:
-    """Give the state to every replica. `source` names the replica whose bootstrap state it is based
-    on. Returns a status message for each replica. Raises LocalError."""
+    """Write the state in `backup` and `rows` to every replica. If it was derived from an earlier
+    bootstrap state, `source` names the replica that has that state. Returns a status message for
+    each replica. Raises LocalError."""
     paths = _directories(folder, backup.role, len(backup.voters))
-    paths.sort(key=lambda path: path.name == source)  # rewrite the source last, once copies exist
+    # Rewrite the source's directory last, because it may have the only copy of the state.
+    paths.sort(key=lambda path: path.name == source)
     with _failing():
         lines = backup_lines(backup, rows)
         return _replace(folder, backup.role, paths, lines, _digest(backup), with_orders=with_orders)
@@ -122,7 +125,8 @@ def _replace(
 
 
 def _replace_orders(folder: StoreFolder, source: Path) -> list[str]:
-    """Give the order group the ledger of the catalog that is placed in `source`."""
+    """Give the order group the ledger of the catalog's bootstrap state in the directory
+    `source`."""
     catalog = decode_backup(next(placed_lines(source, "catalog")))
     machine = OrderState(RowsOfFile(source / RESTORED_ROWS))
     machine.level = levels.of_snapshot(catalog.head)

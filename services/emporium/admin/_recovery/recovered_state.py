@@ -1,10 +1,11 @@
 """Combines the surviving disks of both groups into the state of a new group. Nothing is written.
 
-The order group records only rows that the catalog has committed, whatever a journal's epoch and
-whether or not it belongs to a voter. The rows of a state transfer or a bootstrap state are
-committed too. A catalog journal may instead end in entries that were never committed, so it is
-compared with the most complete committed copy, the reference. Committed copies contradict each
-other only after a disk was rolled back.
+The order group records only rows that the catalog has committed. So every row in an order journal
+is committed, even if the journal is from an old epoch or belongs to a learner. So are the rows that
+a replica has fetched in a state transfer, or was given by a restore. A catalog journal may instead
+end in entries that were never committed, so it is compared with the most complete committed copy of
+the ledger, called the *reference*. Committed copies contradict each other only after a disk was
+rolled back.
 """
 
 from __future__ import annotations
@@ -43,8 +44,9 @@ class Additions:
     source: str = ""  # the replica that supplied more ledger rows
     rows: int = 0
     orders: int = 0
-    level: int = levels.BASE  # of the journal, before the additions
-    restocked: dict[str, int] = field(default_factory=dict)  # inferred units by item
+    level: int = levels.BASE  # the journal's feature level before rows were added
+    # By item, the units of lost restocks that were inferred from later sales.
+    restocked: dict[str, int] = field(default_factory=dict)
     contradicting: tuple[str, ...] = ()  # replicas whose last entries are discarded
     dropped: tuple[str, ...] = ()  # replicas whose committed rows contradict the new ledger
     last_row: int = 0  # the catalog's last recovered row; recovery may append more
@@ -52,7 +54,8 @@ class Additions:
 
 @dataclass(frozen=True)
 class Recovered:
-    """The state of a new group. If the catalog was rebuilt, `log` has supplied the ledger."""
+    """The state of a new group. `log` is the journal that it is based on or, if the catalog was
+    rebuilt from a ledger alone, the journal that supplied that ledger."""
 
     log: ReplicaLog
     state: ReplayedState
@@ -74,8 +77,9 @@ def longest_orders(order: Remains) -> Survivor | None:
 
 
 def recover_orders(order: Remains, catalog: ReplayedState | None) -> Recovered:
-    """The newest order journal, with the rows of the others unless `catalog` can supply them.
-    Raises LocalError without a journal."""
+    """The state of the newest order journal, extended by any later rows on the other order disks.
+    Those rows are not added if `catalog` has them, because the new group then fetches them. Raises
+    LocalError if no journal is usable."""
     if not order.histories:
         raise _no_journal(order, "start the store; it rebuilds the orders from the catalog")
     newest = order.histories[0]
@@ -171,13 +175,15 @@ def _require_one_store(catalog: Remains, order: Remains) -> None:
     """Reject ledgers that began with different items."""
     for own, other in product(catalog.histories, _copies([*order.histories, *catalog.evidence])):
         first = other.ledger.sale(1)
-        base = own.state.sales.base  # unknown in a catalog that was rebuilt from the ledger
+        # `base` is the hash that precedes row 1. A catalog that was rebuilt from a ledger lacks it.
+        base = own.state.sales.base
         if first and base and first.chain != chain_of(base, other.ledger.rows.text(1)):
             raise _diverged(own.state, other)
 
 
 def _agreeing(catalog: Remains, reference: LedgerCopy | None) -> Survivor | None:
-    """The state that shares the most rows with `reference`. Ties go to the preferred journal."""
+    """The catalog state that shares the most rows with `reference`. Ties go to the first in
+    `catalog.histories`."""
     if reference is None:
         return None
     ledger = reference.ledger

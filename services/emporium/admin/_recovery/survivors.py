@@ -1,4 +1,8 @@
-"""Reads what is left of a group: the state in each intact journal, and every copy of the ledger."""
+"""Reads what is left of a group: the state in each intact journal, and every copy of the ledger.
+
+Instead of a journal, a replica may have a *bootstrap state*: the snapshot and ledger rows that
+`restore` or `force-new` has written for a new group that has not formed yet.
+"""
 
 from __future__ import annotations
 
@@ -63,19 +67,23 @@ class Remains:
     role: str
     logs: tuple[ReplicaLog, ...]  # of the configured replicas, by id
     removed: tuple[ReplicaLog, ...]  # of replicas that the group had before it shrank
-    survivors: tuple[Survivor, ...]  # voters or not, by descending log position
+    survivors: tuple[Survivor, ...]  # including non-voters; most up-to-date log first
     electable: bool
-    prepared: Survivor | None  # the bootstrap state that every replica of an unformed group has
+    # The bootstrap state, if the group has not formed yet and all replicas have the same state.
+    prepared: Survivor | None
     transfers: tuple[LedgerCopy, ...]  # committed rows of state transfers and bootstrap states
     placed: bool  # the survivors are bootstrap states, which have replaced the journals
     replaced: tuple[str, ...]  # replicas with a bootstrap state, even a used or corrupt state
-    evidence: tuple[History, ...] = ()  # untrusted and quarantined journals
+    # Journals that cannot vote but show what was committed, such as quarantined journals.
+    evidence: tuple[History, ...] = ()
     outsiders: tuple[History, ...] = ()  # intact journals of other groups
     overruled: tuple[str, ...] = ()  # replicas with committed entries that the next leader lacks
     ambiguous: bool = False  # several groups have an equal claim to be the current one
     unreadable: tuple[ReplicaLog, ...] = ()  # `evidence` journals that cannot be read
-    continued: tuple[LedgerCopy, ...] = ()  # the `transfers` extended from a corrupt journal
-    outdated: tuple[str, ...] = ()  # replicas that were rolled back to a superseded group
+    # The `transfers` that extend a survivor's ledger with intact rows of a corrupt journal.
+    continued: tuple[LedgerCopy, ...] = ()
+    # Replicas that were rolled back to a group that an operator has since replaced.
+    outdated: tuple[str, ...] = ()
 
     @cached_property
     def histories(self) -> list[History]:
@@ -134,10 +142,13 @@ def read_remains(folder: StoreFolder, role: str, replicas: int, progress: Progre
     survivors.sort(key=lambda each: each.log.last_position, reverse=True)
     working = _members(logs, group)
     if failed := {each.log.name for each in survivors if each.state.failure}:
-        # Another replica's snapshot may be beyond the entry that stops the newest log.
+        # An entry cannot be applied, but another replica may have a snapshot from after that entry.
+        # Prefer the state that has got furthest along the newest log.
         newest = survivors[0].log.chains.items()
         survivors.sort(key=lambda e: -e.state.index * ((e.state.index, e.state.chain) in newest))
-        spreads = survivors[0].state.failure  # log sync would pass the entry to any new leader
+        # If even the best state stops at that entry, no replica can lead, because log sync would
+        # pass the entry to any new leader.
+        spreads = survivors[0].state.failure
         working = [] if spreads else [log for log in working if log.name not in failed]
     transfers = [_transferred(log, state) for log, state in read if log.report.group in ("", group)]
     unreadable = {log.name: log for log in evidence if log.contents is None}
@@ -151,7 +162,8 @@ def read_remains(folder: StoreFolder, role: str, replicas: int, progress: Progre
     transfers += [LedgerCopy(each.log.name, each.state.sales) for each in states]
     unformed = bool(placed) and not _groups(logs)
     complete = len(placed) == replicas and all(each[0] == placed[0][0] for each in placed)
-    # An interrupted run may have left a partial state of its own, but has quarantined nothing.
+    # After an interrupted `force-new`, these files do not show that a journal was replaced: that
+    # run may have written part of a bootstrap state, but has not quarantined any journal.
     marks = () if forced_role(folder) == role else (RESTORE, RESTORED)
     electable = can_elect(working)
     outsiders = [log for log in logs if log.report.group != group]
@@ -181,7 +193,8 @@ def read_remains(folder: StoreFolder, role: str, replicas: int, progress: Progre
 
 
 def _continued(role: str, survivors: list[Survivor], corrupt: History) -> Iterator[LedgerCopy]:
-    """A survivor's ledger with the later rows of a journal in which an earlier row is corrupt."""
+    """Yield a survivor's ledger, extended by the later rows of the journal `corrupt`. That succeeds
+    if the corruption affects only rows that the survivor already has."""
     source = corrupt.state.sales
     for survivor in sorted(survivors, key=lambda each: -each.state.sales.length):
         if survivor.state.sales.length >= corrupt.rows:
@@ -237,7 +250,8 @@ def _replay(role: str, log: ReplicaLog, group: str) -> tuple[ReplicaLog, Replaye
 
 
 def _transferred(log: ReplicaLog, state: ReplayedState | None) -> LedgerCopy | None:
-    """The rows that a replica has fetched ahead of its state, if they are intact."""
+    """The ledger of an unfinished state transfer, in which the replica has fetched rows beyond its
+    own state. None if there are no such rows, or if they are corrupt."""
     if log.contents is None:
         return None
     rows = Rows(log.table, keys_of_rows)
@@ -249,7 +263,9 @@ def _transferred(log: ReplicaLog, state: ReplayedState | None) -> LedgerCopy | N
             if last <= (0 if state is None else state.sales.length):
                 return None
             _check_rows(rows, checked, last)
-            last -= continues(ledger.record(last))  # half a replacement would only cancel its order
+            # Replacing an order takes two rows. Drop the first if the second is missing, because it
+            # would cancel the old order without placing the new order.
+            last -= continues(ledger.record(last))
             ledger.resume(last, ledger.record(last).chain)
     except DamagedState:
         return None
@@ -266,8 +282,8 @@ def _check_rows(rows: Rows, checked: int, last: int) -> None:
 def _placed(
     role: str, path: Path, log: ReplicaLog
 ) -> tuple[Backup, ReplicaLog, ReplayedState] | None:
-    """The intact state that `restore` or `force-new` has placed instead of a replica's journal,
-    with a log that names the group from which the state came."""
+    """Load a replica's bootstrap state. None if it is missing or corrupt, or if the replica has a
+    usable journal. The returned `ReplicaLog` has the id of the group that the state came from."""
     if not defect(log):
         return None
     try:

@@ -35,7 +35,7 @@ class Unmerged:
     decimals: int
 
     def save(self, progress: Progress) -> str:
-        """Write the file durably, and return a sentence. Raises LocalError."""
+        """Write the file durably, and return a status message. Raises LocalError."""
         with reading(self.copy.name):
             history = OrderHistory(self.copy.ledger, progress)
             write_orders(self.path, history, self.numbers, self.decimals)
