@@ -1,4 +1,4 @@
-"""The usual cause of each violation, and the lesson that explains it."""
+"""For each failure that `check-lab` finds in a student's store: its usual cause, and a lesson."""
 
 from __future__ import annotations
 
@@ -89,8 +89,8 @@ ADVICE: Final = {
         " longer, raise failover_seconds and recovery_seconds.",
         f"{_LESSON}5-failover",
     ),
-    # In a check that injects faults, the kind of fault says more about the cause than the violated
-    # rule does.
+    # The remaining keys are the names of checks that inject faults. In these checks, the kind of
+    # fault says more about the cause than the violated rule does.
     "crash": _REPLICATION,
     "replicas": _REPLICATION,
     "recovery": Advice(

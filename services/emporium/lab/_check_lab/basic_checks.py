@@ -1,4 +1,5 @@
-"""The checks that inject no faults. Each returns a summary, or raises a `Problem`."""
+"""The checks of a student's store that inject no faults. Each returns a summary, or raises a
+`Problem`."""
 
 from __future__ import annotations
 
@@ -15,13 +16,15 @@ from emporium.ops.terminal import plural
 
 READERS: Final = 3
 READING_S: Final = 2
-"""Readers stop after this time, because a lock that prefers them can starve a purchase."""
+"""Concurrent readers stop after about this time. If the store's read-write lock prefers readers, a
+purchase could otherwise wait forever."""
 
 
 def api(shopper: Shopper) -> str:
     """Impossible requests are rejected, and an order can be read back."""
     lab, client = shopper.lab, shopper.client
-    # This comes first, because a store without the order route need not reject unknown orders.
+    # First verify that order lookups work at all. Otherwise a store that lacks the route could be
+    # blamed below for not rejecting an unknown order number.
     shopper.verify_orders()
     unknown = shopper.unknown_item()
     probes = {
@@ -58,7 +61,7 @@ def _is_doubtful(call: Call) -> bool:
 
 
 def _is_rejection(call: Call, edition: str) -> bool:
-    if edition == "bookstore":  # this lab has no error format
+    if edition == "bookstore":  # the bookstore assignment prescribes no format for errors
         return call.kind == READ and call.meaning.quantity < 0 if call.ok else call.reply.status > 0
     return call.meaning.outcome in (REFUSED, ERROR)
 
@@ -77,7 +80,9 @@ def cache(shopper: Shopper) -> str:
                     raise unusable(sale)
                 shopper.verify_stock(item, "stale_stock")
         except Failure:
-            if not shopper.accounts[item].trusted:  # all items share the cache
+            # This item's stock was wrong. All items share the cache, so later checks cannot rely on
+            # the stock of any item.
+            if not shopper.accounts[item].trusted:
                 for account in shopper.accounts.values():
                     account.trusted = False
             raise
@@ -114,7 +119,9 @@ def _buy_among_readers(shopper: Shopper, item: Item) -> bool:
     except Failure as failure:
         stock, began, ended = failure.calls[-1].meaning, purchases[0].sent, purchases[-1].received
         during = [each for each in served if each.sent < ended and each.received > began]
-        during.sort(key=lambda each: (each.meaning == stock, each.seconds))  # misses are slowest
+        # Sort the lookups that most likely cached the stale stock to the end, for the report. They
+        # returned that stock, and were slow because they missed the cache.
+        during.sort(key=lambda each: (each.meaning == stock, each.seconds))
         message = f"{failure} During the purchases, {READERS} clients were looking up the item."
         raise Failure(failure.rule, message, *failure.calls, *during[-READERS:]) from None
 
@@ -124,7 +131,8 @@ def restock(shopper: Shopper) -> str:
     lab = shopper.lab
     shopper.pick_trusted(0)
     item = min(shopper.trusted(), key=lambda each: shopper.accounts[each].lowest)
-    # A restock can come before any lookup has seen, and so cached, the stock of 0.
+    # The store may restock before a lookup has put the stock of 0 into the cache, so make up to
+    # three attempts.
     empty = next(filter(None, (_sell_out(shopper, item) for _ in range(3))), None)
     if empty is None:
         return f"{item} restocked at once"

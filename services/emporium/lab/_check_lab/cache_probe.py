@@ -1,8 +1,9 @@
-"""The checks that pause the catalog, to see which lookups the cache answers.
+"""Checks the cache of a student's store by pausing its catalog. A lookup that still succeeds must
+have come from the cache.
 
-A cache with leases stops answering soon after the catalog does. A long pause therefore cannot tell
-a lease from a time to live. Instead, an entry ages while the catalog runs, and the lookup follows
-the pause at once.
+Some caches serve entries only under a lease from the catalog, which runs out soon after a pause
+begins. A miss late in a pause could thus mean that either the lease or the entry has expired. The
+checks therefore let an entry age while the catalog runs, and look it up right after pausing.
 """
 
 from __future__ import annotations
@@ -20,7 +21,8 @@ from emporium.lab._check_lab.shopper import LOOKUPS, Shopper, concurrently
 from emporium.lab.checkers.history import now_ns
 
 ATTEMPTS: Final = 6
-"""A lease can lapse on a busy machine, so a few misses prove nothing."""
+"""The number of cache misses after which a check gives up. A few misses prove nothing, because a
+correct cache can lose its lease on a busy machine."""
 PROOFS: Final = 3
 """The number of rounds that must show an invalidation. One is not enough, because a delayed request
 can look like an invalidation."""
@@ -31,7 +33,8 @@ def _without_catalog(
     shopper: Shopper, processes: Processes, request: Callable[[], Call], similar: Call
 ) -> tuple[Call, bool]:
     """Send a request while the catalog is paused. Returns the call, and whether it completed during
-    the pause. The pause may last much longer than the `similar` request took."""
+    the pause. `similar` is an earlier call of the same kind, whose duration determines how long to
+    wait for the response."""
     calls, done = list[Call](), threading.Event()
 
     def send() -> None:
@@ -64,7 +67,7 @@ def hits(shopper: Shopper, processes: Processes) -> str:
     """Check that a repeated lookup succeeds while the catalog is paused."""
     item = shopper.pick(2)
     for attempt in range(1, ATTEMPTS + 1):
-        time.sleep(attempt / 2)  # allow time for a late invalidation and a new lease
+        time.sleep(attempt / 2)  # let a late invalidation arrive, and the cache renew its lease
         *_, first = (shopper.lookup(item) for _ in range(LOOKUPS))
         second, hit = _repeat(shopper, processes, first)
         if hit:
@@ -72,9 +75,9 @@ def hits(shopper: Shopper, processes: Processes) -> str:
     else:
         message = f"In {ATTEMPTS} attempts, no repeated lookup was answered without the catalog."
         raise Failure("no_cache", message, first, second)
-    # As a control, a request that needs the catalog must block during the pause. An uncached lookup
-    # is tried before a purchase, because a frontend with a short timeout might retry the purchase,
-    # or give up on its replicas.
+    # Verify that the paused process really is the catalog: a request that needs the catalog must
+    # block. Try an uncached lookup first. A purchase is the last resort, because a frontend with a
+    # short timeout might retry it, or consider its replicas dead.
     client = shopper.client
     uncached = partial(client.lookup, shopper.unknown_item(1))
     if _without_catalog(shopper, processes, uncached, client.calls[0])[1]:
@@ -89,16 +92,19 @@ def hits(shopper: Shopper, processes: Processes) -> str:
 
 
 def invalidation(shopper: Shopper, processes: Processes) -> str:
-    """A purchase removes a cache entry that would otherwise have stayed.
+    """Check that purchases invalidate cache entries, and that the entries do not merely expire.
 
-    If an entry is gone at an age of 0.4 s after a purchase, the next entry must reach that age
-    without a purchase."""
+    Each round buys an item, and measures how old its cache entry was when it disappeared. It then
+    lets the next entry grow slightly older, without a purchase. If that entry is still cached, the
+    first entry was too young to expire, so the purchase must have removed it.
+    """
     proofs = expiries = 0
     evidence: list[list[Call]] = []
     while proofs < PROOFS and expiries < ATTEMPTS:
-        time.sleep(expiries / 2)  # allow time for a new lease
+        time.sleep(expiries / 2)  # let the cache renew its lease after the previous pause
         item = shopper.pick_trusted(3)
-        # Cache the item, so that the next step can wait for a late invalidation.
+        # Cache the item first. The first `_replace_entry` then sees stale lookups until its
+        # invalidation has arrived, so that invalidation cannot remove the entry `old` later.
         shopper.lookup(item)
         *_, old = _replace_entry(shopper, item)
         purchase, *stale, new = _replace_entry(shopper, item)
@@ -111,8 +117,9 @@ def invalidation(shopper: Shopper, processes: Processes) -> str:
     if proofs == PROOFS:
         return f"{PROOFS} cache entries removed by purchases, and kept without them"
     if len(evidence) >= PROOFS and proofs <= 1:
-        # Rule out an invalidation that merely arrives as late as the expiry. It would remove an
-        # entry that was cached after the purchase, before that entry expires.
+        # Entries seem only to expire, but the store might send very late invalidations. To rule
+        # that out, let the cache empty, buy, and then cache the item. A late invalidation would
+        # remove this new entry early, so an entry that survives shows that none was sent.
         lifetime_s = max(last.sent - fill.received for fill, _, last, *_ in evidence) / 1e9
         for _ in range(ATTEMPTS):
             time.sleep(2 * lifetime_s)

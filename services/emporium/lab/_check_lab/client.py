@@ -34,17 +34,17 @@ class Call:
 
     @property
     def ok(self) -> bool:
-        """Whether it succeeded."""
+        """Whether the request succeeded."""
         return self.meaning.outcome == OK
 
     @property
     def seconds(self) -> float:
-        """Its duration."""
+        """The time from the request to its response."""
         return (self.received - self.sent) / 1e9
 
     @property
     def change(self) -> int:
-        """The units that it adds to the stock if it takes effect."""
+        """The change in stock if this trade takes effect: negative for a purchase."""
         return self.quantity if self.kind == SELL else -self.quantity
 
 
@@ -74,7 +74,8 @@ class CourseClient:
         method, path = _filled(route, values, lambda text: quote(text, safe="")).split()
         body = content_type = ""
         if kind in (BUY, SELL) and self._api.fields:
-            fields = {  # a lone placeholder keeps its JSON type
+            # A value that is only a placeholder keeps its type, so "{quantity}" becomes a number.
+            fields = {
                 name: values.get(each, _filled(each, values)) if isinstance(each, str) else each
                 for name, each in self._api.fields.items()
             }

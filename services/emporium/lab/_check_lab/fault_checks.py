@@ -1,4 +1,4 @@
-"""The checks that kill, pause and restart processes."""
+"""The checks that kill, pause and restart the processes of a student's store."""
 
 from __future__ import annotations
 
@@ -30,7 +30,8 @@ class FaultChecks:
     def __init__(
         self, shopper: Shopper, processes: Processes, progress: Callable[[str], None]
     ) -> None:
-        # Problems that one check found but that belong to another, by that check's name.
+        # Problems that one check found, but that count against another check. The key is the name
+        # of that other check.
         self.revised: dict[str, Problem] = {}
         self._shopper, self._processes, self._progress = shopper, processes, progress
         self._lab = shopper.lab
@@ -41,8 +42,9 @@ class FaultChecks:
         self._stock_at_risk = False
 
     def crash(self) -> str:
-        """Kill each replica in turn. From the second kill on, a restarted replica may take over,
-        and its failures are attributed to the Recovery check."""
+        """Kill and restart each replica in turn, and check that the store keeps serving. From the
+        second kill on, a restarted replica may become the leader. Failures that its restart caused
+        count against the `recovery` check instead."""
         doubt = self._buy_concurrently() if self._lab.api.numbered else None
         for group in self._lab.groups():
             for name in group:
@@ -58,7 +60,8 @@ class FaultChecks:
                     if first_kill or not self._is_due_to_restart(failure):
                         raise
                     self.revised["recovery"] = failure
-                    # Replication could also be the cause.
+                    # Wrong stock could also come from faulty replication, so this check cannot pass
+                    # either.
                     if failure.rule in ("wrong_stock", "oversold"):
                         raise NotChecked(_DIVERGED) from None
                     self._shopper.forget_orders()
@@ -84,7 +87,8 @@ class FaultChecks:
             doubt = Inconclusive(
                 f"Concurrent orders fail without faults: {failure}", *failure.calls
             )
-        shopper.accept_stock(*shopper.accounts)  # the Race check reports lost updates
+        # Do not verify the stock here, because `races.race` reports lost stock updates.
+        shopper.accept_stock(*shopper.accounts)
         return doubt
 
     def _require_order_lookup(self) -> None:
@@ -128,13 +132,17 @@ class FaultChecks:
             raise NotChecked(_DIVERGED) from None
 
     def recovery(self) -> str:
-        """Kill in turn again after `crash`, so that replicas that missed orders take over."""
+        """Kill the replicas in turn again. `crash` has restarted each of them, so the replica that
+        takes over must have fetched the orders that it missed."""
         groups = [group for group in self._lab.groups() if self._lab.shows_data_of(group[0])]
-        # After 3, 2 and 1, kill 2, 3 and 1. Whichever two replicas the store prefers as leaders,
-        # one of them is then killed directly after the other has restarted.
+        # For example, if `crash` killed replicas 3, 2 and 1, now kill 2, 3 and 1. Whichever two
+        # replicas the store prefers as leaders, one of them is at some point killed directly after
+        # the other has restarted.
         victims = [name for group in groups for name in (*reversed(group[:-1]), group[-1])]
         for name in victims:
-            self._prepare(buy=False)  # replicating a purchase could repair the restarted replica
+            # Do not buy: replicating the purchase could bring the restarted replica up to date, and
+            # hide its faulty recovery.
+            self._prepare(buy=False)
             self._kill_and_serve(name)
             self._restart(name)
         self._verify_at_rest()
@@ -168,7 +176,7 @@ class FaultChecks:
             yield
 
     def pause(self) -> str:
-        """Stop each replica without closing its connections, and let it continue."""
+        """Pause each replica in turn, which leaves its connections open, and then resume it."""
         for name in self._replicas:
             self._prepare()
             self._inject(self._processes.pause, name)
@@ -198,7 +206,9 @@ class FaultChecks:
         for name in others:
             self._inject(self._processes.kill, name)
         if self._lab.lab != "replication":  # the replication lab does not require failover
-            if not self._sells(item):  # a rejected read could then look like a lost order
+            # A survivor that does not sell, for example without a majority, may also reject order
+            # lookups. Do not verify its data, because the orders would seem lost.
+            if not self._sells(item):
                 shopper.notes.append(f"{last} did not serve alone, so its data was not examined.")
                 return f"no purchase after {plural(len(others), 'replica')} had been killed"
             try:
@@ -215,7 +225,7 @@ class FaultChecks:
         return f"no purchase after all {len(others) + 1} replicas were killed"
 
     def _sells(self, item: Item) -> bool:
-        """Whether a purchase succeeds. After half of the failover time, a failure is final."""
+        """Whether a purchase succeeds, at once or on a retry after half of `failover_seconds`."""
         deadline = now_ns() + self._lab.failover_seconds / 2 * 1e9
         while not (call := self._shopper.trade(item, 1)).ok and call.received < deadline:
             time.sleep((deadline - call.received) / 1e9)
@@ -229,7 +239,8 @@ class FaultChecks:
         self._processes.require_running()
 
     def _prepare(self, *, buy: bool = True) -> None:
-        """Buy while all replicas are up, and allow for asynchronous replication."""
+        """Prepare for a fault: buy while all replicas are up, and wait until asynchronous
+        replication has had time to deliver the orders."""
         shopper = self._shopper
         self._wait_for_recovery()
         try:
@@ -250,12 +261,14 @@ class FaultChecks:
     def _kill_and_serve(self, name: str) -> None:
         self._inject(self._processes.kill, name)
         self._kills += 1
-        self._serve(read_first=self._kills % 2 == 0)  # either request must trigger a failover
+        # Alternate between an order lookup and a purchase as the first request after a kill,
+        # because the frontend must fail over for both.
+        self._serve(read_first=self._kills % 2 == 0)
 
     def _serve(self, *, read_first: bool) -> None:
         if read_first:
             self._shopper.verify_orders()
-        # With fewer purchases than replicas, a frontend that rotates may never try the dead one.
+        # Buy at least once per replica, so that a round-robin frontend tries the dead replica.
         replicas = max(map(len, self._lab.groups()), default=1)
         affordable = self._shopper.units() // (3 * len(self._replicas) or 1)
         placed = self._shopper.buy(max(replicas, min(affordable, STREAK)))

@@ -1,4 +1,4 @@
-"""The summary of many runs, with one row for each submission."""
+"""Summarizes many `check-lab` runs for a grader, with one row for each student's submission."""
 
 from __future__ import annotations
 
@@ -51,7 +51,8 @@ class Gradebook:
     def __init__(self, names: Sequence[str], repeat: int, output: Path, rules: str) -> None:
         self._repeat, self._output = repeat, output
         self._facts = report.origin() | {"rules": report.one_line(rules), "repeat": repeat}
-        self._to_read: list[str] = []  # requirements that every run left for a source review
+        # The requirements that no run has verified, so the grader must look for them in the source.
+        self._to_read: list[str] = []
         self._rows: list[dict[str, Any]] = [
             {"submission": report.one_line(name), "verdict": NOT_CHECKED, "runs": []}
             | {"reason": "It has not run.", "report": "", "ignored": [], "checks": {}}

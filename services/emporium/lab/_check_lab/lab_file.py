@@ -1,4 +1,5 @@
-"""Reads and validates lab.toml. `template.toml` describes each setting."""
+"""Reads and validates lab.toml, in which a student describes a store to `check-lab`.
+`template.toml` explains each setting."""
 
 from __future__ import annotations
 
@@ -73,7 +74,7 @@ class Api(Struct, frozen=True):
 
     @property
     def placeholders(self) -> list[str]:
-        """The placeholders in a purchase."""
+        """The placeholders, such as `{item}`, in the route and body of a purchase request."""
         return PLACEHOLDER.findall(" ".join([self.buy, *map(str, self.fields.values())]))
 
     @property
@@ -97,7 +98,7 @@ class ProcessSpec(Struct, frozen=True):
     port: Annotated[int, Meta(ge=1, le=65535)]
     cwd: str = "."
     env: dict[Word, str | int | float] = {}
-    host: str = ""  # empty for the url's host
+    host: str = ""  # if empty, the host of `Lab.url`
 
 
 class Lab(Struct, frozen=True):
@@ -128,11 +129,13 @@ class Lab(Struct, frozen=True):
         return any(each.name == name and each.role != "order" for each in self.process)
 
     def names(self, role: str) -> list[str]:
-        """The process names of a role, starting with the highest ID, which leads in the labs."""
+        """The process names of a role, by descending ID. The course assignments make the replica
+        with the highest ID the leader."""
         return sorted((each.name for each in self.process if each.role == role), key=_numbers)[::-1]
 
     def runs_within(self, directory: Path) -> bool:
-        """Whether each process would run inside a copy of the file's directory."""
+        """Whether every process has a relative `cwd` inside `directory`, so that the store can also
+        run in a copy of that directory."""
         return all(
             not Path(each.cwd).is_absolute()
             and (directory / each.cwd).resolve().is_relative_to(directory.resolve())
@@ -140,8 +143,8 @@ class Lab(Struct, frozen=True):
         )
 
     def groups(self) -> list[list[str]]:
-        """The names in each replicated role. Frontends are left out, because all requests go to
-        one of them."""
+        """The process names of each role that has several processes. Frontends are left out,
+        because the checks send all requests to the single frontend at `url`."""
         groups = map(self.names, ("order", "catalog", "cache"))
         return [group for group in groups if len(group) > 1]
 
@@ -158,7 +161,7 @@ def read(path: Path) -> Lab:
 
 
 def locate(submission: str) -> Path:
-    """The lab file for a path, which may be its directory."""
+    """The path of the lab file. `submission` names either that file or its directory."""
     with suppress(OSError):  # `read` reports the error later
         if Path(submission).is_dir():
             return Path(submission, "lab.toml")
@@ -230,7 +233,8 @@ def _validate(lab: Lab, directory: Path) -> None:
         one_of(f"the role of {each.name}", each.role, *ROLES)
         if not lab.setup and not (directory / each.cwd).is_dir():
             raise ValueError(f"the cwd of {each.name} is not a directory: {directory / each.cwd}")
-    # Otherwise requests could go to one store and faults to another, so every check would pass.
+    # `url` must belong to a listed frontend. Otherwise requests could go to one store and faults to
+    # another, so every check would pass.
     frontends = [(each.host or host, each.port) for each in lab.process if each.role == "frontend"]
     if lab.process and (host, port) not in frontends:
         raise ValueError(f'url has port {port} of {host}, but no process with role "frontend" does')

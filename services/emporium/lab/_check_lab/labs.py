@@ -1,4 +1,5 @@
-"""The requirements of each lab: which checks apply, and which need a review of the source."""
+"""The requirements of each lab (course assignment): the checks that apply to it, and the
+requirements that a grader must verify by reading the student's source."""
 
 from __future__ import annotations
 
@@ -11,7 +12,7 @@ OPTIONAL: Final = ("load", "pause", "restart")
 ALL: Final = (
     *("api", "cache", "hits", "invalidation", "race", "restock", "crash", "recovery"),
     *OPTIONAL,
-    "replicas",  # last, because a store need not survive it
+    "replicas",  # last, because it kills all replicas of a role, which a store need not survive
 )
 _BASIC: Final = {"api", "cache", "race"}
 KILLS: Final = {"crash", "recovery"}
@@ -45,7 +46,7 @@ def checks_of(lab: Lab | None, selected: Collection[str]) -> list[str]:
     wanted = set(selected or _usual(lab))
     if "all" in wanted:
         wanted |= {*_usual(lab), *KILLS, *OPTIONAL}
-    if wanted & KILLS:  # Recovery builds on the kills of Crash
+    if wanted & KILLS:  # "recovery" tests the replicas that "crash" restarts, so both run
         wanted |= KILLS
     if "invalidation" in wanted:
         wanted.add("hits")
@@ -70,7 +71,8 @@ def inapplicable(check: str, lab: Lab) -> str:
 
 
 def to_read(lab: Lab, passed: Collection[str]) -> list[str]:
-    """The requirements that a run with these passed checks has not shown to be met."""
+    """The requirements that the `passed` checks do not cover, and that a grader must therefore
+    verify in the source."""
     asked, books = _usual(lab), lab.edition == "bookstore"
     if not lab.lab:
         asked = asked | _REPLICATION if lab.groups() else _BASIC

@@ -1,4 +1,5 @@
-"""Quotes the lesson in a report, whose reader may have no copy of the manual."""
+"""Copies a section of the lesson `fix-a-store.md` into a `check-lab` report, because the student
+who reads the report may not have Emporium's manual."""
 
 from __future__ import annotations
 

@@ -19,8 +19,8 @@ from emporium.local import processes
 
 MAX_OUTPUT: Final = 128 * 1024
 MARKER: Final = "CHECK_LAB_PROCESS"
-"""An inherited environment variable. It identifies a daemon that has detached from its parent and
-its process group."""
+"""An environment variable with a unique value for each tree. Descendants inherit it, so it
+identifies even a daemon that has detached from its parent and its process group."""
 _WATCHDOG: Final = """read line; kill -s KILL -- "-$1"
 kill -s KILL $(grep -ls "$2" /proc/[0-9]*/environ | cut -d/ -f3)"""
 
@@ -33,18 +33,20 @@ class ProcessTree:
         """Raises OSError."""
         self._known: set[psutil.Process] = set()  # the latest result of `members`
         self._marker = uuid.uuid4().hex
-        # The shell is reaped only in `kill`, so no other process can get its group's ID.
+        # The shell's PID is also the ID of its process group. The shell is reaped only in `kill`,
+        # so until then the system cannot reuse that ID for an unrelated process.
         self._shell = subprocess.Popen(
             ["/bin/sh", "-c", command],
             cwd=cwd,
             env={**os.environ, "PYTHONUNBUFFERED": "1", **env, MARKER: self._marker},
-            stdin=subprocess.PIPE,  # some servers exit at the end of their input
+            stdin=subprocess.PIPE,  # kept open, because some servers exit when stdin ends
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             start_new_session=True,
         )
         self._key = processes.key_of(self._shell.pid)
-        # Kills the tree if this process dies, for example at a grader's time limit.
+        # The watchdog kills the tree when its stdin closes. That happens if `check-lab` itself
+        # dies, for example at a grader's time limit.
         self._watchdog = subprocess.Popen(
             ["/bin/sh", "-c", _WATCHDOG, "watchdog", str(self._shell.pid), self._marker],
             stdin=subprocess.PIPE,
@@ -84,8 +86,8 @@ class ProcessTree:
         return found
 
     def ports(self) -> set[int]:
-        """The listening TCP ports. A test connection could crash a handwritten server, and would
-        not show who owns the port."""
+        """The TCP ports on which the tree listens, according to the operating system. Probing with
+        a connection could crash a student's server, and would not show who owns the port."""
         found: set[int] = set()
         for each in self.members():
             with suppress(psutil.Error, OSError):
@@ -94,7 +96,7 @@ class ProcessTree:
         return found
 
     def send(self, number: signal.Signals) -> bool:
-        """Signal each process once. False if there is none."""
+        """Signal each process once. Returns False if no process is left."""
         members = self.members()
         processes.signal_group(self._key, number)
         for each in members:
@@ -104,8 +106,9 @@ class ProcessTree:
         return bool(members)
 
     def pause(self) -> None:
-        """Suspend the process group and the known members. Scanning for new members would take
-        longer than a short cache lease."""
+        """Suspend the process group and the processes that `members` last found. It does not scan
+        again, because `cache_probe` must send its lookup before the cache's lease from the paused
+        catalog runs out, and a scan can take longer than that."""
         with suppress(OSError):
             os.killpg(self._key.pid, signal.SIGSTOP)
         deadline = time.monotonic() + 1
@@ -117,7 +120,8 @@ class ProcessTree:
 
     def kill(self) -> int:
         """End all processes. Returns the command's exit status."""
-        with suppress(OSError):  # takes effect before the slow search for members
+        # Freeze the group at once, so that it does not keep working during the slow scan in `send`.
+        with suppress(OSError):
             os.killpg(self._key.pid, signal.SIGSTOP)
         deadline = time.monotonic() + 10
         while self.send(signal.SIGKILL) and time.monotonic() < deadline:

@@ -1,4 +1,4 @@
-"""Starts, signals and stops the processes of a lab file."""
+"""Starts, signals and stops the processes that a student's lab.toml lists."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def _within(seconds: float, condition: Callable[[], object]) -> bool:
 
 
 def _is_lingering(host: str, port: int) -> bool:
-    """Whether only closed connections occupy a port."""
+    """Whether the port has no listener, but is still blocked by old connections (TIME_WAIT)."""
     with suppress(psutil.Error, OSError):
         sockets = [each for each in psutil.net_connections("tcp") if each.laddr[1:] == (port,)]
         listeners = {each.laddr[0] for each in sockets if each.laddr and each.status == "LISTEN"}
@@ -69,7 +69,8 @@ class Processes:
         self._trees: dict[str, ProcessTree] = {}
 
     def start_all(self) -> None:
-        """Run `setup` and start the processes, unless the store is already running."""
+        """Run the `setup` command and start the processes. Raises NotChecked if a port is in use,
+        for example because the store is already running."""
         for name in self._specs:
             self._wait_for_ports(name)
         if self._lab.setup:

@@ -1,4 +1,5 @@
-"""The Race check: bursts of concurrent purchases, and races for an item's last units."""
+"""Checks a student's store for race conditions, with bursts of concurrent purchases and with buyers
+who compete for an item's last units."""
 
 from __future__ import annotations
 
@@ -26,8 +27,8 @@ from emporium.ops.terminal import plural
 Trade = tuple[Item, int, str]
 BUYERS: Final = 8
 MIN_ORDERS: Final = 100
-"""The number of concurrent orders that a pass requires. A race that affects 3% of orders is then
-missed in one run of 20."""
+"""The number of concurrent orders that the check needs in order to pass. For example, a race that
+affects 3% of orders then goes unnoticed in only one run of 20."""
 MAX_ORDERS: Final = 240
 CROWD_S: Final = 20
 """After this time, concurrent ordering stops as soon as `MIN_ORDERS` have been placed."""
@@ -36,8 +37,9 @@ _FAILED: Final = "Some concurrent purchases failed"
 
 
 def crowd(shopper: Shopper, contested: Item | None = None) -> Iterator[list[Call]]:
-    """Spend the spare stock on rounds of concurrent orders, except for the last units of
-    `contested`. If the store allows selling, the units are sold back in every second round."""
+    """Place rounds of concurrent orders, and yield the calls of each round. Some stock is left for
+    later checks, and `LAST_UNITS` of the item `contested` for `_race_for_last_units`. If the store
+    allows selling, the units are sold back in every second round."""
     deadline, sells = time.monotonic() + CROWD_S, "{type}" in shopper.lab.api.placeholders
     sales, failed = list[Trade](), 0
     while len(shopper.concurrent) < MAX_ORDERS and failed <= 2 * BUYERS:
@@ -66,7 +68,8 @@ def crowd(shopper: Shopper, contested: Item | None = None) -> Iterator[list[Call
 def too_few_orders(shopper: Shopper) -> Inconclusive | None:
     """Return Inconclusive if too few concurrent orders were placed to reveal a race for order
     numbers or between updates."""
-    # Without order numbers, the races for the last units provoke every fault that can be seen.
+    # In a store without order numbers, a race is visible only in the stock. `_race_for_last_units`
+    # tests the stock, so many concurrent orders are not needed.
     needed = MIN_ORDERS if shopper.lab.api.numbered else 2
     if len(shopper.concurrent) >= needed:
         return None
@@ -82,8 +85,9 @@ def too_few_orders(shopper: Shopper) -> Inconclusive | None:
 
 
 def _varied_purchases(shopper: Shopper, left: dict[Item, int]) -> list[Trade]:
-    """Choose one round of purchases. They differ in order to reveal swapped orders, but share items
-    in order to reveal lost updates."""
+    """Choose one round of purchases. Items and quantities vary, so that orders that the store mixes
+    up can be told apart. At most three items are used, so that purchases collide and reveal lost
+    stock updates."""
     items, trades = sorted(left, key=lambda item: left[item])[-3:], list[Trade]()
     for _ in range(BUYERS):
         quantity = min(shopper.chance.choice((1, 1, 2)), shopper.lab.api.largest_order)
@@ -107,7 +111,8 @@ def race(shopper: Shopper) -> str:
                     for each in calls
                     if (each.item, each.kind, each.meaning.outcome) == (item, BUY, REFUSED)
                 ]
-                # Few purchases between lookups keep the evidence short, and a restock visible.
+                # Verify the stock after every few purchases. A failure then lists few requests, and
+                # further purchases cannot hide the rise from a restock.
                 if rejected or len(shopper.accounts[item].trades) >= (BUYERS if number else 1):
                     _verify(shopper, item, rejected)
         for item in shopper.trusted():
@@ -117,7 +122,9 @@ def race(shopper: Shopper) -> str:
         if isinstance(problem, Failure) and len(shopper.lab.names("catalog")) > 1:
             for each in shopper.concurrent:  # the replicas may have diverged
                 shopper.accounts[each.item].trusted = False
-        with suppress(Problem):  # later checks are not blamed for these purchases
+        # Continue from the stock that the store shows now, so that the same error does not fail
+        # later checks too.
+        with suppress(Problem):
             shopper.accept_stock(*shopper.accounts)
         raise
     if doubt := too_few_orders(shopper):
@@ -129,12 +136,14 @@ def race(shopper: Shopper) -> str:
 
 
 def _verify(shopper: Shopper, item: Item, rejected: Sequence[Call] = ()) -> bool:
-    """Verify the stock and the rejections. False if an unexpected restock prevents that."""
+    """Verify the item's stock, and that it was too low for the first `rejected` purchase. Returns
+    False if an unexpected restock made the comparison impossible."""
     problem = shopper.wrong_rejection(rejected[0]) if rejected else None
     try:
         verified = shopper.verify_stock(item)
     except Failure as failure:
-        failure.calls += (*rejected[:3],)  # they may have been deducted
+        # Report the rejected purchases too, because the store may have deducted their units.
+        failure.calls += (*rejected[:3],)
         if not _restocks_otherwise(shopper, item):
             raise
         shopper.notes.append(RESTOCKED.format(item))
@@ -148,8 +157,8 @@ def _verify(shopper: Shopper, item: Item, rejected: Sequence[Call] = ()) -> bool
 
 def _race_for_last_units(shopper: Shopper, item: Item) -> int:
     """Let buyers race for an item's last units, and return the number of races. If each buyer
-    orders more than half of the stock, only one may win. So 31 units allow five races before a
-    restock can interfere."""
+    orders more than half of the stock, only one may win. Each race thus halves the stock, and
+    `LAST_UNITS` (31) allows five races before the item sells out and may be restocked."""
     account, contested = shopper.accounts[item], 0
     initial = account.start
     failed: list[Call] = []
@@ -218,7 +227,8 @@ def _rush(shopper: Shopper, trades: Sequence[Trade]) -> list[Call]:
 
 
 def _sell_back(shopper: Shopper, item: Item, stock: int) -> None:
-    """Leave stock for the next run. Some stores buy back no more than they have."""
+    """Sell units back until the item has `stock` again, so that the next run can buy them. This
+    takes several requests, because some stores reject any trade above their current stock."""
     account, api = shopper.accounts[item], shopper.lab.api
     while "{type}" in api.placeholders and 0 < (left := account.lowest) < stock:
         if not shopper.trade(item, min(left, stock - left, api.largest_order), SELL).ok:

@@ -1,4 +1,4 @@
-"""Builds the report of a run as JSON, and renders it as HTML, terminal text and JUnit XML."""
+"""Builds the report of a `check-lab` run as JSON, and renders it as HTML, text and JUnit XML."""
 
 from __future__ import annotations
 
@@ -106,7 +106,7 @@ def _ms(run: Run, at: int) -> int:
 
 
 def _evidence(run: Run, problem: Problem, began: int) -> list[Plain]:
-    """The requests, and the faults that preceded them, in order."""
+    """The requests that show a problem, and the faults that preceded them, sorted by time."""
     end = max((call.received for call in problem.calls), default=0)
     entries: list[Plain] = [
         {"at": _ms(run, event.at), "event": _printable(f"{event.process} {event.what}")}
@@ -188,7 +188,7 @@ def details(report: Plain) -> list[Block]:
 
 
 def to_read(report: Plain) -> list[Block]:
-    """The requirements that the run says nothing about."""
+    """A section with the requirements that the run did not verify, for a review of the source."""
     items = report["to_read"]
     return [Section("Left to verify in the source", [Bullets(items)])] if items else []
 
@@ -209,7 +209,7 @@ def headline(verdict: str, parts: Sequence[str], more: str = "") -> Paragraph:
 
 
 def ignored_line(report: Plain) -> Paragraph:
-    """The student's settings that the rules replaced, if any."""
+    """A line that names the student's settings that the grader's rules file overrode, if any."""
     names = ", ".join(report["ignored"])
     return Paragraph(names and f"Ignored in the student's file: {names}")
 

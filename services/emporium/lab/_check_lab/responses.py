@@ -45,8 +45,8 @@ class Meaning:
     outcome: str
     number: str = ""  # a purchase's order number; empty if the store has none
     quantity: int = 0  # the stock of an item, or the units of an order
-    names: tuple[str, ...] = ()  # candidates for an order's item name, in lowercase
-    numbers: tuple[int, ...] = ()  # candidates for an order's number
+    names: tuple[str, ...] = ()  # the fields that may be an order's item name, in lowercase
+    numbers: tuple[int, ...] = ()  # the fields that may be an order's number
     side: str = ""  # BUY or SELL, if the order states it
 
 
@@ -61,12 +61,14 @@ def integer(value: object) -> int | None:
 
 
 class _Body:
-    """The fields of JSON at any depth, outermost first, or the `name: value` pairs of text."""
+    """A parsed response body. Its fields are the JSON keys at any depth, where the outermost
+    duplicate wins, or the `name: value` pairs of a plain text."""
 
     def __init__(self, text: str) -> None:
         self.value: Any = text
         with suppress(ValueError, RecursionError):
-            while isinstance(self.value, str):  # a frontend may encode its backend's JSON again
+            # Decode repeatedly, because a frontend may wrap its backend's JSON in a JSON string.
+            while isinstance(self.value, str):
                 self.value = json.loads(self.value)
         self._fields: dict[str, Any] = {}
         queue = deque(
@@ -78,16 +80,19 @@ class _Body:
                 for name, inner in value.items():
                     self._fields.setdefault(_key(name), inner)
                 queue.extend(value.values())
-            elif isinstance(value, list) and len(value) == 1:  # a longer list is ambiguous
+            elif isinstance(value, list) and len(value) == 1:
+                # Longer lists are skipped, because it is unknown which element is meant.
                 queue.extend(value)
 
     def field(self, setting: str, usual: Iterable[str] = ()) -> Any:
-        """The field that a setting names, or else the first with a usual name; or None."""
+        """The value of the field named `setting` or, if `setting` is empty, of the first field that
+        has one of the `usual` names. None if there is no such field."""
         found = (self._fields.get(_key(name)) for name in ([setting] if setting else usual))
         return next((each for each in found if each is not None), None)
 
     def phrases(self) -> set[str]:
-        """The outcomes that its text values suggest. Names of fields do not count."""
+        """The outcomes (OK, REFUSED) that phrases such as "sold out" in the body suggest. Only
+        values are searched, and not field names."""
         values = [self.value] if isinstance(self.value, str) else self._fields.values()
         texts = [each for each in values if isinstance(each, str)]
         accepted = {OK for each in texts if _ACCEPTED.search(_REJECTED.sub("", each))}
@@ -110,7 +115,8 @@ def interpret(api: Api, kind: str, reply: Reply) -> Meaning:
     """The meaning of the response to a request of this kind."""
     body = _Body(reply.text)
     error = body.field("error")
-    if isinstance(error, dict) and not any(error.values()):  # a serialized empty struct
+    # Some stores include an error object with empty fields in a successful response.
+    if isinstance(error, dict) and not any(error.values()):
         error = None
     status = max(reply.status, min(integer(body.field("code")) or 0, 500) if error else 0)
     rejected = _has(reply.text, api.rejected)

@@ -51,7 +51,8 @@ class Rules:
 
     def apply(self, path: Path) -> tuple[Lab, list[str], list[str]]:
         """Merge a student's file with the rules. Returns the resulting settings, the names of the
-        student's ignored settings, and the departures from the handout that a person must judge."""
+        student's ignored settings, and the departures from the assignment that the grader must
+        judge."""
         table = lab_file.read_table(path)
         with lab_file.blaming(path):
             if not isinstance(api := table.pop("api", {}), dict):
@@ -79,8 +80,10 @@ class Rules:
             "max_quantity": False,
             "order": value != "",
             "first_order": value in (0, 1),
-            "accepted": self._books,  # the other handouts require order numbers,
-            "rejected": self._books,  # and a format for errors
+            # Only a bookstore may define its own phrases for success and failure. The other
+            # assignments require order numbers and a fixed format for errors.
+            "accepted": self._books,
+            "rejected": self._books,
         }.get(key, True)
 
     def _require_whole_lab(self, lab: Lab, directory: Path) -> None:

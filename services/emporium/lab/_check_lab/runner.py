@@ -1,4 +1,4 @@
-"""Runs the selected checks in order, and gives each a verdict."""
+"""Runs the selected checks against a student's store, and gives each check a verdict."""
 
 from __future__ import annotations
 
@@ -70,10 +70,12 @@ class Run:
 
     path: Path
     seed: int
-    selected: Sequence[str]  # names or "all"; empty for the checks of the lab
+    selected: Sequence[str]  # check names or "all"; if empty, the lab's default checks
     progress: Callable[[str], None]
     read: Callable[[Path], lab_file.Lab] = lab_file.read
-    directory: Path | None = None  # `read` may set it to a copy of the file's directory
+    # Where the processes run, if not next to the lab file. The `read` callback sets this when it
+    # copies the student's directory.
+    directory: Path | None = None
     lab: lab_file.Lab | None = None
     started: bool = False  # whether the store answered
     results: dict[str, Result] = field(default_factory=dict)
@@ -123,7 +125,7 @@ class Run:
         checks |= {name: partial(check, faults) for name, check in WITH_FAULTS.items()}
         for name in names:
             if name in self.results:
-                pass  # an earlier check has found its violation
+                pass  # an earlier check has already set this check's result, in `_assign_blame`
             elif reason := labs.inapplicable(name, lab):
                 implied = "all" in self.selected and name in (*labs.KILLS, *labs.OPTIONAL)
                 required = bool(lab.lab) or implied or name in self.selected
@@ -133,7 +135,9 @@ class Run:
             else:
                 self.results[name] = result = self._check(name, checks[name], shopper)
                 try:
-                    if name != "replicas":  # a frontend may exit when it finds no replica
+                    # "replicas" kills all replicas of a role, after which a frontend is allowed to
+                    # exit.
+                    if name != "replicas":
                         processes.require_running()
                 except Problem as exited:
                     result.outcome = result.outcome if result.verdict == FAILED else exited

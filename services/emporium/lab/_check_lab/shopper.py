@@ -1,4 +1,4 @@
-"""Buys from the store, and verifies later responses against the acknowledged purchases."""
+"""Buys from a student's store, and verifies later responses against the acknowledged purchases."""
 
 from __future__ import annotations
 
@@ -22,9 +22,10 @@ from emporium.lab.workload.engine import Behavior, LoadEngine
 
 T = TypeVar("T")
 LOOKUPS: Final = 3
-"""Consecutive lookups that must be right, because a frontend may rotate between replicas."""
+"""The number of consecutive lookups that must show the correct stock. One is not enough, because a
+frontend may send each lookup to another replica."""
 UNITS_PER_ROUND: Final = 25
-"""The units that a whole run needs at scale 1."""
+"""The units of stock that a whole run needs if no step is repeated (`Shopper.scale` is 1)."""
 RESERVE: Final = 40
 """The units that concurrent purchases leave in stock for the fault checks of one replicated
 role."""
@@ -46,7 +47,8 @@ def _served(*calls: Call) -> Call:
 
 
 def rounds(limit: int, seconds: float) -> Iterator[int]:
-    """Count up to `limit`. A slow store gets fewer rounds, but at least one."""
+    """Yield round numbers until `limit` is reached or `seconds` have passed. The time limit never
+    prevents the first round."""
     deadline = time.monotonic() + seconds
     for number in range(limit):
         yield number
@@ -56,7 +58,8 @@ def rounds(limit: int, seconds: float) -> Iterator[int]:
 
 @contextmanager
 def concurrently(step: Callable[[], None], clients: int, times: int = 0) -> Iterator[None]:
-    """Run a step in several threads, `times` each or else until the block ends."""
+    """Repeat `step` in `clients` threads during the block. Each thread runs it `times` times or, if
+    `times` is 0, until the block ends."""
     errors: list[Exception] = []
     engine = LoadEngine[None](0, lambda _, error: errors.append(error))
     behavior = Behavior(lambda *_: nullcontext(step), 0.002, jitter=True, iterations=times)
@@ -66,7 +69,9 @@ def concurrently(step: Callable[[], None], clients: int, times: int = 0) -> Iter
         if not times:
             engine.stop()
         engine.wait()
-    except Exception:  # no request may outlive its check, but Ctrl-C does not wait
+    except Exception:
+        # Wait for requests in flight, so that they cannot disturb the next check. KeyboardInterrupt
+        # is not caught here, so Ctrl-C skips the wait.
         engine.stop()
         engine.wait()
         raise
@@ -89,14 +94,16 @@ class Shopper:
         self.reserve = RESERVE  # the units that the checks with faults need
         self.notes: list[str] = []  # for the result of the current check
         self.faulty = False  # whether a fault has been injected
-        self.scale = 1  # how often the stock allows a step to be repeated
-        # The stocks lab requires more stock than the quantity, so its last unit may be unsellable.
+        self.scale = 1  # a factor for the repetitions in checks, which grows with the stock
+        # The units of each item that may be unsellable. The stock-trading assignment allows a
+        # purchase only if the stock is strictly greater than the quantity.
         self.spare = int(lab.edition == "stocks")
         self.restocks = lab.edition != "stocks"
         self._working: set[str] = set()  # kinds of requests that have succeeded
 
     def open(self) -> None:
-        """Wait until lookups and purchases work. Until then, the lab file may be at fault."""
+        """Wait until lookups and a purchase succeed. An error at this stage may come from a wrong
+        lab.toml rather than from a bug in the store."""
         restock = AutomaticRestock(self.lab.restock_below, self.lab.restock_to)
         for item in self.lab.items:
             self.accounts[item] = StockAccount(self.lookup(item), restock)
@@ -108,7 +115,8 @@ class Shopper:
         return sum(max(each.lowest - self.spare, 0) for each in self.accounts.values())
 
     def trusted(self) -> list[Item]:
-        """The items whose stock can be compared with their purchases."""
+        """The items for which no check has found a wrong stock. Only their stock is still compared
+        with the purchases."""
         return [item for item, account in self.accounts.items() if account.trusted]
 
     def pick(self, units: int = 1) -> Item:
@@ -135,7 +143,7 @@ class Shopper:
         return name if isinstance(usual, str) else int(name)
 
     def pick_trusted(self, units: int = 1) -> Item:
-        """As `pick`, for a check that compares the stock."""
+        """Like `pick`, but raises NotChecked unless the item is `trusted`."""
         item = self.pick(units)
         if not self.accounts[item].trusted:
             raise NotChecked("This check needs correct lookups. Fix the earlier checks first.")
@@ -156,7 +164,9 @@ class Shopper:
     def trade(self, item: Item, quantity: int, side: str = BUY) -> Call:
         """Send one purchase and record it, whatever its outcome. Threads may call this."""
         call = self.client.trade(item, quantity, side)
-        if self.faulty or call.meaning.outcome != REFUSED:  # some stores report an outage as 404
+        # After a fault, even a rejected trade may have taken effect, because some stores report an
+        # unreachable backend as 404.
+        if self.faulty or call.meaning.outcome != REFUSED:
             self.accounts[item].trades.append(call)
         number = call.meaning.number
         if number and (earlier := self.orders.setdefault(number, call)) is not call:
@@ -180,7 +190,8 @@ class Shopper:
         return self._insist(lambda: [purchase() for _ in range(count)])
 
     def lookup(self, item: Item) -> Call:
-        """A successful lookup. Some stores answer with an error when the stock is 0."""
+        """Look up an item, with retries. Some stores return an error for a sold-out item, so a
+        rejection counts as a stock of 0 if the item may be sold out."""
 
         def read() -> Call:
             call = self.client.lookup(item)
@@ -200,7 +211,9 @@ class Shopper:
                 call = _served(placed, self.client.order(placed.meaning.number))
                 found = call.meaning
                 is_item = any(str(each).casefold() in found.names for each in self.accounts)
-                if not is_item and ORDER not in self._working:  # the field may be a title
+                # If the first order names no known item, the wrong field may have been read, such
+                # as a title. Ask for `api.item_field` instead of failing the store.
+                if not is_item and ORDER not in self._working:
                     raise unusable(replace(call, meaning=Meaning(UNCLEAR)))
                 self._working.add(ORDER)
                 asked = integer(call.item)
@@ -258,7 +271,8 @@ class Shopper:
         return (rejected and self.wrong_rejection(call)) or unusable(call)
 
     def wrong_rejection(self, call: Call) -> Failure | NotChecked | None:
-        """The problem with a rejected purchase, unless the stock may have been too low."""
+        """The problem to report for a rejected purchase, or None if the stock may really have been
+        too low."""
         account = self.accounts[call.item]
         if not account.trusted or account.explains(call):
             return None
@@ -276,8 +290,9 @@ class Shopper:
         *,
         may_rise: bool = True,
     ) -> bool:
-        """Verify the current stock and earlier `lookups`, while no purchase is in flight. False
-        if an unexpected restock prevents that."""
+        """Verify that the purchases explain the current stock and the earlier `lookups`. No
+        purchase may be in flight. Returns False if an unexpected restock prevents the
+        comparison."""
         account, stale_s = self.accounts[item], self.lab.stale_seconds
         may_rise = (may_rise and self.restocks) or account.lowest < account.restock.below
         fail = partial(self._stock_problem, account, stale_rule)
@@ -296,7 +311,8 @@ class Shopper:
             was_stale = True
             time.sleep(0.05)
         for each in lookups:
-            # A higher stock may be from before the baseline, and so be stale for an unknown time.
+            # Skip a lookup above `highest`. It may show the stock from before the account's last
+            # verified lookup, and the account no longer knows when that stock was current.
             if each.meaning.quantity <= account.highest and not account.explains(each, stale_s):
                 raise fail(each)
         if was_stale:

@@ -1,9 +1,12 @@
 """Decides whether an item's purchases explain its stock, with the linearizability checker.
 
-The labs do not require order numbers to follow the order of deductions, so purchases enter the
-history as unnumbered stock adjustments. An adjustment that never returns may take effect at any
-later time, or not at all. Nor must lookups agree with each other during a purchase, so each
-observation is checked alone.
+That checker assumes that purchases take effect in the sequence of their order numbers, which the
+course assignments do not require. Purchases are therefore passed to it as restocks with a negative
+quantity, which have no number. A failed purchase has no return time, so it may take effect at any
+later time, or never.
+
+The assignments also allow lookups to disagree with each other during a purchase, so each lookup or
+rejection is checked separately.
 """
 
 from __future__ import annotations
@@ -30,7 +33,9 @@ class StockAccount:
     trades: list[Call] = field(default_factory=list)
     # Trades before the baseline whose outcome is unknown.
     unresolved: list[Call] = field(default_factory=list)
-    trusted: bool = True  # false after a failure, so that one bug fails one check
+    # False once the item's stock was wrong. Later checks then skip the item, so that one bug does
+    # not fail them all.
+    trusted: bool = True
 
     @property
     def start(self) -> int:
@@ -39,7 +44,7 @@ class StockAccount:
 
     @property
     def lowest(self) -> int:
-        """The stock if every purchase has taken effect."""
+        """The lowest possible stock, which assumes that even the failed purchases took effect."""
         return self.start + sum(each.change for each in self.trades if each.ok or each.change < 0)
 
     @property
@@ -48,8 +53,9 @@ class StockAccount:
         return self.start + sum(max(each.change, 0) for each in self.trades + self.unresolved)
 
     def restart_from(self, lookup: Call) -> None:
-        """Make `lookup` the new baseline. Failed trades become `unresolved`, except that an ERROR
-        for more units than remain counts as a rejection."""
+        """Make `lookup` the new baseline. Failed trades become `unresolved`, because they may still
+        take effect. A trade that got an ERROR (code 500) and asked for more units than remain is
+        dropped instead, because some stores report a lack of stock in that way."""
         self.unresolved += [
             each
             for each in self.trades

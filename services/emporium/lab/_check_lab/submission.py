@@ -1,4 +1,5 @@
-"""Runs one submission. A time limit and a copy of its directory protect later runs from it."""
+"""Checks one student's submission. A run can have a time limit and use a temporary copy of the
+directory, so that a hung store or its leftover data cannot affect later runs."""
 
 from __future__ import annotations
 
@@ -34,7 +35,7 @@ _INHERITED: Final = (
 
 @dataclass(slots=True)
 class Submission:
-    """A lab file, and what its runs have in common."""
+    """A student's lab.toml, with the options and state that its repeated runs share."""
 
     path: Path
     selected: Sequence[str]
@@ -76,7 +77,7 @@ class Submission:
         return plain
 
     def _run_copy(self, seed: int) -> Run:
-        # Called inside the run, so that errors appear in its report.
+        # `Run.execute` calls this, so that an invalid file or a failed copy appears in the report.
         def read(path: Path) -> lab_file.Lab:
             if self.rules:
                 lab, self._ignored, self._unusual = self.rules.apply(path)
@@ -99,9 +100,9 @@ class Submission:
         self.exhausted |= run.late
 
     def _excuse_inherited_data(self, run: Run) -> None:
-        """Turn failures into "not checked" if the initial stock differs from the first run's.
-        Copying the directory does not reset data stored elsewhere, which kills may have
-        corrupted."""
+        """Turn failures into "not checked" if the initial stock differs from the first run's. The
+        store may then keep its data outside the copied directory, where the kills of an earlier run
+        may have corrupted it."""
         lookups = [each for each in reversed(run.calls) if each.kind == READ and each.ok]
         stock = {each.item: each.meaning.quantity for each in lookups}
         first = self._first_stock = stock | self._first_stock
@@ -114,7 +115,8 @@ class Submission:
 
 @contextmanager
 def _time_limit(seconds: int | None) -> Iterator[set[int]]:
-    """Interrupt the block like a stop signal, with SIGUSR1. Yields the signals that arrive."""
+    """Raise KeyboardInterrupt in the block after `seconds`, by sending SIGUSR1. Yields the set of
+    received signals, with which the caller can tell the time limit from Ctrl-C."""
     received, active = set[int](), True
 
     def record(number: int, frame: FrameType | None) -> None:
@@ -146,8 +148,9 @@ def _time_limit(seconds: int | None) -> Iterator[set[int]]:
 
 @contextmanager
 def _scratch_directory() -> Iterator[Path]:
-    """Yield a temporary directory, and afterwards kill the daemons that run in it. A daemon that
-    clears its environment, as nginx does, escapes its `ProcessTree`."""
+    """Yield a temporary directory, and afterwards kill the daemons that run in it. `ProcessTree`
+    finds daemons by an environment variable, so it misses a daemon that clears its environment, as
+    nginx does."""
     with tempfile.TemporaryDirectory(prefix="check-lab-", ignore_cleanup_errors=True) as name:
         yield (scratch := Path(name).resolve())
         for each in psutil.process_iter():

@@ -1,7 +1,8 @@
 """An HTTP client for servers that may be handwritten or broken.
 
-The usual clients limit each read instead of the whole response, and some retry. They also send
-headers and body separately, which breaks a server that reads each request with one `recv`.
+Standard HTTP clients apply their timeout to each read instead of the whole response, and some
+retry. They also send headers and body separately, which breaks a server that reads each request
+with one `recv`.
 """
 
 from __future__ import annotations
@@ -102,7 +103,7 @@ class Transport:
         while data := response.read1(MAX_BYTES):
             body += data
             if response.length is None and not response.chunked and _is_json_object(body):
-                break  # the server may keep the connection open
+                break  # without a Content-Length, the server might never signal the body's end
         if response.length:
             raise http.client.IncompleteRead(body, response.length)
         if http.client.MULTIPLE_CHOICES <= response.status < http.client.BAD_REQUEST:
