@@ -1,1 +1,1 @@
-"""Checks of recorded histories: conservation and linearizability."""
+"""Checks recorded client histories for linearizability and for lost or duplicated orders."""

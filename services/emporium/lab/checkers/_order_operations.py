@@ -16,7 +16,8 @@ from emporium.lab.checkers.history import Operation
 CONFIRM: Final = "confirm"
 CANCEL: Final = "cancel"
 RETRY: Final = "retry"
-"""An acknowledged order that is sent again under its key. It does not count as a purchase."""
+"""The kind of operation that resends an acknowledged order with the same idempotency key. It does
+not count as a purchase."""
 
 PLAIN: Final = "plain purchases"
 CARTS: Final = "carts"
@@ -64,12 +65,13 @@ def operation(
 
 
 def lines_of(request: Mapping[str, Any]) -> list[tuple[Any, ...]]:
-    """The item, the quantity and possibly the price of each line, for either form of an order."""
+    """The item, the quantity and possibly the price of each line, for a cart or a plain
+    purchase."""
     return list(request.get("lines") or [(request["item"], request["quantity"])])
 
 
 class Tally:
-    """The acknowledged orders of a history by kind, and by the last state that clients saw."""
+    """Counts a history's acknowledged orders by kind, and by the last state that clients saw."""
 
     def __init__(self, operations: Iterable[Operation]) -> None:
         kinds: dict[str, str] = {}
@@ -88,7 +90,7 @@ class Tally:
         self._seen = {(kind, state) for key, kind in kinds.items() for state in states.get(key, [])}
 
     def missing(self) -> list[str]:
-        """The kinds and states that no order has ever had."""
+        """The kinds and states of orders that never occurred, such as "expired holds"."""
         return [
             f"{state} {kind}".strip()
             for kind, states in LATER_STATES.items()

@@ -1,4 +1,5 @@
-"""Runs the shop checker on a real store, using its event feed and its HTTP clients' history."""
+"""Runs the linearizability checker of `shop.py` on a real store, by converting the store's event
+feed and its HTTP clients' history into the checker's records."""
 
 from __future__ import annotations
 
@@ -33,8 +34,8 @@ Fields = Mapping[str, Any]
 
 
 class ShopFeed:
-    """The feed of one store. Successive runs read and replay each event only once, and keep only
-    the resulting state."""
+    """Follows one store's event feed across several test runs. Each event is read and replayed only
+    once. After a `check`, its events are discarded and only the resulting state is kept."""
 
     def __init__(self) -> None:
         self._model = ShopModel()
@@ -55,7 +56,8 @@ class ShopFeed:
         return self._pending
 
     def with_used(self, client: Client, orders: Sequence[Order]) -> list[Order]:
-        """The listed `orders` with their used items, which only events show. Raises StoreError."""
+        """Fill in the `used` field of `orders` from the feed, because order listings omit it.
+        Raises StoreError."""
         self._read(client)
         used = self._used
         return [replace(o, used=used[o.number]) if o.number in used else o for o in orders]
@@ -68,11 +70,11 @@ class ShopFeed:
         restock: AutomaticRestock | None,
         shared_items: Collection[str],
     ) -> Finding:
-        """Check the history, all `orders` and all items of a store at rest against its feed.
+        """Check the history, all `orders` and all items of an idle store against its feed.
 
-        Clients outside the history may place and settle their own orders, and write items. They may
-        set the stock only of `shared_items` and of items that the history does not use. Raises
-        StoreError.
+        Clients outside the history may place, confirm and cancel their own orders, and write items.
+        They may set the stock only of `shared_items` and of items that the history does not use.
+        Raises StoreError.
         """
         items = tuple(_item(msgspec.to_builtins(each)) for each in client.items())
         self._read(client)
@@ -133,8 +135,9 @@ class ShopFeed:
 def plain_part(history: Sequence[Operation], shared_items: Collection[str]) -> list[Operation]:
     """The part of a history that `linearizability.check` can verify, even without a feed.
 
-    Each item's operations are cut off before its first cart or cancellation, at the last moment
-    when none of its requests was in flight. `shared_items` are left out.
+    That checker knows only plain purchases, so each item's operations are cut off before its first
+    cart or cancellation, at the last moment when none of its requests was in flight. `shared_items`
+    are left out.
     """
     end = dict.fromkeys(shared_items, -math.inf)
     for each in history:
@@ -153,9 +156,10 @@ def _items(operation: Operation) -> Iterator[str]:
 
 
 def _legacy(events: Sequence[Event]) -> int:
-    """The number of initial events that describe a store's past before its upgrade to feature level
-    3. They have the timestamp of the last write before the upgrade, whereas the first events of a
-    new store have no timestamp."""
+    """The number of initial events that describe writes from before the store's upgrade to feature
+    level 3, which introduced the feed. They are recognized by their common timestamp, which is that
+    of the last write before the upgrade. In a store that never needed this upgrade, the first event
+    has no timestamp, and the result is 0."""
     upgraded = events[0].at if events else 0
     old = takewhile(lambda each: each.at <= upgraded and not each.previous, events)
     return sum(1 for _ in old) if upgraded else 0

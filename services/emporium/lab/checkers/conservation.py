@@ -1,7 +1,8 @@
 """Checks that no purchase was lost, duplicated or oversold, and that the replicas agree.
 
-Each check is a pure function of replica digests, orders and a history, and returns a `Finding`. The
-data must be collected after the load has stopped and the replicas have converged.
+Each check is a pure function of digests (each replica's summary of its state), orders and a
+history, and returns a `Finding`. The data must be collected after the load has stopped and the
+replicas have converged.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ def _finding(name: str, wrong: Sequence[str], passed: str) -> Finding:
 
 
 def numbers_without_gap(orders: Iterable[Order], length: int) -> Finding:
-    """Order numbers are 1 to n, each once, and n is the length of the ledger."""
+    """Order numbers are 1 to n, each once, and n equals `length`, the ledger's count of orders."""
     counts = Counter(order.number for order in orders)
     newest = max(counts, default=0)
     wrong = [f"order {number} is missing" for number in range(1, newest + 1) if not counts[number]]
@@ -70,8 +71,8 @@ def _contradictions(operation: Operation, order: Order | None) -> list[str]:
 
 
 def conserved(digests: Iterable[Digest], orders: Iterable[Order]) -> Finding:
-    """At every catalog replica initial + restocked + sold back - bought = stock, and the orders
-    have the same sums."""
+    """On every catalog replica, each item has stock = initial + restocked + sold back - bought.
+    Each replica's totals of bought and sold-back units must also match `orders`."""
     bought, sold = _totals(orders)
     wrong, count = [], 0
     for digest in digests:
@@ -94,7 +95,7 @@ def conserved(digests: Iterable[Digest], orders: Iterable[Order]) -> Finding:
 
 
 def _order_errors(digest: Digest, bought: Counter[str], sold: Counter[str]) -> list[str]:
-    """Differences between the sums of an order replica, where it reports them, and the orders."""
+    """Compare an order replica's totals per item, if it reports any, with the orders' totals."""
     if not digest.inventory:
         return []
     items = sorted({*digest.inventory, *bought, *sold})
@@ -117,7 +118,7 @@ def _totals(orders: Iterable[Order]) -> tuple[Counter[str], Counter[str]]:
 
 
 def _kept_lines(order: Order) -> tuple[Line, ...]:
-    """The order's lines and used items, unless its units are back in stock."""
+    """The order's lines and used items. Empty if the order was cancelled or has expired."""
     if order.state in RELEASED:
         return ()
     return (order.lines or (Line(order.item, order.quantity),)) + order.used
@@ -141,8 +142,12 @@ def _item_errors(
 def nothing_oversold(
     digests: Iterable[Digest], orders: Iterable[Order], reduced: Container[str] = ()
 ) -> Finding:
-    """No stock is below zero, now or, where nothing was restocked, after any order. An operator
-    may have lowered the stock of the `reduced` items, so only their final stock is known."""
+    """No final stock is negative, and replaying the orders never makes a stock negative.
+
+    The times of restocks are unknown, so the replay applies them all first. An operator may have
+    lowered the stock of the `reduced` items. Applying that first could make a valid order look
+    oversold, so only the final stock of these items is checked.
+    """
     wrong, inventory = [], {}
     for digest in digests:
         if digest.role == "catalog":
@@ -172,7 +177,8 @@ def replicas_equal(digests: Iterable[Digest]) -> Finding:
                 ours, theirs = getattr(first, field), getattr(other, field)
                 if ours != theirs:
                     wrong.append(f"{field}: {first.name} {ours}, {other.name} {theirs}")
-    # The hash chain starts with the first sale. Only the row count shows a missing cancellation.
+    # Compare the ledgers of the two groups. The hash is ignored until there is an order. `length`
+    # counts only orders, so the row count is needed to notice a missing cancellation.
     ledgers = {
         (each.length, each.rows or each.length, each.chain if each.length else "")
         for each in replicas
@@ -188,7 +194,7 @@ def check_all(
     history: Sequence[Operation],
     reduced: Container[str] = (),
 ) -> list[Finding]:
-    """All findings, in the order of the report. For `reduced`, see `nothing_oversold`."""
+    """Run all checks of this module. For `reduced`, see `nothing_oversold`."""
     length = max((digest.length for digest in digests), default=0)
     return [
         replicas_equal(digests),

@@ -48,7 +48,8 @@ class Operation:
     cached: bool = False
     repeated: bool = False
     reason: str = ""  # why the request was rejected, or why its outcome is unknown
-    # For the shop checker: the arguments of a write, and the fields of the client's result.
+    # The arguments of a write, and the fields of the client's result. The checker for carts and
+    # holds (`shop.py`) needs them.
     request: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
     response: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
 

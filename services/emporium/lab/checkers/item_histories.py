@@ -62,14 +62,14 @@ class ItemHistory:
 
     item: str
     stock: int
-    writes: list[Operation] = field(default_factory=list)  # sales, sorted by order number
+    writes: list[Operation] = field(default_factory=list)  # buys and sells, by order number
     restocks: list[Operation] = field(default_factory=list)
     observations: list[Operation] = field(default_factory=list)  # reads and rejections
-    automatic: AutomaticRestock | None = None  # may restock the item at any time
+    automatic: AutomaticRestock | None = None  # the store's rule for automatic restocks, if any
 
 
 def delta(operation: Operation) -> int:
-    """The change in stock that a sale causes: negative for BUY, positive for SELL."""
+    """The change in stock that an order causes: negative for BUY, positive for SELL."""
     return -operation.quantity if operation.kind == BUY else operation.quantity
 
 

@@ -1,20 +1,22 @@
-"""A checker for linearizability of stock counters whose sales are numbered.
+"""Checks that a history of stock reads, restocks and sales is linearizable. Here, a sale is a
+successful order of one item, in which the customer either buys or sells.
 
-Linearizability is local (Herlihy and Wing 1990, theorem 1), so every item is checked alone. The
-object is (stock, newest number): a sale needs a number above the newest and, when it is a buy,
-enough stock; a rejection needs too little stock; a read returns the stock; a restock adds. A
-purchase without a response is resolved by its idempotency key in the final order list first, so
-that every remaining outcome is known.
+Linearizability is local (Herlihy and Wing 1990, theorem 1), so every item is checked alone. An
+item's state is its stock and its newest order number. A sale needs a higher number and, if it is a
+buy, enough stock. A rejection needs too little stock, a read returns the stock, and a restock adds
+to the stock. A purchase without a response is resolved by its idempotency key in the final order
+list first, so that every remaining outcome is known.
 
-**Theory of operation.** The order numbers give the order of all sales. So a search state consists
+**Theory of operation.** The order numbers fix the sequence of all sales. So a search state consists
 of the number of sales that have happened, the restocks that have happened, and the open reads and
-rejections that haven't taken effect yet. Reads change nothing and take effect whenever the state
-fits. Events are processed in the order of time, and a search state moves only when a response
-requires it (just-in-time linearization, Lowe 2017). Without restocks the smallest move dominates
-every other, so there is one search state, and the check is linear in the history. Restocks have no
-place in the order of sales and are searched for. An automatic restock is not recorded in the
-history: it is a move that is possible at any time at which the stock is below its threshold. A
-budget bounds the cost; an exceeded budget is a failure.
+rejections that haven't taken effect yet. Reads and rejections (observations) change nothing, and
+take effect as soon as the stock matches their result. Invocations and responses are processed
+chronologically, and a write is applied only when a response requires it (just-in-time
+linearization, Lowe 2017). Without restocks it is always best to apply as few sales as possible, so
+there is one search state, and the check is linear in the history. Restocks have no order number, so
+the search tries each possible position between the sales. An automatic restock is not recorded in
+the history, so the search may insert one whenever the stock is below its threshold. A budget bounds
+the cost; an exceeded budget is a failure.
 
 A failure is a `Violation` with a minimized counterexample. The minimization is sound: sales become
 part of the initial stock only when every remaining operation was called after their responses, and
@@ -181,7 +183,9 @@ class _Search:
             change = delta(self._writes[state.sales])
             if stock + change >= 0:
                 steps.append(self._settle(state, sales=state.sales + 1))
-        tried = set()  # equal restocks are interchangeable, so the earliest deadline goes first
+        # Restocks of equal quantity are interchangeable, so try only the restock that returned
+        # first.
+        tried = set()
         for restock in self._called_restocks:
             bit, quantity = 1 << restock, self._restocks[restock].quantity
             if stock + quantity >= 0 and not state.restocks & bit and quantity not in tried:
@@ -193,7 +197,8 @@ class _Search:
         return steps
 
     def _settle(self, state: _SearchState, **changes: int) -> _SearchState:
-        """The state after a move. The open observations that fit now have taken effect."""
+        """Apply `changes` to the state, and linearize the open reads and rejections that match the
+        new stock."""
         state = dataclasses.replace(state, **changes)  # type: ignore[arg-type]
         if not state.open:
             return state
@@ -207,8 +212,8 @@ def _key(state: _SearchState) -> tuple[int, int, int]:
 
 
 def _minimal(states: set[_SearchState]) -> set[_SearchState]:
-    """Drop dominated states. Among states with the same sales and restocks, keep only the states
-    whose set of open observations is minimal."""
+    """Drop redundant states. A state is redundant if another state has the same sales and restocks,
+    and has only a subset of its observations left to linearize."""
     if len(states) == 1:
         return states
     by_key: dict[tuple[int, int, int], list[_SearchState]] = {}
@@ -254,8 +259,8 @@ def _ends(writes: Sequence[Operation]) -> list[int]:
 
 
 def _folded(item: ItemHistory, count: int) -> ItemHistory:
-    """The item with the first `count` sales in its initial stock, and without observations called
-    before they ended."""
+    """Shorten the history by merging its first `count` sales into the initial stock. Observations
+    that began before these sales had certainly taken effect are dropped."""
     end = _ends(item.writes)[count - 1] if count else -NEVER
     return ItemHistory(
         item.item,
@@ -278,7 +283,9 @@ def _shrink(item: ItemHistory, bad: Operation, budget: int) -> ItemHistory:
     item = _upto(item, bad)
     if not item.restocks and item.automatic is None:
         low, high = 0, len(item.writes)
-        while low < high:  # the more sales are folded, the fewer contradictions remain
+        # Binary search for the most sales that can be merged into the initial stock while the
+        # history still fails. Merging more sales can only remove contradictions.
+        while low < high:
             middle = (low + high + 1) // 2
             if is_bad(_folded(item, middle)):
                 low = middle

@@ -1,7 +1,7 @@
 """A linearizability checker for carts, holds, item writes, reads and the feed.
 
-The final feed states the order of all writes, so the checker verifies that order instead of
-searching for one:
+The store's event feed lists all writes in sequence, so the checker verifies that sequence instead
+of searching for one. Position n is the state after the first n events.
 
 1. The model replays the feed, and every event must be legal.
 2. Each write is matched with its events. They must do all that it asked for, exactly once.
@@ -72,10 +72,10 @@ def check(
     """Check `calls` against the whole feed, read after the last call.
 
     Pass a `model` that needs non-default settings, or that has already replayed the beginning of
-    the feed. The first `start` events precede every call. With `complete_after`, the history has
-    every write after that many events, and the events have their keys. Then each of those events
-    must come from a call, an expiry or the automatic `restock`, unless `foreign` says that another
-    client may have caused the event at that position.
+    the feed. The first `start` events precede every call. Pass `complete_after` if `calls` includes
+    every write after that position, and the events carry their idempotency keys. Then each later
+    event must come from a call, an expiry or the automatic `restock`, unless `foreign` says that
+    another client may have caused the event at that position.
     """
     model = model or ShopModel()
     for position, event in enumerate(events, len(model.events) + 1):
@@ -105,8 +105,10 @@ class _History:
         self._by_key: dict[str, list[int]] = defaultdict(list)
         self._placed: dict[int, int] = {}  # position by order number
         self._settled: dict[tuple[int, str], int] = {}  # position by order number and state
-        self._requested: dict[int, int] = {}  # by position: when its request first began
-        self._inside_batch: set[int] = set()  # positions that no client may see
+        # By an event's position: the time of the first attempt of the request that caused it.
+        self._requested: dict[int, int] = {}
+        # Positions between the events of one atomic write. No client may observe these states.
+        self._inside_batch: set[int] = set()
         self._observations: list[Call] = []
         # Caches `fits` by request and response, and then by position.
         self._fits: dict[object, dict[int, bool]] = defaultdict(dict)
@@ -144,7 +146,7 @@ class _History:
     def unrequested(
         self, after: int, restock: AutomaticRestock | None, foreign: Callable[[int], bool]
     ) -> Iterator[str]:
-        """Find events without a cause."""
+        """Report events that no request, expiry, automatic restock or other client explains."""
         for position, event in enumerate(self._model.events[after:], after + 1):
             subject = event.subject
             if isinstance(subject, SeenOrder):
@@ -168,7 +170,9 @@ class _History:
         """Find a feed position at which each response is correct, respecting real-time order."""
         positions = range(1, len(self._model.events) + 1)
         earliest = list(accumulate((self._requested.get(at, -math.inf) for at in positions), max))
-        pending: list[tuple[int, int]] = []  # return time and position
+        # A heap with the return time and the chosen position of each call. A call's position
+        # becomes the lower bound for the calls that begin after it returned.
+        pending: list[tuple[int, int]] = []
         low = max(self._model.legacy, start)
         for call in sorted(self._observations, key=lambda call: call.invoked):
             while pending and pending[0][0] < call.invoked:
@@ -181,7 +185,8 @@ class _History:
                 heapq.heappush(pending, (call.returned, position))
 
     def _only_counts(self, position: int) -> bool:
-        """Whether the event changes only an item's accounting of earlier sales (PROTOCOL 6.11)."""
+        """Whether the event only adjusts a used item for orders that were placed before an edit of
+        `uses`. The catalog adds such events by itself (PROTOCOL 6.11)."""
         item = self._model.events[position - 1].subject
         if not isinstance(item, ItemState):
             return False
@@ -224,8 +229,11 @@ class _History:
             if outcome not in self._placed:
                 return "an acknowledged order is not in the feed"
             positions = sorted({*positions, self._placed[outcome]})
-            self._observations += answered  # a retry returns the current state
-        elif answered:  # a retry repeats the first outcome
+            # Each retry returns the order's current state, so every response is checked.
+            self._observations += answered
+        elif answered:
+            # Retries of a rejected request or an item write only repeat the stored outcome, so only
+            # the first response is checked.
             first = min(answered, key=lambda call: call.returned)
             self._observations.append(dataclasses.replace(first, invoked=attempts[0].invoked))
         if positions and isinstance(outcome, Rejection):
@@ -235,7 +243,8 @@ class _History:
         self._requested |= dict.fromkeys(positions, attempts[0].invoked)
         if isinstance(request, CreateItems | EditItems):
             return self._item_problem(request, positions, outcome)
-        if positions and positions[0] - 1 in self._inside_batch:  # it released the replaced order
+        # A replacement also caused the preceding event, which ended the replaced order.
+        if positions and positions[0] - 1 in self._inside_batch:
             self._requested.setdefault(positions[0] - 1, attempts[0].invoked)
         return self._order_problem(request, positions) if positions else ""
 

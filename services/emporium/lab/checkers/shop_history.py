@@ -1,4 +1,5 @@
-"""The input records of the shop checker: timed requests with their responses, and feed events.
+"""The input records of the linearizability checker in `shop.py`: timed requests with their
+responses, and feed events.
 
 Requests are the records of `contracts`. Responses hold only what the HTTP API shows.
 """
@@ -25,8 +26,8 @@ from emporium.contracts._messages.shop_requests import (
 @dataclass(frozen=True, slots=True)
 class SeenOrder:
     """An order in one state. `expires_at` is in ms since 1970, and 0 unless the order is held or
-    expired. `state` is empty if the response to a `Purchase` did not show it. Only an
-    event shows `used`: the units of each item that the lines took through `uses`."""
+    expired. `state` is empty if the response to a `Purchase` did not show it. `used` has the units
+    that the order took of used items, such as the hall of a ticket. Only feed events include it."""
 
     number: int
     state: str
@@ -60,8 +61,8 @@ class ReadEvents:
 
 @dataclass(frozen=True, slots=True)
 class Page:
-    """Orders, items or events; empty for an order or item that was not found. `more` is false if
-    the response claims that nothing follows."""
+    """A response with orders, items or events. It is empty if the requested order or item was not
+    found. `more` is false if the response claims to be the last page."""
 
     values: tuple[SeenOrder | ItemState | Event, ...]
     more: bool = False
@@ -76,8 +77,10 @@ class ReadAvailability:
 
 @dataclass(frozen=True, slots=True)
 class SeenAvailability:
-    """`price` and `may_return` are None if the response did not show them. `at` is the cluster
-    time of the decision, which an item with a sale window needs."""
+    """An item's availability in a response. `may_return` says whether a sold-out item would be
+    available again if its holds ended. `price` and `may_return` are None if the response omitted
+    them. `at` is the cluster time of the read, which matters only for an item with a sale
+    window."""
 
     available: int
     reason: str | None

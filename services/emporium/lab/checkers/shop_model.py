@@ -1,14 +1,16 @@
 """A sequential model of the shop (PROTOCOL 6.1 to 6.10), which shares no logic with the catalog.
 
-It replays the feed, rejects an event that the rules do not allow, and keeps every state. Position
-n is the state after n events.
+It replays the feed, rejects an event that the rules do not allow, and keeps every state. Position n
+is the state after n events. An item's `uses` lists the other items whose units are taken with it,
+such as the hall of a ticket.
 
 For an item with a capacity, the model counts the occupied units itself:
 
     occupied = its own held and confirmed units + those of the items that use it, by current `uses`
     stock    = max(0, capacity - occupied)
 
-The feed may disagree only inside a command, until the item events that end the command.
+One log command can produce several events. The feed's stock may differ from this formula between
+them, but the command's final item events must correct it.
 """
 
 from __future__ import annotations
@@ -121,14 +123,16 @@ def _later(item: ItemState | None) -> ItemAttributes:
 
 
 def canonical(item: ItemState) -> ItemState:
-    """Normalize an item's record class for comparison. In a batch, an item without `ItemAttributes`
-    may have the extended class because other items need it."""
+    """Convert an item to the simplest record class that holds its fields, so that equal items
+    compare equal. In a batch, an item without `ItemAttributes` may have the subclass with
+    attributes, only because other items of the batch need it."""
     return extended(item, _later(item))
 
 
 def undeducted(item: ItemState) -> ItemState:
-    """The item without the counts and deductions for earlier sales (PROTOCOL 6.11). If the item has
-    a capacity, its stock is reset to that capacity."""
+    """The item without the adjustments that the catalog makes by itself, for comparison with a
+    requested write. These adjustments account for orders placed before an edit of `uses` (PROTOCOL
+    6.11). If the item has a capacity, its stock is reset to that capacity."""
     later = _later(item)
     plain = structs.replace(
         later, uncounted_units=0, deducted_units=0, balances=(), forgotten_balance=0
@@ -165,8 +169,8 @@ class ShopModel:
     feature level 5."""
 
     untimed = 0
-    """The number of initial events whose timestamps are not relied on. A clock reset may have
-    followed any of them, and the feed does not show resets."""
+    """The number of initial events whose timestamps are not relied on. An operator may have reset
+    the cluster time after any of them, and the feed does not show resets."""
 
     def __init__(
         self, *, legacy: int = 0, max_holds: int = MAX_OPEN_HOLDS, level_5: bool = True
@@ -179,7 +183,8 @@ class ShopModel:
         self._placements: dict[int, tuple[str, _Uses]] = {}  # by order: its key and its uses
         self._numbers: defaultdict[str, list[int]] = defaultdict(list)  # by customer
         self._occupied: _Versions[str, int] = _Versions()
-        self._ordered: Counter[str] = Counter()  # the held and confirmed units, without used units
+        # The held and confirmed units of each item that were ordered directly, not through `uses`.
+        self._ordered: Counter[str] = Counter()
         # Disagreements between the feed and the model's occupied units, by position and item.
         self.miscounted: dict[int, dict[str, str]] = {}
         self._holds = [0]  # the number of open holds at each position
@@ -219,7 +224,7 @@ class ShopModel:
         self.events.append(event)
 
     def forget_events(self) -> None:
-        """Make the current state position 0."""
+        """Discard the events and earlier states, and make the current state position 0."""
         last = self.miscounted.get(len(self.events))
         self.miscounted = {0: last} if last else {}
         self.legacy, self.events, self._holds = 0, [], self._holds[-1:]
@@ -227,7 +232,8 @@ class ShopModel:
             versions.keep_newest()
 
     def rejections(self, request: KeyedWrite, position: int) -> Iterator[Rejection]:
-        """Every rejection that is justified at `position`. With none, the request must succeed."""
+        """Every rejection that is justified at `position`. If there is none, the request must
+        succeed."""
         earliest = self.events[position - 1].at if position > self.untimed else 0
         latest = self.events[position].at if position < len(self.events) else math.inf
         return self.rejections_between(request, position, (earliest, latest))
@@ -252,8 +258,9 @@ class ShopModel:
         )
 
     def decided_at(self, before: int) -> int:
-        """The position at which the event after `before` was decided. For the second event of a
-        replacement, that is the position before the first."""
+        """The position whose state the catalog saw when it decided on event `before + 1`. That is
+        normally `before`. A replacement that first cancels the old order has two events, and both
+        were decided in the state before the cancellation."""
         return before - bool(before and awaited_successor(self.events[before - 1]))
 
     def _seats(self, lines: tuple[CartLine, ...], position: int) -> Counter[str]:
@@ -442,7 +449,8 @@ class ShopModel:
         position: int,
         at: float,
     ) -> list[tuple[str, int]]:
-        """The reasons, with their values, why the stock or the limit does not allow the units."""
+        """The rejections, as (reason, `Rejection.value`), that the stock or the per-customer limit
+        of item `name` justifies for an order of `units`. `old` is the replaced order, if any."""
         if (item := self.items.get(name, position)) is None:
             return [(UNKNOWN_ITEM, 0)]
         capacity = _later(item).capacity
@@ -457,7 +465,9 @@ class ShopModel:
             stock = max(0, free)
             kept = freed = self._seats(live.lines, position)[name] if live else 0
             if is_overdue := bool(live and live.state == HELD and at >= live.expires_at):
-                kept = max(0, free + kept) - stock  # as if it had expired
+                # The old hold is past its expiry, so the replacement gets only the units that its
+                # expiry would return to the stock.
+                kept = max(0, free + kept) - stock
         added = units - freed * bool(old and old.customer == customer)
         limit = item.limit_per_customer if added > 0 or is_overdue else 0
         total = limit and added + self._owned(customer, item, position)
@@ -554,7 +564,8 @@ class ShopModel:
 def _offer_problems(
     item: ItemState, expected: int, quantity: int, old: SeenOrder | None, times: tuple[float, float]
 ) -> list[tuple[str, int]]:
-    """The reasons, with their values, why the item cannot be ordered at the expected price."""
+    """The rejections, as (reason, `Rejection.value`), that apply because the item is not on sale or
+    its price has changed. `old` is the replaced order, if any."""
     paid = {line.item: line.price for line in old.lines} if old else {}
     price, window = paid.get(item.item, item.price), _later(item)
     new = not _keeps(old, item.item, quantity)

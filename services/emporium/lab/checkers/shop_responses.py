@@ -29,7 +29,8 @@ _CLOSED = {0: shop.NOT_ON_SALE, shop.TOO_EARLY: "sale_not_started", shop.TOO_LAT
 
 
 def fits(model: ShopModel, call: Call, position: int) -> bool:
-    """Whether the call could have got its response at `position`, after any effect of its own."""
+    """Whether the call's response is correct in the state after `position` feed events. For a
+    write, that state must already include the write's effect."""
     request, response = call.request, call.response
     if isinstance(request, Read | ReadAvailability):
         return _any_read_fits(model, request, response, position)
@@ -45,7 +46,8 @@ def fits(model: ShopModel, call: Call, position: int) -> bool:
         return _justified(model, request, response, position)
     if isinstance(response, SeenOrder):
         order = model.orders.get(response.number, position)
-        if order and isinstance(request, Purchase):  # its response does not name a successor
+        # The response to a plain purchase has no `replaced_by`, so ignore that field.
+        if order and isinstance(request, Purchase):
             order = replace(order, replaced_by=0)
         return order is not None and order == replace(response, state=response.state or order.state)
     return (
@@ -92,8 +94,12 @@ def _availability_fits(
 
 
 def _without_holds(item: ItemState, seats_held: int) -> int:
-    """The item's stock if all holds were released. `seats_held` is the units that holds of the
-    ordered item occupy here. After a change of `uses`, `item.held` may not include them."""
+    """The stock that `item` would have if all holds ended.
+
+    For example, if `item` is a hall, `seats_held` is the number of its seats that holds of the
+    requested ticket occupy. `item.held` omits these seats if the ticket began to use the hall only
+    after the holds were placed.
+    """
     if attributes_of(item).capacity is None:
         return item.stock + item.held
     return item.stock - attributes_of(item).uncounted_units + max(item.held, seats_held)
@@ -101,9 +107,11 @@ def _without_holds(item: ItemState, seats_held: int) -> int:
 
 def _justified(model: ShopModel, request: KeyedWrite, seen: shop.Rejection, position: int) -> bool:
     justified = [each for each in model.rejections(request, position) if each.reason == seen.reason]
-    if isinstance(request, Purchase):  # its rejection has only a reason
+    if isinstance(request, Purchase):  # a rejected plain purchase shows only the reason
         return bool(justified) or 0 < position <= model.legacy
-    if isinstance(seen, _ExplainedRejection):  # it shows the used item and the kind of value
+    # This kind of rejection also names the used item that caused it. Its `value` tells why an item
+    # is not on sale, or which state an order is in.
+    if isinstance(seen, _ExplainedRejection):
         justified = [each for each in justified if getattr(each, "item", "") == seen.item]
         if seen.reason in (shop.NOT_ON_SALE, shop.ORDER_STATE):
             justified = [each for each in justified if each.value == seen.value]
@@ -138,5 +146,5 @@ def _listed(item: ItemState, request: QueryTopic | shop.SearchItems) -> bool:
 
 
 def _begins(expected: Iterable[object], page: Page) -> bool:
-    """Whether the page is the beginning of `expected`, and all of it if nothing should follow."""
+    """Whether the page is a prefix of `expected`. Unless `page.more`, it must be all of it."""
     return page.values == tuple(islice(expected, len(page.values) + (not page.more)))
