@@ -44,7 +44,7 @@ CUT_NODE, HEAL_NODE, DRAIN_NODE, UNCORDON_NODE = (
 EVICT_POD, CRASH_NODE, RESTART_NODE = "evict-pod", "crash-node", "restart-node"
 UPGRADE, ROLLBACK, API_OUTAGE, COLLECT = "upgrade", "rollback", "api-outage", "collect"
 SCALE: Final = "scale"
-"""The job's pod may do this itself, without the fault agent."""
+"""Scales a StatefulSet. It is not in `VERBS`, because the job's pod needs no agent for it."""
 VERBS: Final = (
     *(KILL_PROCESS, FREEZE, THAW, LOSE_DISK),
     *(CUT_NODE, HEAL_NODE, DRAIN_NODE, UNCORDON_NODE),
@@ -169,7 +169,8 @@ def main(arguments: Sequence[str]) -> int:
         pack(chosen.report, sys.stdout.buffer)
     elif chosen.verb == "next":
         request = queue.next(chosen.wait)
-        # Fault agents written for release c35b047 read `about`.
+        # Repeat `parameters` under its former name `about`, which older fault agents read (release
+        # c35b047).
         print(json.dumps(asdict(request) | {"about": request.parameters} if request else {}))
     else:
         try:

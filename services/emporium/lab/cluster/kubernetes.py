@@ -6,7 +6,8 @@ pod, so `start` does nothing. An external fault agent (`fault_injection.py`) inj
 which the job has no permission.
 
 A member's address is its pod's IP address, because the DNS name may resolve to a replacement pod.
-With TLS it is the DNS name. Clients always use the DNS names.
+With TLS, the address is the DNS name, because the certificate does not cover the IP address.
+Clients always use the DNS names.
 """
 
 from __future__ import annotations
@@ -40,14 +41,16 @@ GRACE_S: Final = {9: 0, 15: None}
 """The grace period for deleting a pod, by signal. None selects the pod's configured period."""
 GONE_S: Final = 60.0
 POLL_S: Final = 0.2
-"""The polling interval. Each poll costs CPU time in the API server and in nine processes."""
+"""The polling interval. Each poll costs CPU time in the API server and in every process of the
+store."""
 CONNECT_S: Final = 0.5
 SECRETS: Final = "emporium/secrets"
-"""An annotation of the store's pods: the generation of the group secret, whether the previous one
-is accepted, the generation of the operator token."""
+"""The name of a pod annotation with three words: the generation (rotation counter) of the secret
+with which the store's processes authenticate each other, whether the previous secret is still
+accepted, and the generation of the operator token."""
 NOT_ACTIVITY: Final = re.compile(r"time=|\[\d{4}-")
-"""Matches the lines of the structured log and of gunicorn, which a pod's log contains in addition
-to the activity log."""
+"""Matches the lines of the structured log and of gunicorn. The rest of a pod's output is the
+activity log, which records the operations that the process has performed."""
 
 
 SILENT_S: Final = 30.0
@@ -235,7 +238,8 @@ class KubernetesCluster(HttpCluster):
             now = self.member(before.name)
             if now.process == before.process:
                 return False
-            reused = now.running and now.health == before.health  # the new pod has the same address
+            # If the new pod got the same IP address, a listener there is not the old process.
+            reused = now.running and now.health == before.health
             return reused or not _listens(before.health)
 
         try:
@@ -359,10 +363,11 @@ class InPodApi:
             raise OSError(f"not running in a pod with a ServiceAccount: {error}") from error
         configuration = client.Configuration.get_default_copy()
         configuration.retries = False  # the callers retry, with a deadline
-        configuration.proxy = None  # the default comes from the environment
+        configuration.proxy = None  # ignore any proxy in the environment variables
         connection = client.ApiClient(configuration)
-        # Verifies the chain and the name. The default context of Python 3.13 and later also
-        # requires X.509 extensions that the CAs of older clusters lack.
+        # This context verifies the certificate chain and the host name. The default context is
+        # avoided because, from Python 3.13, it requires X.509 extensions that older clusters' CAs
+        # lack.
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         connection.rest_client.pool_manager.connection_pool_kw["ssl_context"] = context
         self._core = client.CoreV1Api(connection)
@@ -370,7 +375,8 @@ class InPodApi:
         self._namespace = namespace
 
     def pods(self) -> list[dict[str, Any]]:
-        """The pods as plain JSON: the client's own objects cost ten times as much."""
+        """The pods as plain JSON. Building the Kubernetes client's model objects would cost ten
+        times as much."""
         with _as_os_error():
             answer = self._core.list_namespaced_pod(
                 self._namespace, _preload_content=False, _request_timeout=self.TIMEOUT_S

@@ -118,7 +118,7 @@ class LocalCluster(HttpCluster):
         return frozenset(faults | {CUT, SLOW_DISK} if self.launcher.plan.faults else faults)
 
     def members(self) -> list[Member]:
-        """Every process of the plan, running or not."""
+        """Every configured process of the store, running or not."""
         self.launcher.reap()
         keys = self.launcher.keys()
         found = []
@@ -139,7 +139,8 @@ class LocalCluster(HttpCluster):
         return found
 
     def _status(self, member: Member) -> dict[str, Any] | None:
-        # Querying a paused process would delay every poll for its successor by a timeout.
+        # Skip a paused process. The query would time out, and so delay every poll that waits for a
+        # new leader.
         if member.name in self._paused and self.launcher.state(member.name) == "paused":
             return None
         return super()._status(member)
@@ -183,8 +184,8 @@ class LocalCluster(HttpCluster):
         shutil.rmtree(self.folder.replica(name), ignore_errors=True)
 
     def logs(self, name: str) -> list[str]:
-        """The lines of the activity log. The file has a different name while a replica is the only
-        member of its group, so both files are read."""
+        """The lines of the activity log, in which a process records its operations. The file has a
+        different name while a replica is the only member of its group, so both names are tried."""
         endpoint = self.launcher.plan.endpoint(name)
         names = [file_name(endpoint.role, endpoint.replica, alone=alone) for alone in (True, False)]
         paths = [self.folder.output / each for each in dict.fromkeys(names)]

@@ -3,7 +3,7 @@
 An adapter lists, kills and starts the processes on one platform: `local.py` on this machine, and
 `kubernetes.py` in pods. Adapters derive from `HttpCluster`, which implements the operations that
 use HTTP, and implement the faults that their `injectable()` returns. A scenario that needs any
-other fault gets the verdict "not shown".
+other fault gets the verdict "not shown", which means that it proved nothing.
 
 A member is named by its role and ID, as in `catalog-0`. Its address is the `host:port` of its
 public port.
@@ -84,7 +84,7 @@ class MemberStatus:
     visible_index: int = 0
     last_index: int = 0
     group: str = ""
-    message_version: int = 0  # the lowest on any of its connections
+    message_version: int = 0  # the lowest wire protocol version among its connections
     mode: str = ""  # the election mode of its group
     feature_level: int = 0
     impaired: bool = False  # whether it has a slow disk, or a slow or partitioned link
@@ -122,8 +122,9 @@ class Cluster(Protocol):
         whether it has ever started. Raises FaultInjectionError."""
 
     def secret_generations(self) -> tuple[int, int]:
-        """The generations of the group secret and of the operator token that the store uses,
-        counted from 1. Raises FaultInjectionError."""
+        """The generations of the group secret, with which processes authenticate each other, and of
+        the operator token. A generation starts at 1 and rises with each rotation. Raises
+        FaultInjectionError."""
 
     def reachable(self) -> bool:
         """Whether the platform's control plane, such as the Kubernetes API server, responds."""
@@ -164,11 +165,12 @@ class Cluster(Protocol):
         """End all link and disk faults. Raises FaultInjectionError after trying every process."""
 
     def logs(self, name: str) -> list[str]:
-        """The lines of a process's activity log since the store's first start. Raises
-        FaultInjectionError when it can't be read."""
+        """The lines of a process's activity log (the record of its operations) since the store's
+        first start. Raises FaultInjectionError when it can't be read."""
 
     def event_counts(self, name: str) -> dict[str, int]:
-        """The number of events of each kind in a process; empty when it doesn't answer."""
+        """A process's event counters from its metrics, such as `stale_epoch_refused`. Empty if the
+        process does not respond."""
 
     def digest(self, name: str) -> dict[str, Any]:
         """The fields of the replica's StateDigest, with `items` decoded from JSON. Raises
@@ -217,14 +219,14 @@ def with_status(member: Member, status: Mapping[str, Any] | None) -> MemberStatu
 
 
 def modes_of(cluster: Cluster) -> str:
-    """The modes of both groups, for the title of a report."""
+    """The election modes of the catalog and order groups, for the title of a report."""
     found = {replica.role: replica.mode for replica in cluster.replicas() if replica.mode}
     return ", ".join(f"{role} {found[role]}" for role in GROUPS if role in found)
 
 
 class HttpCluster:
-    """The part of `Cluster` that goes over HTTP. An adapter adds `members()`, the faults of
-    processes, `cache_mode()`, `operator_token()` and `logs()`."""
+    """The part of `Cluster` that goes over HTTP. An adapter adds `members()`, the methods that
+    kill, pause and start processes, `cache_mode()`, `operator_token()` and `logs()`."""
 
     def members(self) -> Iterable[Member]:
         """Every process of the store, by role and id, running or not."""
