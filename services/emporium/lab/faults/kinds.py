@@ -21,8 +21,8 @@ class FaultKind:
 
 
 def per_process(inject: Action, recover: Action | None = None) -> FaultKind:
-    """Inject into one target after another, and recover those where that succeeded. Omit `recover`
-    if the platform restarts the process."""
+    """A fault that calls `inject` for each target in turn, and later `recover` for each target
+    whose injection succeeded. Omit `recover` if the platform restarts the process."""
     affected: set[str] = set()
 
     def begin(names: Sequence[str]) -> None:

@@ -25,7 +25,8 @@ from emporium.lab.cluster.port import (
 )
 from emporium.lab.faults.kinds import FaultKind
 
-# Election modes whose preferred leader differs from primary-backup's.
+# Election modes. `leader` prefers the replica with the highest ID as leader, and `raft` prefers
+# none. The third mode, `primary-backup`, prefers the lowest ID.
 LEADER, RAFT = "leader", "raft"
 
 
@@ -34,7 +35,7 @@ class Deadlines:
     """Maximum waits, in seconds."""
 
     takeover_s: float  # for a new leader
-    healthy_s: float  # for replicas to vote, catch up and serve
+    healthy_s: float  # for replicas to become voters, catch up and serve
     settle_s: float = 30.0  # for replicas to apply the same entries
 
 
