@@ -1,1 +1,1 @@
-"""Plays lessons against a running store."""
+"""Plays the web UI's lessons, which are scripted fault demonstrations, against a running store."""

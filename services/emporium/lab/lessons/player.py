@@ -1,4 +1,4 @@
-"""Plays a lesson against the running store, in a thread of its supervisor.
+"""Plays a lesson (a scripted fault demonstration of the web UI) in a thread of `emporium up`.
 
 Each step waits until its effect is measured, and lasts long enough for the user to read its
 caption. The verdict is computed by the store's frontends from the acknowledged purchases, the
@@ -132,7 +132,8 @@ class LessonPlayer:
             case lessons.LEADER:
                 successors = runner.wait_failover(runner.active[-1])
                 detail = ", ".join(f"{r.name} is the leader in epoch {r.epoch}" for r in successors)
-            case lessons.HEALTHY:  # the user may have stopped a cache or a frontend
+            # Wait only for replicas, because the user may have stopped a cache or a frontend.
+            case lessons.HEALTHY:
                 runner.wait_healthy(*(r.name for role in GROUPS for r in runner.replicas(role)))
                 detail = "all replicas are healthy"
             case lessons.START | lessons.RESUME | lessons.HEAL:
@@ -145,7 +146,8 @@ class LessonPlayer:
         return detail, True
 
     def _resolve(self, target: str) -> list[MemberStatus]:
-        """The replicas that `order` or `order-leader` stands for. Raises DeadlinePassedError."""
+        """The replicas that a step's target names: all replicas of a role (`order`), or only its
+        leader (`order-leader`). Raises DeadlinePassedError."""
         if target.endswith(LED):
             return [self._runner.primary(target.removesuffix(LED))]
         return self._runner.replicas(target)
@@ -168,7 +170,8 @@ class LessonPlayer:
         def conclusive() -> bool:
             with contextlib.suppress(LocalError):  # the frontends may still be reconnecting
                 audit.update(self._get("/v1/audit"))
-            return audit.get("good") is not None  # None while a replica restarts or hands over
+            # `good` is None while a replica restarts or transfers its leadership.
+            return audit.get("good") is not None
 
         wait_until(conclusive, DEADLINE_S, "the audit covers all replicas")
         stopped_ms = time.time() * 1000
