@@ -30,7 +30,8 @@ CHANGED = "requests.timeoutMs=4800"
 OUTAGE_S = 20
 CHECK_S = 0.2
 BROKEN = 500
-"""A response with this HTTP status or higher says nothing about the token's validity."""
+"""HTTP statuses from this value up are server errors, which do not tell `_check_token` whether a
+token is valid."""
 
 
 def node_cut(context: ScenarioContext) -> None:
@@ -83,8 +84,9 @@ def _on_its_node(
 
 
 def _begin(context: ScenarioContext, begin: str, end: str, pod: str) -> str:
-    """Begin a fault on a pod's node. Returns the node. A failed injection may have been applied in
-    part, so it is undone before FaultInjectionError is raised."""
+    """Inject the fault `begin` into a pod's node, and return the node's name. A failed injection
+    may have been applied in part, so it is undone with `end` before FaultInjectionError is
+    raised."""
     try:
         return str(context.cluster.inject(begin, pod=pod)["node"])
     except FaultInjectionError:
@@ -136,7 +138,8 @@ def _check_disruption_budget(context: ScenarioContext, drained: MemberStatus) ->
 
 class _RunningCounts:
     """Counts the running processes of each group while the block runs, and keeps the lowest count.
-    A disruption budget covers only processes, and clients take longer to reach a new leader."""
+    It counts processes rather than successful requests, because a PodDisruptionBudget only keeps
+    pods running. Clients may still need time to reach a new leader."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
@@ -182,8 +185,8 @@ def rollback(context: ScenarioContext) -> None:
 
 
 def _roll(context: ScenarioContext, update: Callable[[], object], *needs: str) -> None:
-    """Replace every pod by a rolling update. The load must get a response to every purchase and
-    read, which is checked after it has stopped."""
+    """Replace every pod by a rolling update. Every purchase and read of the background load must
+    get a response, which `runner.finish` checks after stopping the load."""
     context.needs(*needs)
     context.all_answered = True
     before = context.cluster.replicas()
@@ -212,14 +215,14 @@ def next_version(context: ScenarioContext) -> None:
 
 
 def _message_versions(context: ScenarioContext) -> dict[str, int]:
-    """The message version that each replica of both groups uses."""
+    """The wire protocol version that each catalog and order replica uses."""
     return {r.name: r.message_version for role in GROUPS for r in context.replicas(role)}
 
 
 def _prove_version(context: ScenarioContext, version: int, when: str) -> None:
-    """Add evidence that every replica uses this message version, once its old connections are
-    closed."""
-    with contextlib.suppress(DeadlinePassedError):  # the evidence will show it
+    """Wait until every replica uses this wire protocol version, which requires its old connections
+    to close, and record the result in the report."""
+    with contextlib.suppress(DeadlinePassedError):  # a timeout is reported below
         context.cluster.wait_until(
             lambda: set(_message_versions(context).values()) == {version},
             context.options.settle_s,
@@ -234,9 +237,9 @@ def _prove_version(context: ScenarioContext, version: int, when: str) -> None:
 def secrets_rotated(context: ScenarioContext) -> None:
     """Rotate the group secret and the operator token; the old token is rejected.
 
-    For the group secret, the evidence is the order of the steps, and that every pod is replaced in
-    each and reaches the others: no process reveals its secret. For the operator token, both tokens
-    are tried.
+    Processes authenticate each other with the group secret. No process reveals it, so its rotation
+    is checked indirectly: after each Helm upgrade, every pod must be new and reach its peers. The
+    operator token is checked directly, by sending the old and the new token.
     """
     context.needs(fault_injection.UPGRADE)
     secret, token = context.cluster.secret_generations()
@@ -266,7 +269,7 @@ def secrets_rotated(context: ScenarioContext) -> None:
 
 
 def _check_token(context: ScenarioContext, what: str, token: str, expected: int) -> None:
-    """Add evidence that every catalog replica answers an operator's request with this status."""
+    """Record whether every catalog replica responds to `token` with the `expected` status."""
     client = Store(context.cluster.frontends(), token=token)
     found: dict[str, int] = {}
 
@@ -282,7 +285,7 @@ def _check_token(context: ScenarioContext, what: str, token: str, expected: int)
             all_answered, context.options.settle_s, "all catalog replicas respond"
         )
     except DeadlinePassedError:
-        pass  # the evidence will show it
+        pass  # the statuses received so far are judged below
     finally:
         client.close()
     detail = ", ".join(f"{name} {status}" for name, status in found.items())
@@ -292,7 +295,9 @@ def _check_token(context: ScenarioContext, what: str, token: str, expected: int)
 def api_outage(context: ScenarioContext) -> None:
     """Stop the Kubernetes API server temporarily; purchases continue."""
     context.needs(fault_injection.API_OUTAGE)
-    for role in GROUPS:  # a failback during the outage would look like its effect
+    # Let pending failbacks finish first. Otherwise their leader changes would be blamed on the
+    # outage.
+    for role in GROUPS:
         context.settled_primary(role)
     before = {r.name: (r.process, r.epoch) for r in context.wait_healthy()}
     outage = _BackgroundFault(
@@ -344,7 +349,7 @@ class _BackgroundFault:
 
     @property
     def over(self) -> bool:
-        """Whether it has ended."""
+        """Whether the `inject` call has returned."""
         return not self._thread.is_alive()
 
     def wait(self) -> None:
@@ -377,13 +382,14 @@ def scaled(context: ScenarioContext) -> None:
 
 
 def _scale(context: ScenarioContext, role: str, count: int) -> int:
-    """Scale a role, and wait until it has `count` pods and each has been started: a pod that no
-    setting names exits at once. Returns the number of pods."""
+    """Scale a role, and wait until it has `count` pods that have all started. They need not stay
+    running, because an extra pod that is not in the store's settings exits at once. Returns the
+    number of pods."""
     context.cluster.inject(fault_injection.SCALE, role=role, replicas=str(count))
     found: dict[str, bool] = {}
 
     def all_started() -> bool:
-        with contextlib.suppress(FaultInjectionError):  # the API server is busy
+        with contextlib.suppress(FaultInjectionError):  # if the API server is busy, poll again
             found.clear()
             found.update(context.cluster.pods(role))
         return len(found) == count and all(found.values())

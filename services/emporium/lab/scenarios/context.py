@@ -1,8 +1,8 @@
-"""The context of a scenario: the cluster, a client, the load, and the result for its findings.
+"""The context of a scenario: the cluster, a client, the background load, and the results.
 
 A scenario is a function of one `ScenarioContext`. It calls `check` for each condition that must
 hold, `evidence` for the proof that its fault really happened, and the other methods for its
-actions.
+actions. If that proof is missing, the verdict is "not shown" instead of "passed".
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ class Options:
     longest_gap_s: float = 0.0  # the maximum allowed write downtime; 0 for no limit
     repeats: int = 1  # injections of each fault whose write downtime is measured
     rolling_purchases: int = 5000  # purchases to make while each pod is deleted in turn
-    next_tag: str = ""  # the tag of images whose message version is one higher
+    next_tag: str = ""  # the tag of images with the next wire protocol version
     load: LoadSettings = field(default_factory=LoadSettings)
     hold_s: float = 4.0  # how long to watch for a failback that must not happen
 
@@ -75,7 +75,9 @@ class ScenarioContext(FaultRunner):
         self.log = ClientLog(output / "client_log")
         self.load: Load | None = None
         self.all_answered = False  # whether every request of the load must get a response
-        self.items_with_holds: set[str] = set()  # used by clients outside the history
+        # Items on which clients outside the recorded history place holds, so that the history alone
+        # cannot explain their stock.
+        self.items_with_holds: set[str] = set()
         # The status of each killed replica before the kill, by name.
         self.memory = {} if memory is None else memory
 
@@ -100,7 +102,7 @@ class ScenarioContext(FaultRunner):
     # --- clients ---
 
     def store(self, name: str = "Client0", *, logged: bool = True, recorded: bool = True) -> Store:
-        """A client of all frontends, which starts with the first."""
+        """Create a client that starts at the first frontend, and can fail over to the others."""
         return Store(
             self.cluster.frontends(),
             name=name,
@@ -129,7 +131,7 @@ class ScenarioContext(FaultRunner):
         return self.load
 
     def wait_for_purchases(self, more: int = 0) -> None:
-        """Wait until the load has `more` further purchases (default: `during`)."""
+        """Wait for `more` further background purchases (default: `options.during`)."""
         if self.load is not None:
             self.load.wait_acknowledged(more or self.options.during, self.options.load_s)
 
@@ -157,7 +159,7 @@ class ScenarioContext(FaultRunner):
             self.new_process(before, after)
 
     def all_gone(self, victims: Sequence[MemberStatus]) -> None:
-        """Add evidence that these processes have ended; their successors may run by now."""
+        """Add evidence that these processes have ended, even if they have since been restarted."""
         names = {victim.name: victim.process or str(victim.pid) for victim in victims}
         now = {r.name: r for r in self.cluster.replicas() if r.name in names}
         alive = [n for n, r in now.items() if r.answers and names[n] == (r.process or str(r.pid))]

@@ -1,4 +1,8 @@
-"""Scenarios 5-8, from the course designs: kill a catalog replica with SIGKILL, and restart it."""
+"""Scenarios 5-8, from the course designs: kill a catalog replica with SIGKILL, and restart it.
+
+Each replica records its operations in an activity log. The scenarios compare these logs with golden
+logs, which are files of the expected lines (see `golden.py`).
+"""
 
 from __future__ import annotations
 
@@ -34,8 +38,8 @@ def _buy_copies(context: ScenarioContext, before: int, number: int, marks: golde
 
 
 def _healthy_primary(context: ScenarioContext) -> MemberStatus:
-    """Wait until all replicas are healthy, since another crash could take the majority away.
-    Returns the leader after a failback."""
+    """Wait until all replicas are healthy, so that the next kill leaves a majority. Returns the
+    catalog leader, after any pending failback."""
     context.wait_healthy()
     return context.settled_primary("catalog")
 
@@ -67,7 +71,7 @@ def _recover(context: ScenarioContext, before: MemberStatus, number: int) -> Non
 
     The activity logs must match the golden logs of scenario `number`, unless the platform restarts
     the replica by itself. In that case it may have missed fewer sales, and may have logged them
-    before the mark.
+    before `golden.mark` sets the starting point of the comparison.
     """
     stock = context.store(logged=False, recorded=False).lookup_book(BOOK).stock
     marks = golden.mark(context, before.name)

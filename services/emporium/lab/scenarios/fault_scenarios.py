@@ -24,7 +24,8 @@ STORM_CALLS = 8
 BETWEEN = 5
 STALE_EVENT = "stale_epoch_refused"
 DELAY_MS = 300.0
-"""Below the failure timeout and above the heartbeat interval of the default settings."""
+"""The delay of the leader's messages in `pause_primary`. With default settings, it exceeds the
+heartbeat interval, so a message is always pending, but stays below the failure timeout."""
 
 
 def _refused(context: ScenarioContext, names: list[str]) -> dict[str, int]:
@@ -36,8 +37,8 @@ def _refused(context: ScenarioContext, names: list[str]) -> dict[str, int]:
 def pause_primary(context: ScenarioContext) -> None:
     """Pause the catalog leader until failover; its stale messages are rejected.
 
-    Its messages are delayed a little before the pause, so that messages of its old epoch arrive
-    when it runs again as a zombie.
+    The leader's outgoing messages are delayed, so that some are still queued when it is paused.
+    When it resumes, they reach the other replicas with an epoch that is outdated by then.
     """
     context.needs(PAUSE, CUT)
     before = context.settled_primary("catalog")
@@ -59,7 +60,8 @@ def pause_primary(context: ScenarioContext) -> None:
 
 
 def _pause(context: ScenarioContext, before: MemberStatus, others: list[str]) -> None:
-    """Pause the primary until another replica leads, then wait for a message of its old epoch."""
+    """Pause the leader until another replica leads. Then resume it, and wait until a replica
+    rejects a message of its old epoch."""
     before_pause: dict[str, int] = {}
     found: dict[str, int] = {}
 
@@ -71,14 +73,15 @@ def _pause(context: ScenarioContext, before: MemberStatus, others: list[str]) ->
         found.update(_refused(context, others))
         return any(count > before_pause.setdefault(name, count) for name, count in found.items())
 
-    with contextlib.suppress(DeadlinePassedError):  # a replica may have no events yet
+    # A timeout is harmless, because a replica that has counted no event yet reports no counters.
+    with contextlib.suppress(DeadlinePassedError):
         context.cluster.wait_until(
             all_counted, context.options.settle_s, "all followers report event counts"
         )
     with context.outage(kinds.pause(context.cluster), before, wait=False) as outage:
         context.expect_failover(outage)
         context.wait_for_purchases()
-    with contextlib.suppress(DeadlinePassedError):  # the evidence will show it
+    with contextlib.suppress(DeadlinePassedError):  # a timeout is reported below
         what = "a stale message is rejected"
         context.cluster.wait_until(one_refused, context.options.settle_s, what)
     refused = sum(count - before_pause.get(name, 0) for name, count in found.items())

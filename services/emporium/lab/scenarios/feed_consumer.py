@@ -30,8 +30,8 @@ class FeedConsumer:
         self._cursor = ""
 
     def follow(self, client: Client, stop: threading.Event) -> None:
-        """Apply events until `stop` is set, and then up to the end of the feed. Each page comes
-        from the next frontend. Raises StoreError."""
+        """Apply events until `stop` is set, and then up to the end of the feed. The client switches
+        to another frontend after each page of events. Raises StoreError."""
         while True:
             stopping = stop.is_set()
             events, self._cursor = client.read_events(self._cursor, wait_s=0 if stopping else 1)

@@ -56,7 +56,8 @@ def run(context: ScenarioContext) -> None:
             _kill_leaders(context, leaders, crowd, customers, rush)
             context.progress("   selling the abandoned tickets")
             _sell_out(context, store, crowd, customers)
-            crowd.run(crowd.pay, customers)  # only expired holds are left, and must not confirm
+            # The only unpaid holds have expired by now. Try to confirm them, which must fail.
+            crowd.run(crowd.pay, customers)
         finally:
             crowd.stop.set()
         following.result()
@@ -76,7 +77,8 @@ def _kill_leaders(
     customers: Sequence[Customer],
     rush: Future[None],
 ) -> None:
-    """Kill the leaders during the rush, and confirm the open holds at their successors."""
+    """Kill both leaders while customers are ordering. After the failover, the slow customers
+    confirm the holds that they placed under the old leaders."""
     context.cluster.wait_until(
         lambda: rush.done() or sum(bool(each.order) for each in customers) >= ORDERS_BEFORE_KILL,
         context.options.load_s,

@@ -18,7 +18,8 @@ LIMIT: Final = 2
 PRICE: Final = 4_500
 CLIENTS: Final = 16
 PAYMENT_HOLD_S: Final = 3_600
-"""Outlasts any failover, so every confirmation must succeed."""
+"""The hold duration for customers who pay. It outlasts any failover, so each of their confirmations
+must succeed."""
 ABANDONED_HOLD_S: Final = 3
 
 
@@ -27,7 +28,7 @@ class Customer:
     """A customer, whose number determines the behavior."""
 
     number: int
-    order: Order | None = None  # as first acknowledged
+    order: Order | None = None  # the hold, as the store first acknowledged it
     payment: Order | Refused | None = None  # the response to the confirmation
     excess: list[Order | Refused] = field(default_factory=list)  # attempts to exceed the limit
     rejections: list[Refused] = field(default_factory=list)
@@ -39,7 +40,8 @@ class Customer:
 
     @property
     def quantity(self) -> int:
-        """The number of tickets wanted. A third of customers want one, so the last ticket sells."""
+        """The number of tickets wanted. A third of the customers want only one, so that a single
+        remaining ticket still finds a buyer."""
         return LIMIT if self.number % 3 else 1
 
     @property

@@ -15,12 +15,14 @@ GROUP = "order"
 
 
 def _picks(context: ScenarioContext) -> list[int | None]:
-    """The order replica that each frontend nominates or, in other modes, reaches as the leader."""
+    """For each frontend, the ID of the order replica that it nominates as leader. In modes without
+    nominations, it is the leader's ID, or None if the frontend cannot reach the leader."""
     found = []
     for frontend in context.cluster.frontends():
         view = view_of(frontend)
         leader = view["leaders"][GROUP]
-        # A frontend that is cut off still learns the leader from the followers.
+        # Check the link too, because a partitioned frontend still learns from the followers who
+        # leads.
         direct = leader["id"] if leader and reaches(view, GROUP, leader["id"]) else None
         found.append(view["nominated"].get(GROUP, direct))
     return found

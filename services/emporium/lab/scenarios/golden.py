@@ -1,10 +1,11 @@
 """Compares the activity logs of scenarios 1-8 with golden files that hold the expected lines.
 
-The files in `golden_logs/` use the log format of the course designs (docs/teaching/presets.md).
-Each section starts with a heading such as `## client`. `update` lines must be in every catalog
-replica's log. All other lines of a role are pooled over its replicas, because any of them may have
-served the request. When several clients race (scenario 4), lines are compared as a multiset and
-without the client's number.
+An activity log is a text file in which a process or client records each of its operations. The
+files in `golden_logs/` use the log format of the course designs (docs/teaching/presets.md). Each
+section starts with a heading such as `## client`. `update` lines must be in every catalog replica's
+log. All other lines of a role are pooled over its replicas, because any of them may have served the
+request. When several clients race (scenario 4), lines are compared as a multiset and without the
+client's number.
 
 After a crash (scenarios 5-8), a request may be retried, so a client or the catalog may log it more
 than once. Updates and orders must still appear exactly once.
@@ -29,8 +30,8 @@ CLIENT, CACHE = "client", "cache"
 CATALOG_EACH, CATALOG_ALL, ORDER_ALL = "catalog each", "catalog all", "order all"
 CATALOG_RETURNED = "catalog returned"  # the updates that a restarted replica logs
 RESYNC = "resync,"
-"""The prefix of the line that a leader logs when it has to find the end of a restarted replica's
-log. The leader may already know the end, so the line is not compared."""
+"""The prefix of the activity log line that a leader writes when it has to find the end of a
+restarted replica's Raft log. The leader may already know the end, so the line is not compared."""
 READ_TWICE = (1, 2)
 """Scenarios that read every item twice."""
 SECTIONS = (CLIENT, CATALOG_EACH, CATALOG_RETURNED, CATALOG_ALL, ORDER_ALL)
@@ -41,7 +42,8 @@ _CLIENT = re.compile(r"^Client\d+: ")
 
 @dataclass(frozen=True, slots=True)
 class Marks:
-    """The length of each log where the comparison starts. `away` is a replica that was down."""
+    """The number of lines in each activity log when the comparison starts. Only later lines are
+    compared. `away` names a replica that was down at that time."""
 
     lengths: dict[str, int]
     client: int
@@ -73,7 +75,9 @@ def _names(context: ScenarioContext) -> list[str]:
 
 
 def _marked(context: ScenarioContext) -> tuple[str, ...]:
-    """The roles that log reads. The log of an order group is complete when `compare` ends."""
+    """The roles whose logs can get a marker, which is a logged search (see `log_marks`). Order
+    replicas serve no searches, but the previous `compare` has already waited for all their
+    lines."""
     return ("cache", "catalog") if context.cluster.cache_mode() == "server" else ("catalog",)
 
 
@@ -150,8 +154,8 @@ def compare(
     words: Mapping[str, str] | None = None,
 ) -> None:
     """Check that the logs match the golden file, allowing followers time to catch up. `words` maps
-    placeholders in the file to values from this run. Crash scenarios pass it, even if empty, which
-    also allows repeated requests."""
+    placeholders in the file to values from this run. Passing `words`, even if empty, also allows
+    duplicate lines from retried requests, which the crash scenarios need."""
     expected = _expected(number, context, marks, racing=racing)
     for name, value in (words or {}).items():
         expected = {k: [line.replace(name, value) for line in v] for k, v in expected.items()}

@@ -1,4 +1,5 @@
-"""The items that the scenarios sell: the course designs' seven books and the topic `load`.
+"""The items that the scenarios sell: the course designs' seven books and extra books with the topic
+`load` for the background load.
 
     python3 -m emporium.lab.scenarios.items     print them as an items file
 
@@ -29,7 +30,7 @@ init,7,3,15,travel,Spring in the Pioneer Valley
 
 
 def load_items() -> str:
-    """The `init` lines of the topic `load`, cost 7 each."""
+    """The lines of the items file for the background load's books. Each book costs 7."""
     lines = [f"init,{item},{LOAD_COPIES},7,{LOAD_TOPIC},Load book {item}" for item in LOAD_ITEMS]
     lines.append(f"init,{SCARCE_ITEM},{SCARCE_COPIES},7,{LOAD_TOPIC},The scarce book")
     return "\n".join(lines) + "\n"

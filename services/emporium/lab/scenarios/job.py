@@ -3,9 +3,9 @@
 It waits until the store is healthy, runs the scenarios, which delete pods, and checks the state of
 the store and the history of all clients. It prints each step as a line and at the end the report
 between two marker lines; the files go to the report directory. The exit code is the verdict. Faults
-that a pod may not inject are done by a fault agent outside, when there is one (`--fault-agent`; see
-`lab/cluster/fault_injection.py`). A scenario that needs another fault is "not shown", and the
-report names the missing fault.
+that a pod may not inject are delegated to a fault agent, a program outside the cluster, if there is
+one (`--fault-agent`; see `lab/cluster/fault_injection.py`). A scenario that needs an unavailable
+fault gets the verdict "not shown", and the report names the missing fault.
 """
 
 from __future__ import annotations
@@ -77,7 +77,7 @@ def _arguments(arguments: Sequence[str]) -> argparse.Namespace:
     add("--list", action="store_true", help="list the scenarios and exit")
     add(
         "--fault-agent",
-        "--hands",  # its name in release c35b047
+        "--hands",  # the option's former name (release c35b047)
         type=_verbs,
         default=(),
         metavar="LIST",
@@ -160,7 +160,8 @@ def _run(chosen: argparse.Namespace, cluster: KubernetesCluster) -> int:
 
 
 def _has_only_left_out(report: Report) -> bool:
-    """Whether a later round had only scenarios that run once."""
+    """Whether all scenarios of a round were skipped, for example because they need a fresh store
+    and so run only in the first round."""
     return not report.results and bool(report.left_out)
 
 
@@ -183,7 +184,8 @@ def connect(
 
 
 def _settings(environ: Mapping[str, str]) -> settings.ClientSettings:
-    """Read the settings again, with the files that they name."""
+    """Read the settings and the files that they name. Nothing is cached, so each call sees a
+    rotated operator token."""
     found = settings.read(environ, "client")
     if not isinstance(found, settings.ClientSettings):
         raise TypeError("expected ClientSettings for the client role")

@@ -27,8 +27,8 @@ RELAYED_PURCHASES: Final = 10
 def partial_partition(context: ScenarioContext) -> None:
     """Cut the order leader from the catalog leader, then a frontend; sales resume.
 
-    The order group changes its leader. The first cut stays in place while the new leader is cut
-    from a frontend, which then has to sell through a follower.
+    The order group changes its leader. The first partition stays in place while the new leader is
+    partitioned from a frontend. A follower then has to relay that frontend's purchases.
     """
     context.needs(CUT)
     catalog, order = context.settled_primary("catalog"), context.settled_primary("order")
@@ -53,7 +53,8 @@ def slow_disk(context: ScenarioContext) -> None:
         _expect_stable_leader(context, successor)
         healed_s = time.monotonic()
     if context.fails_back("catalog"):
-        # Leaderships lost in earlier scenarios can delay the failback by a minute (PROTOCOL 2.4).
+        # Use a long deadline. A replica's failback delay grows each time it loses leadership, so
+        # after earlier scenarios it can be a minute (PROTOCOL 2.4).
         preferred = context.wait_for_failback("catalog", context.options.load_s)
         context.result.figures["failback_s"] = time.monotonic() - healed_s
         context.check("the preferred replica leads after the heal", passed=True, detail=preferred)
@@ -81,8 +82,8 @@ def _expect_handover(context: ScenarioContext, outage: Outage) -> MemberStatus:
 
 
 def _expect_stable_leader(context: ScenarioContext, leader: MemberStatus) -> None:
-    """Check that no election occurs. Epochs also reveal a failback that was undone between two
-    polls."""
+    """Check that no election occurs. It compares epochs rather than leaders, so that it also
+    notices if leadership moved away and back between two polls."""
     epochs = [leader.epoch]
 
     def changed() -> bool:
@@ -106,7 +107,8 @@ def _frontend_cut(context: ScenarioContext) -> kinds.FaultKind:
 
 
 def _expect_relayed_sales(context: ScenarioContext, outage: Outage) -> None:
-    """Buy through the first frontend alone, because the load fails over to the others."""
+    """Check that the partitioned frontend still sells, with a client that uses only this frontend.
+    The background load cannot show that, because it fails over to the other frontends."""
     (leader,), frontend = outage.targets, context.cluster.frontends()[0]
     deadline_s, sold = context.options.load.deadline_s, 0
     with Store([frontend], name="relayed", recorder=context.recorder, retry_s=deadline_s) as store:

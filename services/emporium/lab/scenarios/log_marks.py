@@ -1,9 +1,10 @@
 """Writes markers into the activity logs, to separate earlier lines from later lines.
 
-A replica logs an operation after performing it, and on Kubernetes the log is read through the API
-server, so lines may arrive late. They do arrive in order. A marker is a search for a unique topic,
-and is logged after everything that the replica applied before. Once the marker is in the log, all
-earlier lines are too.
+An activity log has a line of text for each operation. A replica writes the line after the
+operation, and on Kubernetes the log is read through the API server, so lines may arrive late. They
+do arrive in order. To write a marker, this module sends the replica a book search for a unique
+topic. The search is logged after everything that the replica applied before. Once the marker is in
+the log, all earlier lines are too.
 """
 
 from __future__ import annotations

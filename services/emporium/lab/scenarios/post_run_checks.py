@@ -23,7 +23,7 @@ from emporium.lab.workload.store import Store
 SAMPLES = 20
 """The approximate number of listed orders that are also fetched individually."""
 FEWEST_DIGESTS = 2
-"""The minimum number of digests: two groups with a single replica each."""
+"""The minimum number of digests (summaries of a replica's state): one from each group."""
 SHOWN_VIOLATIONS = 3
 CHECKED = "orders"
 """The key in `result.figures` for the number of new orders. Absent if the store was not checked."""
@@ -100,7 +100,8 @@ def _digests(context: ScenarioContext) -> list[Digest]:
 
 
 def stock_before(context: ScenarioContext, audit: StoreAudit) -> tuple[dict[str, int], int]:
-    """The stock of every item and the number of orders, at rest. Raises FaultInjectionError."""
+    """The stock of every item and the number of orders, before a scenario starts. Raises
+    FaultInjectionError."""
     digests = [digest for digest in audit.digests(context) if digest.role == "catalog"]
     if not digests:
         raise FaultInjectionError("no catalog replica returned a digest")
@@ -146,20 +147,21 @@ def check_store(
 
 
 def has_carts(context: ScenarioContext) -> bool:
-    """Whether the replicas report the feature level of carts and the feed."""
+    """Whether the store's feature level is high enough for carts and the event feed."""
     return any(each.feature_level >= EVENTS_LEVEL for each in context.replicas("catalog"))
 
 
 def _is_mixed(context: ScenarioContext) -> bool:
-    """Whether there is a load that places every kind of order if it can."""
+    """Whether the scenario has a background load that also uses carts, holds and cancellations,
+    provided that the store supports them."""
     return context.load is not None and context.load.operator_token is not None
 
 
 def wait_for_every_kind(context: ScenarioContext) -> None:
     """Wait until every kind of order has succeeded. Otherwise a short run could end before its
-    first hold expires, or just after an upgrade."""
+    first hold expires, or before the load has used the carts that an upgrade has just enabled."""
     if _is_mixed(context) and has_carts(context):
-        with contextlib.suppress(DeadlinePassedError):  # the evidence will show it
+        with contextlib.suppress(DeadlinePassedError):  # `_report_kinds` reports what is missing
             context.cluster.wait_until(
                 lambda: not Tally(context.recorder.operations()).missing(),
                 context.options.settle_s,

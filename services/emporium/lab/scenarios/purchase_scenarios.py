@@ -25,7 +25,8 @@ STOCKS = {"1": 3, "2": 3, "3": 3, "4": 6, "5": 3, "6": 3, "7": 3}
 
 
 def begin(context: ScenarioContext) -> golden.Marks:
-    """Reset the cache to the state of a fresh store, and mark the ends of the activity logs.
+    """Reset the cache to the state of a fresh store, and record where each process's log of
+    operations (activity log) ends, so that `golden.compare` sees only this scenario's lines.
 
     The cache must be working but hold no book, although earlier scenarios may have read some. Any
     failback must finish first, because a leader change empties the cache.
@@ -53,7 +54,7 @@ def _drop_copies(context: ScenarioContext, store: Store, book: str) -> bool:
     try:
         price = int(store.get(f"/v1/items/{book}?read=primary")["price"])
         operator.change(book, price=price)
-    except (StoreError, KeyError):  # during a leader change
+    except (StoreError, KeyError):  # can happen during a leader change; the caller retries
         return False
     finally:
         operator.close()
@@ -167,8 +168,8 @@ def check_even_load(context: ScenarioContext) -> None:
     replicas get no reads.
 
     Each read searches for a unique topic, so it misses the cache. All reads go through one
-    frontend, because each frontend has its own round robin. They are repeated if a replica joins or
-    leaves meanwhile, according to either the replicas' status or that frontend's view.
+    frontend, because each frontend has its own round robin. The reads are repeated if a replica
+    joins or leaves meanwhile, according to either the replicas' status or that frontend's view.
     """
     store = context.store(logged=False, recorded=False)
     replicas = context.replicas("catalog")

@@ -39,7 +39,8 @@ downtime."""
 
 
 def purchase_bars(times_ms: Sequence[int], span_ms: int) -> dict[str, Any]:
-    """A timeline's `bar_ms`, and the number of `purchases` in each bar."""
+    """A histogram of purchase times: the width of a bar (`bar_ms`), and the number of `purchases`
+    in each bar."""
     bar_ms = next((ms for ms in BARS_MS if span_ms / ms <= MOST_BARS), BARS_MS[-1])
     bars = [0] * (span_ms // bar_ms + 1)
     for at in times_ms:
@@ -63,8 +64,8 @@ class RunTimeline:
         return int(self._wall_ms + time.monotonic() * 1000)
 
     def _mark(self, method: str, call: Callable[..., Any], *places: Any, **more: Any) -> Any:
-        """Call a fault method and record it. The frontends' history is fetched first, because the
-        fault may kill them."""
+        """Call a fault method and record it. First fetch the cluster changes that the frontends
+        have observed, because a frontend forgets them if the fault kills it."""
         self.look()
         at, found = self._now(), call(*places, **more)
         names, *rest = places or ("",)
@@ -77,7 +78,8 @@ class RunTimeline:
         self._events[at, process, what] = {"at": at, "process": process, "what": what, **more}
 
     def look(self) -> None:
-        """Add what a frontend has observed in the last ten minutes; nothing if none answers."""
+        """Add the leader and health changes of the last ten minutes, from the first frontend that
+        responds."""
         for url in self._source.frontends():
             with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
                 answer = direct_request("GET", f"{url}/v1/cluster/history", timeout=HISTORY_S)

@@ -44,7 +44,8 @@ TRACE_FRAMES = 3
 BOOKSTORE = "bookstore"
 RESTART_GAP_S = 60.0
 """The write downtime limit for scenarios that kill all processes of a role. Nothing sells until
-they restart. Six pods took 8.4 s on a busy machine, and a busier machine can take much longer."""
+they restart. Restarting six pods took 8.4 s on a busy machine, and a busier machine can take much
+longer."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,11 +56,12 @@ class Scenario:
     name: str
     run: Callable[[ScenarioContext], None]
     under_load: bool = False
-    # May start with the replica that the previous scenario killed still down.
+    # If true, the replica that the previous scenario killed is not restarted beforehand.
     follows_a_crash: bool = False
     fresh_store: bool = False  # needs the initial stock or empty activity logs
     gap_s: float = 0.0  # overrides the run's write downtime limit, unless 0
-    unsupported: Callable[[Cluster], str] = lambda _: ""  # why a store has to skip it
+    # Returns the reason why the scenario cannot run on a store, or an empty string.
+    unsupported: Callable[[Cluster], str] = lambda _: ""
 
     def options(self, run: Options) -> Options:
         """The run's options, with `gap_s` as the write downtime limit if both limits are set."""
@@ -198,10 +200,11 @@ def run(
 ) -> Report:
     """Run scenarios against a store that was started with `items.scenario_items()`.
 
-    Scenarios 1-8 compare with golden logs, so they need a fresh store. The report
-    (`scenarios.html`, `.md` and `.json`), each scenario's history and the activity logs go to
-    `output_dir`. Scenarios 1-8 are reported as skipped if the store is not a bookstore, or if
-    `again` says that it has run them before. Raises ValueError for an unknown name, and StoreError.
+    Scenarios 1-8 compare the processes' logs of operations (activity logs) with expected lines, so
+    they need a fresh store. The report (`scenarios.html`, `.md` and `.json`), each scenario's
+    history and the activity logs go to `output_dir`. Scenarios 1-8 are reported as skipped if the
+    store is not a bookstore, or if `again` says that this store has run them before. Raises
+    ValueError for an unknown name, and StoreError.
     """
     chosen = choose(names, known)
     output_dir.mkdir(parents=True, exist_ok=True)
@@ -260,7 +263,7 @@ def keep_logs(cluster: Cluster, folder: Path) -> None:
 def play(
     context: ScenarioContext, scenario: Scenario, audit: StoreAudit, history_file: str = ""
 ) -> None:
-    """Run one scenario. After any error the store is checked as far as it can be read."""
+    """Run one scenario, and then check the store's state, even if the scenario raised an error."""
     began, result = time.monotonic(), context.result
     before: list[tuple[dict[str, int], int]] = []
     crash = scenario.follows_a_crash
@@ -301,7 +304,8 @@ def _attempt(context: ScenarioContext, part: Callable[[], object]) -> None:
 def prepare(
     context: ScenarioContext, audit: StoreAudit, *, allow_dead_replica: bool
 ) -> tuple[dict[str, int], int]:
-    """Start every dead process. Returns the stock and the number of orders before the scenario."""
+    """Restart dead processes, unless `allow_dead_replica`. Returns the stock and the number of
+    orders before the scenario."""
     if not allow_dead_replica:
         down = [r.name for r in context.cluster.replicas() if not r.pid and not r.process]
         if down:
@@ -311,7 +315,7 @@ def prepare(
 
 
 def act(context: ScenarioContext, scenario: Scenario) -> None:
-    """Run the scenario itself, with the load where it needs one."""
+    """Run the scenario's function, with the background load if it is `under_load`."""
     if not scenario.under_load:
         scenario.run(context)
         return
@@ -323,7 +327,7 @@ def act(context: ScenarioContext, scenario: Scenario) -> None:
 
 
 def finish(context: ScenarioContext) -> None:
-    """Stop the load and add its figures and findings."""
+    """Stop the background load, and add its statistics and checks to the result."""
     load, result = context.load, context.result
     if load is None:
         return

@@ -118,8 +118,9 @@ def latency(operations: Sequence[Operation]) -> Latency:
 
 
 def leader_on_another_node(context: ScenarioContext, role: str) -> MemberStatus:
-    """Make replica 0 the leader, because the job never runs on its node. After repeated faults, a
-    failback would take minutes (PROTOCOL 2.4). Raises DeadlinePassedError."""
+    """Transfer leadership to replica 0, and return its status. The pod that runs the scenarios
+    never shares a node with replica 0, so it survives a fault of that node. Waiting for a failback
+    instead would take minutes after repeated faults (PROTOCOL 2.4). Raises DeadlinePassedError."""
 
     def leads() -> bool:
         if context.primary(role).replica == 0:
@@ -135,10 +136,11 @@ def leader_on_another_node(context: ScenarioContext, role: str) -> MemberStatus:
 def inject_timed(
     context: ScenarioContext, role: str, inject: FaultAction, recover: FaultAction | None = None
 ) -> tuple[float, MemberStatus, MemberStatus]:
-    """Inject a fault into the leader of a group, wait for a successor that sells, recover the
-    replica, and wait until the store is healthy. Returns the write downtime in seconds, and the
-    replica's status before and after. Raises DeadlinePassedError."""
-    # Only node faults have a `recover` action, and they must not hit the job's own node.
+    """Inject a fault into the leader of a group, wait until purchases succeed under a new leader,
+    recover the replica, and wait until the store is healthy. Returns the write downtime in seconds,
+    and the replica's status before and after. Raises DeadlinePassedError."""
+    # Only faults of a whole Kubernetes node have a `recover` action. They must not hit the node on
+    # which this code runs.
     before = context.primary(role) if recover is None else leader_on_another_node(context, role)
     injected = now_ns()
     with context.outage(kinds.per_process(inject, recover), before) as outage:
@@ -162,7 +164,7 @@ def _proved(
         found.append(context.replica(before.name))
         return False
 
-    with contextlib.suppress(DeadlinePassedError):  # the evidence will show it
+    with contextlib.suppress(DeadlinePassedError):  # on a timeout, `repeat` reports the failure
         context.cluster.wait_until(
             proves, context.options.settle_s, f"{before.name} shows the effect of the fault"
         )
@@ -179,9 +181,9 @@ def repeat(
     proof: tuple[str, Compare] | None = None,
 ) -> None:
     """Inject a fault into the catalog and order leaders in turn, `times` times (0 means
-    `options.repeats`), and report the write downtimes. `proof` is evidence that must hold for each
-    fault. A missed threshold is reported but does not fail the scenario, because it depends on the
-    machine's speed."""
+    `options.repeats`), and report the write downtimes. `proof` is a label for the report, and a
+    test that each fault really had its effect. A missed threshold is reported but does not fail the
+    scenario, because it depends on the machine's speed."""
     gaps: list[float] = []
     shown: list[bool] = []
     processes: list[str] = []
