@@ -1,7 +1,7 @@
 """A buyer of the background load, which places orders and later confirms, cancels or retries them.
 
-A buyer follows its plans in turn, so every kind of order occurs early in a run. The later steps of
-an order wait for a random time, so that failovers fall between them.
+A buyer cycles through `PLANS`, so every kind of order occurs early in a run. The later steps of an
+order wait for a random time, so that failovers fall between them.
 """
 
 from __future__ import annotations
@@ -91,7 +91,7 @@ class StoreFeatures:
 
 @dataclass(slots=True)
 class _OpenOrder:
-    """An order with requests to come. The first step places it."""
+    """An order with requests that are still to be sent (`steps`). The first request places it."""
 
     request: dict[str, Any]
     steps: list[str]
@@ -114,7 +114,7 @@ class Shopping:
 
 
 class Buyer:
-    """Places and settles orders. It sends a token only with the requests that require it."""
+    """Places, confirms and cancels orders. It sends the operator token only where required."""
 
     def __init__(self, number: int, chance: random.Random, shopping: Shopping) -> None:
         self._number, self._name = number, f"buyer{number}"
@@ -136,7 +136,7 @@ class Buyer:
                 self._step(each)
 
     def close(self) -> None:
-        """Cancel the holds that may be open, so that nothing expires while the store is checked."""
+        """Cancel the holds that may be open, so that none expires during the final checks."""
         try:
             for order in [each for each in self._open if each.request.get("hold_seconds")]:
                 outcome = None if order.number else self._send(order, BUY, CLOSE_S)
@@ -158,7 +158,8 @@ class Buyer:
             lines = [(each, chance.randint(*shopping.quantities)) for each in more]
             lines.insert(chance.randint(0, len(lines)), (item, quantity))
             request = {"lines": lines, "customer": self._name, "hold_seconds": plan.hold_s}
-        else:  # a sale to the store cannot be cancelled
+        else:
+            # A SELL order cannot be cancelled, so only a plan without later steps may sell.
             side = SELL if chance.random() < shopping.sell_share and not plan.steps else BUY
             request = {"item": item, "quantity": quantity, "side": side}
         return _OpenOrder(request, [request.get("side", BUY), *plan.steps])
@@ -178,7 +179,9 @@ class Buyer:
 
     def _send(self, order: _OpenOrder, kind: str, deadline_s: float | None = None) -> Outcome:
         request, features = order.request, self._shopping.features
-        cart = "lines" in request  # its key is a credential, unlike the key of a plain purchase
+        # A cart's idempotency key also authorizes its cancellation. Cancelling a plain purchase
+        # requires a token.
+        cart = "lines" in request
         needs_token = (features and features.needs_token) or (kind == CANCEL and not cart)
         client = self._client(self._shopping.operator_token() if needs_token else "")
         invoked = now_ns()

@@ -1,9 +1,9 @@
-"""The clients of `emporium bench rush`, on the event loop of the fast load generator.
+"""The clients of `emporium bench rush`, a simulated ticket sale. They run on `event_loop`.
 
 Each connection serves one buyer at a time, including the buyer's retries. A buyer who gets a hold
 releases the connection during the checkout, and then gets the next free connection ahead of new
-buyers. Once every buyer has a response, rejected buyers come back with new keys for the tickets
-that are free, until none is free or held. Times are seconds since the first request.
+buyers. Once every buyer has a response, rejected buyers come back with new idempotency keys for any
+unsold tickets, until no ticket is available or held. Times are seconds since the first request.
 """
 
 from __future__ import annotations
@@ -47,15 +47,17 @@ STALL_S: Final = 60.0
 DASHBOARD_S: Final = 2.0  # the polling interval of the web UI's Sale page
 LATE_CONNECTIONS: Final = 64  # connections that stay to serve checkouts once no new buyer is left
 
-_seen = cache(SeenAvailability)  # a million responses have few distinct values
+# Equal records share one object, because even a million responses have few distinct values.
+_seen = cache(SeenAvailability)
 
 
 @dataclass(frozen=True, slots=True)
 class Size:
     """The size of a rush. `browsers` search and read the catalog, which has `items` items besides
-    the tickets. With several `types` of ticket, each of them uses TICKET, which then represents the
-    hall's seats. `dashboards` is the number of Sale pages that staff have open. With `look_first`,
-    a new buyer orders only if enough is available."""
+    the tickets. With several `types` of ticket, the item TICKET represents the hall's seats, and
+    every type draws on its stock. `dashboards` is the number of Sale pages that staff have open.
+    With `look_first`, a new buyer reads the availability first, and orders only if enough tickets
+    are left."""
 
     buyers: int
     connections: int
@@ -111,11 +113,14 @@ class Crowd:
         self._random = random.Random(SEED)
         self._offered = cycle(size.offered)
         self.buyers = [self._buyer(number) for number in range(size.buyers)]
-        self.purchases = list(self.buyers)  # also gets second orders and returning buyers
+        # The buyers' first purchases. Their later purchases are appended during the run.
+        self.purchases = list(self.buyers)
         self.writes: list[tuple[float, float]] = []  # send and response time of each write
         self.stock: list[tuple[float, int, int]] = []  # time, free tickets, held tickets
-        # In both lists, the floats are the times of the first attempt and of the response. An
-        # `acknowledged` entry ends with the order's state and whether the request was a checkout.
+        # `acknowledged` has the responses that showed an order's state, and `told_stock` has the
+        # responses that showed the stock. The floats are the times of the request and of the
+        # response. An `acknowledged` entry ends with the state and whether the request was a
+        # checkout.
         self.acknowledged: list[tuple[Purchase, float, float, str, bool]] = []
         self.told_stock: list[tuple[Purchase, float, float, SeenAvailability]] = []
         self.counts: Counter[str] = Counter()
@@ -124,7 +129,7 @@ class Crowd:
         self._pages = pages
         self._headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
         self._arriving = deque(self.buyers)
-        self._due: list[tuple[float, str, Purchase]] = []  # a heap
+        self._due: list[tuple[float, str, Purchase]] = []  # a heap of scheduled requests, by time
         self._unfinished = size.buyers  # orders and checkouts that are waiting or in flight
         self._began = time.monotonic()
         self._progress_s = 0.0
@@ -284,14 +289,16 @@ class Crowd:
         self._schedule(again, 0)
 
     def _watch(self, connection: _Connection) -> Steps[None]:
-        """Record the stock, bring rejected buyers back for free tickets, and end the sale. A
-        listing with `after` bypasses the cache, so these reads expose a cache that misses an
-        expiry."""
-        request = get(f"/v1/items?after=sku-{self.size.items - 1}&limit=1")  # TICKET is next
+        """Poll the stock, let rejected buyers order any available tickets, and end the sale when
+        all are sold. The poll is an item listing with `after`, which bypasses the cache. Comparing
+        it with the buyers' responses reveals a cache that stays stale after a hold has expired."""
+        # TICKET is the item that follows the last `sku-` item, so this lists only TICKET.
+        request = get(f"/v1/items?after=sku-{self.size.items - 1}&limit=1")
         watcher = Purchase("watcher", "", 0)
         rejected = (each for each in self.buyers if each.told == REJECTED)
         while not self._over:
-            idle = not self._unfinished  # if so, the read reflects every buyer's outcome
+            # If no order or checkout is pending now, the following read reflects them all.
+            idle = not self._unfinished
             sent_s = self.now()
             response = yield from connection.exchange(request)
             if response.status in GOOD:

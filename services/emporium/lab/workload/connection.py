@@ -149,7 +149,8 @@ class LoadConnection:
                 yield sock, EVENT_READ, time.monotonic() + self._timeout_s
                 data = sock.recv(READ_BYTES)
                 received += data
-                method, response = self._parsed  # a cache repeats its response byte for byte
+                # Skip parsing if the bytes equal the previous response, as is usual for cache hits.
+                method, response = self._parsed
                 if received != self._received or method != request[0] or response.closes:
                     response = parse(received, ended=not data, method=request[0])
         except OSError:

@@ -83,7 +83,9 @@ def main(arguments: Sequence[str]) -> int:
     2 if the environment is invalid, and otherwise 1."""
     show_everything()
     chosen = _arguments(arguments)
-    if chosen.endless:  # before any thread is started, so that none gets the signal
+    # Block SIGTERM before any thread starts. Threads inherit the mask, so only `_wait_for_sigterm`
+    # receives the signal.
+    if chosen.endless:
         signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
     try:
         found = settings.read(os.environ, "client")

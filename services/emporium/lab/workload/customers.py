@@ -192,7 +192,8 @@ class _Customer:
             self._number, kind, began_s, latency_ms, status, tuple(noticed), cached
         )
         self._visit.engine.record(request, requests=1)
-        if self._visit.show:  # after the measurement: a slow terminal is not the store's latency
+        # Print only after the measurement, so that a slow terminal does not add to the latency.
+        if self._visit.show:
             sent = f"{method} {path} {json.dumps(body)}" if body else f"{method} {path}"
             with self._visit.showing:
                 for answer, reason in attempts:

@@ -1,7 +1,7 @@
-"""The recording load generator: threads, pacing, stopping and results.
+"""A thread-based load generator, which starts, paces and stops clients and collects results.
 
-Its clients use the SDK, with retries and frontend failover. `recording`, `steady_load` and
-`customers` each supply a `Behavior`. Benchmarks use the faster `generator` instead.
+Its clients use the SDK, with retries and frontend failover. The modules `recording`, `steady_load`
+and `customers` each supply a `Behavior`. Benchmarks use the faster `generator` instead.
 """
 
 from __future__ import annotations
@@ -60,7 +60,9 @@ class LoadEngine(Generic[T]):
             thread = threading.Thread(
                 target=self._client, args=(behavior, number, name), name=f"load-{name}", daemon=True
             )
-            with self._changed:  # a thread that fails to start is never waited for
+            # List the name only after the thread has started, so that `wait` cannot hang if the
+            # start fails. The lock keeps the thread from removing its name before that.
+            with self._changed:
                 thread.start()
                 self._running.append(name)
 

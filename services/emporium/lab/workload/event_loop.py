@@ -1,7 +1,8 @@
 """Runs the clients of the fast load generator as coroutines in one thread.
 
 A coroutine is a generator that yields what it waits for. Unlike asyncio, this needs no future,
-callback or timer per request, which matters because the generator shares its CPUs with the store.
+callback or timer per request, which matters because the load generator shares its CPUs with the
+store.
 """
 
 from __future__ import annotations

@@ -28,14 +28,14 @@ from emporium.lab.workload.event_loop import TICK_S, Steps, sleep
 from emporium.ops.random_ids import new_request_id
 
 TIMEOUT_S = 10.0
-BUY_TIMEOUT_S = 6.0  # above the frontends' own limit of 5 s
+BUY_TIMEOUT_S = 6.0  # longer than the frontends' default request timeout of 5 s
 PAUSE_S = 0.005  # after a failure, to avoid flooding a store that has no leader
 RECONNECT_S = 0.02
 GOOD = (200, 201)
 
 
 def get(path: str) -> LoadRequest:
-    """A read, or a buy through the bookstore's own `/buy`."""
+    """A GET request: a read, or a purchase through the bookstore edition's `/buy`."""
     return "GET", path, None, {}
 
 
@@ -47,7 +47,7 @@ def buy(item: str) -> LoadRequest:
 
 
 class RequestSequence:
-    """The requests of one client, in turn. Clients start at different positions of the list."""
+    """Generates one client's requests by cycling through a list, starting at index `first`."""
 
     def __init__(self, requests_of: dict[str, list[str]], first: int) -> None:
         """`requests_of` is {"get": paths}, {"buy": items}, or {"buy_any": items} to choose items at
@@ -65,7 +65,7 @@ class RequestSequence:
 
 
 class _Mode:
-    """A task and the connections opened for it."""
+    """The base class of `MODES`. It holds the task, and closes the connections after the run."""
 
     def __init__(self, task: dict[str, Any]) -> None:
         self._task = task

@@ -1,4 +1,4 @@
-"""Runs `emporium load` against a local store, as a child process of the store's supervisor."""
+"""Runs `emporium load` against a local store, as a child process of `emporium up`."""
 
 from __future__ import annotations
 

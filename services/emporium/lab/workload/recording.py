@@ -1,11 +1,11 @@
 """The background load: clients that buy and read items while a scenario breaks the store.
 
-Buyers order 1 to 10 units of items of the topic `load` (and sometimes of the scarce one), each
-order under its own idempotency key until its outcome is known. `_buyer` has the mix of plain
-purchases, carts, holds and cancellations. If the edition allows selling, a fraction of the plain
-orders sell units back to the store. Readers read the same items. All operations are recorded. The
-choice of items, sides and quantities depends on a random seed, but the responses are not
-reproducible.
+Buyers order 1 to 10 units of items of the topic `load` (and sometimes of `SCARCE_ITEM`, which sells
+out). Each order is retried under its own idempotency key until its outcome is known. `_buyer` has
+the mix of plain purchases, carts, holds and cancellations. If the edition allows selling, a
+fraction of the plain orders sell units back to the store. Readers read the same items. All
+operations are recorded. The choice of items, quantities and whether to buy or sell depends on a
+random seed, but the responses are not reproducible.
 """
 
 from __future__ import annotations
@@ -65,7 +65,7 @@ class LoadCounts:
 
 
 class Load:
-    """Starts and stops the clients. `errors` has failures of the load itself."""
+    """Starts and stops the clients. `errors` lists the clients that crashed or did not stop."""
 
     def __init__(
         self,
@@ -105,7 +105,8 @@ class Load:
             StoreFeatures(self._frontends) if self.operator_token else None,
         )
         self._downtime, self._running = Downtime(time.monotonic()), True
-        # Confirmations and cancellations are sent during the pause, to keep the rate of orders.
+        # `keep_rate` subtracts the time spent on requests from the pause, so that the additional
+        # confirmations and cancellations do not lower the rate of new orders.
         buying = Behavior(
             partial(self._buying, shopping),
             settings.buy_pause_s,
@@ -130,8 +131,8 @@ class Load:
             return LoadCounts(longest, **self._engine.counts())
 
     def wait_acknowledged(self, more: int, deadline_s: float, since: int = -1) -> None:
-        """Wait until `more` purchases were acknowledged since the count `since` (default: now).
-        Raises DeadlinePassedError."""
+        """Wait until the number of acknowledged purchases reaches `since + more`. `since` defaults
+        to the current number. Raises DeadlinePassedError."""
         start = self.counts().acknowledged if since < 0 else since
         wait_until(
             lambda: self.counts().acknowledged >= start + more,
@@ -177,7 +178,8 @@ class Load:
             self._engine.record(acknowledged=1, sold_back=sold, repeated=write.repeated)
         elif write.kind in (BUY, SELL):
             self._engine.record(unknown=write.outcome == UNKNOWN, refused=write.outcome == REFUSED)
-        # A 401 during a token rotation counts as a response.
+        # A 401 is expected during a token rotation. The store did respond, so the request is not
+        # counted as `unknown`.
         elif not write.reason.startswith("401 "):
             self._engine.record(unknown=write.outcome == UNKNOWN)
 

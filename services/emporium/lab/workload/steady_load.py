@@ -97,17 +97,20 @@ class SteadyLoad:
             began = time.monotonic()
             try:
                 result = buyer.buy(item)
-            except StoreError:  # a certificate has become invalid, which must fail the run
+            except StoreError:
+                # A TLS certificate has become invalid. Count the purchase as unknown, which fails
+                # the run.
                 result = None
             bought, refused = isinstance(result, Recorded), isinstance(result, Refused)
             outcome = "purchases" if bought else "refused" if refused else "unknown"
             self._engine.record((time.monotonic() - began) * 1000, **{outcome: 1})
 
     def _restock(self, item: str) -> None:
-        """Restock an item. Concurrent restocks by other clients only add some extra stock."""
+        """Restock an item. Several clients may do so at once, which harmlessly adds extra stock."""
         token = self.settings.restock_token
         with (
             Client(self._frontends, token=token) as operator,
-            contextlib.suppress(StoreError),  # during a leader change; retried after the next read
+            # A restock can fail during a leader change. The item's next read triggers another.
+            contextlib.suppress(StoreError),
         ):
             operator.change(item, restock=RESTOCK, deadline_s=0)

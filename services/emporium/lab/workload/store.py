@@ -1,7 +1,8 @@
 """A client of the store that keeps a history, for the workload, the scenarios and the checks.
 
-It is a `Client` that records each operation and writes the clients' activity log; it also speaks
-the bookstore's own routes. Create a client for each thread. The recorder and the log may be shared.
+It is a `Client` that records each operation, and can write each request and response to a text file
+(the activity log). It also supports the bookstore edition's `/buy` and `/lookup`. Create a client
+for each thread. The recorder and the log may be shared.
 """
 
 from __future__ import annotations
@@ -123,7 +124,8 @@ class Store(Client):
         self, item: str, read: ReadLevel | float = "linearizable", deadline_s: float | None = None
     ) -> ReadItem:
         """Like `Client.lookup`. Only the successful attempt is recorded."""
-        if not isinstance(read, str):  # in release c35b047, the second argument was the deadline
+        # Older callers pass the deadline as the second argument (release c35b047).
+        if not isinstance(read, str):
             return self.lookup(item, deadline_s=read)
         found = super().lookup(item, read, deadline_s)
         return self._record_read(found, msgspec.to_builtins(found))
@@ -140,7 +142,9 @@ class Store(Client):
             read = ReadItem(number, title, topic, cents, int(book["stock"]), -1, cached)
         except (KeyError, TypeError, ValueError) as error:
             raise StoreError(f"item {item}: invalid response {body}: {error}") from error
-        return self._record_read(read, {})  # the route omits fields of the item
+        # Record only the stock and no full response, because `/lookup` omits item fields that the
+        # checker would compare.
+        return self._record_read(read, {})
 
     def _record_read(self, read: ReadItem, response: Mapping[str, Any]) -> ReadItem:
         if self._recorder is not None:
@@ -161,7 +165,7 @@ class Store(Client):
         return read
 
     def get_at(self, url: str) -> HttpAnswer:
-        """Read any URL (a replica's own route) once, with a line in the log. Raises StoreError."""
+        """Send one GET to a full URL, such as a replica's, without retries. Raises StoreError."""
         try:
             return run(self._fetch(self._new_call(), "GET", url))
         except requests.RequestException as error:
