@@ -1,4 +1,5 @@
-"""The control server of `emporium up`, through which frontends manage processes and the load.
+"""The control server of `emporium up`, through which the web UI's frontends kill and start
+processes, run a load generator and play lessons.
 
 It listens only on loopback, and requires the operator token, which the frontend has already
 checked.
@@ -36,8 +37,9 @@ STOP_POLL_S: Final = 0.25
 MOST_BYTES: Final = 4_096
 REQUEST_TIMEOUT_S: Final = 15.0
 LATER_S: Final = 0.1
-"""The delay before a frontend is killed or paused. Frontends of earlier releases send no `when`,
-and need this time to respond to their own client."""
+"""The delay before a frontend is killed or paused, unless `when` is "now". The target may be the
+frontend that sent the request. Older frontends send no `when`, and need this time to respond to
+their own client first."""
 
 
 class Control:

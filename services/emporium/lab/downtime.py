@@ -40,8 +40,9 @@ def measure(times: Iterable[float], keep_from: float = math.inf) -> Downtime:
 
 
 def longest_gap(times: Iterable[float], begin: float, end: float) -> float:
-    """The longest interval that overlaps [begin, end]. An interval that crosses an edge counts in
-    full; if there is no purchase beyond the edge, it ends there."""
+    """The longest interval without a purchase that overlaps [begin, end]. It may extend to the last
+    purchase before `begin` or the first purchase after `end`. If there is no such purchase, it is
+    cut off at `begin` or `end`."""
     found = list(times)
     first = max((at for at in found if at <= begin), default=begin)
     last = min((at for at in found if at >= end), default=end)
