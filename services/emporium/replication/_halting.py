@@ -8,9 +8,11 @@ from emporium.replication.states import InvariantError
 from emporium.replication.wire import Int64, Record
 
 UNTRUSTED_JOURNAL: Final = "untrusted_journal"
-"""The journal may lack a vote or an acknowledged entry. A leader can replace it."""
+"""The journal may lack a vote or an acknowledged entry. The replica can quarantine it and rejoin as
+a new incarnation, once it hears from a leader."""
 CONFLICTING_HISTORY: Final = "conflicting_history"
-"""The journal has committed entries that the group lacks. Only an operator can replace it."""
+"""The journal has committed entries that the group lacks. It may be their only copy, so only an
+operator can decide to discard it."""
 
 
 class Halt(InvariantError):

@@ -1,7 +1,7 @@
 """Splits large disk writes into chunks (`Piece`), each small enough for one step of the core.
 
-Disk work is counted in units. A unit is an index key, which may need a page of its own, or 2 KiB
-of text.
+Disk work is counted in units. A unit is either 2 KiB of text, or one key in the row table's index,
+because each key may change a different database page.
 """
 
 from __future__ import annotations
@@ -46,11 +46,12 @@ class Piece(NamedTuple):
 
 
 class Batch:
-    """Rows that are written together. Their keys are hashed as the rows are added, and sorted as
-    they are written, so that no step handles all of them."""
+    """Rows that are written together. Their keys are hashed when the rows are added, and are taken
+    from a heap chunk by chunk, so that no single step has to hash or sort all keys."""
 
     def __init__(self) -> None:
-        # A heap of (hash, row number), packed into integers, which the garbage collector ignores.
+        # A heap of (hash, row number) pairs. Each pair is packed into one integer, because the
+        # garbage collector does not track integers.
         self._keys: list[int] = []
         self._numbers, self._texts = list[int](), list[str]()
         self._secondary_counts: dict[int, int] = {}
@@ -76,8 +77,9 @@ class Batch:
     def pieces(self, units: int) -> Iterator[Piece]:
         """Yield chunks of the sorted index entries, and then chunks of the rows.
 
-        Sorted keys share pages. They come first because a stored row must be found by its key,
-        whereas a key without its row is ignored.
+        Sorting puts the keys of one index page into the same chunk. The keys are written first in
+        case of a crash: a key without its row is ignored, but a row without its key could not be
+        found.
         """
         while count := min(self.keys, units):
             self.keys -= count

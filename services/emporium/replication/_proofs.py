@@ -1,10 +1,13 @@
 """Proofs that a group has committed a row, which its replicas store and share (PROTOCOL 1.18).
 
-A proof names a row and its hash, so every replica can check it against its own rows. The service
-discards the proofs that its rows satisfy, and a healthy group therefore has none.
+A proof names a row and its hash, so every replica can check it against its own rows. A proof comes
+from a witness, such as a halted replica or the archive, and may reveal that the group has lost
+committed data. The catalog service discards each proof whose row it has, so a healthy group has no
+proofs.
 
 Proofs are kept outside the log, so that they work at every feature level. They need no consensus,
-because the states of a proof are ordered, and a merge keeps the later state.
+because the states of a proof are ordered (UNCHECKED < MISSING < ABANDONED), and a merge keeps the
+higher state.
 """
 
 from __future__ import annotations
@@ -19,24 +22,28 @@ from emporium.replication.wire import Int64, Record
 PROOFS_VERSION: Final = 12
 """The first message version that knows these records. They can be sent at any feature level."""
 UNCHECKED: Final = 0
-"""A replica that lacks the row may only be lagging."""
+"""No leader has checked the proof yet. A replica that lacks the row may just be lagging."""
 MISSING: Final = 1
-"""The leader lacked the row after a linearizable read."""
+"""The row is lost: the leader lacked it even after a linearizable read."""
 ABANDONED: Final = 2
 """An operator has chosen to continue without the row."""
 MAX_PROOFS: Final = 64
 
 
 class RowProof(Record, frozen=True):
-    """The group whose id begins with `group` has committed `row` with the hash `chain`. `witness`
-    identifies the journal or the archived history that says so. `source` is the name of the replica
-    or history from which an operator can recover the row."""
+    """Evidence that a group has committed row number `row` with the hash `chain`.
+
+    `group` is a prefix of the group's id. `witness` identifies the journal or the archived history
+    that contains the row. `source` names the replica or archive from which an operator can recover
+    the row.
+    """
 
     min_version = PROOFS_VERSION
 
     group: str
     witness: str
-    source: Annotated[str, Meta(pattern=r"\A[0-9a-z][0-9a-z-]*\Z")]  # it appears in commands
+    # Restricted to safe characters, because it appears in the commands shown to operators.
+    source: Annotated[str, Meta(pattern=r"\A[0-9a-z][0-9a-z-]*\Z")]
     row: Annotated[int, Meta(ge=1, le=2**53)]
     chain: str
     state: Int64 = UNCHECKED
@@ -51,7 +58,7 @@ class KnownProofs(Record, frozen=True):
 
 
 class Proofs:
-    """The most advanced proof of each witness."""
+    """Keeps one proof per witness: the proof with the highest state, and then the highest row."""
 
     def __init__(self, known: Iterable[RowProof] = ()) -> None:
         self.known = tuple(known)
@@ -66,7 +73,7 @@ class Proofs:
         self.known = tuple([each for each in self.known if not is_obsolete(each)])
 
     def is_abandoned(self, proof: RowProof) -> bool:
-        """Whether an operator has given up this witness, or the same row of another witness."""
+        """Whether an operator has abandoned a proof from the same witness or for the same row."""
         return any(
             each.witness == proof.witness or each.chain == proof.chain
             for each in self.known
@@ -74,7 +81,7 @@ class Proofs:
         )
 
     def outstanding(self) -> list[RowProof]:
-        """The proofs that no operator has given up."""
+        """The proofs that no operator has abandoned."""
         return [each for each in self.known if not self.is_abandoned(each)]
 
 

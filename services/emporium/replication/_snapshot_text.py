@@ -1,7 +1,7 @@
 """Joins the sections of a snapshot in as little memory as possible.
 
-Python stores every character of a string in the width of the widest. A single emoji in a title
-would make a snapshot of 100 MB take 400 MB, so rare wide characters become JSON escapes.
+Python stores every character of a string in the width of its widest character. A single emoji in a
+title would make a snapshot of 100 MB take 400 MB, so rare wide characters become JSON escapes.
 """
 
 from __future__ import annotations
@@ -13,9 +13,10 @@ from typing import Final
 
 from emporium.replication import levels
 
-_FIRST_LEVEL: Final = 6  # the snapshot text of earlier levels is a released format
+_FIRST_LEVEL: Final = 6  # lower feature levels must keep the exact text of earlier releases
 LARGE_CHARACTERS: Final = 1 << 20
-# The limit on UTF-8 continuation bytes per character. Below it, escapes add at most a quarter.
+# Wide characters are escaped only if the text has fewer UTF-8 continuation bytes per character than
+# this. The escapes then lengthen the text by at most a quarter.
 _RARE: Final = 0.05
 _ASTRAL: Final = re.compile("[\U00010000-\U0010ffff]+")
 

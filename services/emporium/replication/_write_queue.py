@@ -1,7 +1,8 @@
 """Spreads the disk writes of rows and snapshots evenly over time (PROTOCOL 1.14).
 
 Orders arrive in bursts, but a cloud volume limits the rate of writes. While one batch is written,
-the rows of the next batch collect in memory, so the pace follows the load.
+the rows of the next batch collect in memory, so a higher load makes the next batch larger and its
+writes more frequent.
 """
 
 from __future__ import annotations
@@ -18,13 +19,15 @@ from emporium.replication.rows import Rows
 from emporium.replication.state import ReplicaState
 
 SPREAD_MS: Final = 12_000.0
-"""The time over which a batch is spread. Larger batches would share more index pages, but lengthen
-the replay after a restart."""
+"""The time over which a batch is spread. A longer time would give larger batches, in which more
+keys share an index page, but would lengthen the replay after a restart."""
 _MAX_UNIT_MS: Final = 8.0  # caps the pause per unit of work, so a small batch ends sooner
 _STAGGER: Final = 0.07  # slowdown per replica id, so that a group does not write in lockstep
 BACKLOG_KEYS: Final = 65_536
-"""No entry is applied while this many keys are unwritten. It scales with `write_units`."""
-_KEY_CHARACTERS: Final = 512  # unwritten text counts as keys, so it is limited to 32 MiB
+"""No entry is applied while this many keys are unwritten. The limit scales with the setting
+`write_units`."""
+# This many unwritten characters count as one key of the backlog, which limits them to 32 MiB.
+_KEY_CHARACTERS: Final = 512
 
 
 class WriteQueue:
@@ -71,7 +74,7 @@ class WriteQueue:
             self._check_backlog()
 
     def release(self, rows: Rows) -> None:
-        """Drop the rows that earlier steps have written from memory."""
+        """Free the memory of the rows that earlier steps have written to disk."""
         last = self._written_row if self.piece else self._current_row
         if last > rows.on_disk and self._transaction is not self._outbox.effects.persist:
             rows.persisted(last)
@@ -89,7 +92,8 @@ class WriteQueue:
         self._unit_ms *= 1 + _STAGGER * self._replica.id
 
     def write(self, limit: float) -> None:
-        """Write chunks until this step has `limit` units. A larger chunk gets a step of its own."""
+        """Add chunks to this step's transaction, up to `limit` units of disk work (see `_pieces`).
+        A chunk that exceeds the limit by itself gets a step of its own."""
         replica = self._replica
         self.due = min(self.due, replica.now)  # writing early does not delay the next chunk
         while piece := self.piece:

@@ -1,5 +1,8 @@
 """Applies committed entries to the state machine, and persists its state (PROTOCOL 1.10, 1.14).
 
+A state consists of a snapshot and append-only rows (`rows`). The large tables of a snapshot are
+stored as separate sections, which are rewritten only when they change.
+
 Rows are written in batches, each of which is spread over many steps (`_write_queue`). Some batches
 end with a snapshot of the moment at which they began. A restart loads the last complete snapshot,
 and applies the entries after it again.
@@ -30,14 +33,15 @@ WRITE_CHARACTERS: Final = 16 * 1024
 """Waiting rows are also added to the next batch once they reach this total size."""
 _PATIENCE_MS: Final = 150.0
 APPLY_CHARACTERS: Final = 32 * 1024
-"""A step stops applying entries at this size, counting the larger of each command and its rows."""
+"""A step stops applying entries after this many characters. Each entry counts with the size of its
+command or of the rows that it creates, whichever is larger."""
 SNAPSHOT_CHARACTERS: Final = 1024 * 1024
 """A snapshot is due after applying this many characters, even if they were in few entries."""
 STAGE_CHARACTERS: Final = 1024 * 1024
 """The size of the changed sections that one step encodes."""
 MAX_STAGING_STEPS: Final = 64
-"""After this many steps, the snapshot is taken even if the tables change faster than they are
-encoded."""
+"""The maximum number of steps that encode sections ahead of a snapshot. The snapshot is then taken
+even if the tables change faster than they are encoded."""
 _SECTION_CHARACTERS: Final = 8 * 1024  # the cost of encoding a section, however short it is
 
 
@@ -52,7 +56,9 @@ class Applier:
         self._characters = 0  # applied since the last snapshot
         self._staged: dict[str, str] = {}  # sections encoded for the next snapshot
         self._staging_steps = 0
-        self._marked = 0  # the commit index at startup; replay must not lower the durability marker
+        # The commit index at startup. Entries up to it are not reported to the durability marker,
+        # because that would lower the index that the marker already has.
+        self._marked = 0
         self._queue = WriteQueue(replica, outbox)
         self._urgent = 0  # the index that a snapshot must reach as soon as possible
         self.write_due = math.inf  # when `write_state` has work without new entries
@@ -69,7 +75,7 @@ class Applier:
     @property
     def behind(self) -> int:
         """The number of committed, durable entries that wait to be applied. It is 0 during a state
-        transfer, which ends sooner than they could be applied."""
+        transfer, because fetching the state is faster than applying those entries."""
         replica = self.replica
         behind = min(replica.commit, replica.durable) - replica.applied
         return 0 if behind and replica.gets_state else behind
@@ -81,7 +87,9 @@ class Applier:
         """
         replica, most = self.replica, self.replica.settings.apply_entries
         rows, most_rows = self.machine.rows, self.machine.rows.length + most
-        if self._queue.full:  # only `write_state` fills it, so a replay without writes never waits
+        # Wait until the backlog of unwritten rows shrinks. Only `write_state` fills the queue, so a
+        # caller that replays the log without writing never waits here.
+        if self._queue.full:
             return
         limit = replica.applied + min(self.behind, most)
         while replica.applied < limit and rows.length < most_rows and self._room > 0:
@@ -99,13 +107,15 @@ class Applier:
                 size = max(len(entry.command), rows.appended_characters - before)
                 self._characters += size
                 self._room -= size
-                # Make a snapshot due, because replaying `SetLevel` would count the whole ledger.
+                # Applying `SetLevel` may scan the whole ledger. Make a snapshot due, so that a
+                # restart does not have to replay this entry.
                 if type(outcome.fact) is m.SetLevel:
                     self._characters += SNAPSHOT_CHARACTERS
             elif entry.kind == m.BOOTSTRAP:
                 facts = self._start(data_within(entry))
             self._update_level()
-            if entry.index > replica.replayed:  # an operation is logged once, not on replay
+            # Entries that are replayed after a restart are not written to the activity log again.
+            if entry.index > replica.replayed:
                 self.outbox.effects.activity.extend(facts)
             if entry.index > self._marked:
                 self.outbox.effects.committed = (entry.index, entry.chain)
@@ -137,7 +147,8 @@ class Applier:
         """Write the chunks that are due, and start the next batch when the current batch is done.
 
         `at_once` requests a snapshot without pauses, after a voter was replaced. A restarted
-        replica must know that the replacement is committed, or it counts neither incarnation.
+        replica must know that the replacement is committed, because otherwise it counts the votes
+        of neither the old nor the new incarnation of that voter.
         """
         replica, queue, rows = self.replica, self._queue, self.machine.rows
         if rows.waiting >= ROWS_A_WRITE or rows.waiting_characters >= WRITE_CHARACTERS:
@@ -166,7 +177,8 @@ class Applier:
         return collected
 
     def wake_at(self) -> float:
-        """When a due write gets a step of its own. Sharing another step is cheaper."""
+        """When to start a step just for a due write. The write first waits `_PATIENCE_MS` for a
+        step that runs anyway, because sharing a step is cheaper."""
         return max(self.write_due + _PATIENCE_MS, self.replica.now)
 
     def drain(self) -> bool:
@@ -190,7 +202,8 @@ class Applier:
         return self._postponed
 
     def _stage(self, changed: Callable[[Container[str]], Iterator[Section]]) -> bool:
-        """Encode changed sections ahead of the snapshot. True if they fill this step."""
+        """Encode changed sections ahead of the snapshot. Return whether that used up this step's
+        budget."""
         stored, room = self._stored(), STAGE_CHARACTERS
         for name, text in changed(stored):
             if name not in stored:
@@ -206,7 +219,7 @@ class Applier:
     def _head_due(self) -> bool:
         """Whether a snapshot is due, because a restart would replay many entries or rows.
 
-        Rows are counted separately because an entry of the order group has up to 128.
+        Rows are counted separately because an entry of the order group has up to 128 rows.
         """
         replica, settings, head = self.replica, self.replica.settings, self.replica.snapshot
         # A large snapshot is written less often, so that its cost per entry stays constant.
@@ -240,8 +253,8 @@ class Applier:
         snapshot, sections = self._encode(self._snapshot(""), self._stored())
         replica.voters.settle(snapshot.index)
         start = log.start_of(snapshot.index, settings.keep_characters)
-        # Keep more entries for a large snapshot: a peer needs as long to fetch 64 sections as to
-        # apply about a thousand entries.
+        # Keep more entries for a large snapshot, so that a lagging peer can catch up from the log
+        # when that is faster. Fetching 64 sections takes as long as applying about 1,000 entries.
         fetching = len(snapshot.sections) // 64 * 1_024
         base = max(snapshot.index - settings.keep_entries - fetching, start)
         self._queue.start(
@@ -310,7 +323,9 @@ class Applier:
         for entry in durable.entries:
             if entry.index > replica.log.last_index:
                 replica.log.add(entry)
-        replica.voters.rebase(voters, durable.entries)  # the last change of each id decides
+        # Some of these entries may precede the snapshot. Repeating their membership changes is
+        # harmless, because only the last change of each replica id has an effect.
+        replica.voters.rebase(voters, durable.entries)
         replica.durable = replica.replayed = replica.log.last_index
         index, chain = durable.committed or (0, "")
         if replica.commit < index <= replica.durable and replica.log.chain_at(index) == chain:
@@ -323,10 +338,12 @@ class Applier:
         """Load the journal's snapshot, and return the voters at its index."""
         self._resume(snapshot)
         replica = self.replica
-        # Drop the full text: the cost of the next snapshot depends only on what changes.
+        # Drop the snapshot's text, which includes all sections. `_head_due` would take its length
+        # as the cost of the next snapshot, although only changed sections are rewritten.
         replica.snapshot = replace(snapshot, head="")
         replica.commit = replica.applied = snapshot.index
-        kept = bool(entries) and entries[0].index <= snapshot.index  # for lagging peers
+        # The journal may keep entries from before the snapshot, so that lagging peers can catch up.
+        kept = bool(entries) and entries[0].index <= snapshot.index
         base = entries[0] if kept else snapshot
         replica.log.reset(base.index, base.epoch, base.chain)
         return snapshot.voters

@@ -23,10 +23,12 @@ from emporium.replication.policy import CampaignView, Policy
 from emporium.replication.state import PeerState, ReplicaState
 
 FRONTENDS_SILENT = 2
-"""The frontends are considered absent after this many timeouts without a nomination."""
+"""In mode `leader`, frontends nominate the next leader. They are considered absent after this many
+failure timeouts without a nomination."""
 UNRELIABLE_TIMEOUTS = 60
-"""A replica that has lost its majority twice within this many timeouts campaigns last. That covers
-faults which vitals do not show, such as a link that loses only large messages."""
+"""A replica campaigns last if it has stepped down for lack of a majority twice within this many
+failure timeouts. That covers faults which the periodic link reports (vitals) do not show, such as a
+link that loses only large messages."""
 
 
 class CampaignTimer:
@@ -83,11 +85,12 @@ class CampaignTimer:
         """When to campaign, if nothing happens before."""
         start = self.delay_start()
         if self.replica.now < start:
-            return start  # the delay is computed when it matters, not in every step
+            return start  # avoids computing the policy's delay in every step before it begins
         return start + self.policy.campaign_delay(self.view())
 
     def wake_at(self) -> float:
-        """`due`, or just after a peer's timeout during the delay, which may improve the rank."""
+        """When to check the timer next: at `due`, or earlier if a peer times out during the delay.
+        This replica does not wait for a dead peer, so its delay may then become shorter."""
         replica = self.replica
         if replica.now < self.delay_start():
             return self.due()
@@ -95,7 +98,8 @@ class CampaignTimer:
         return min(self.due(), min(heard, default=math.inf) + replica.timeout + 1.0)
 
     def delay_start(self) -> float:
-        """When the delay of the mode begins."""
+        """When the policy's delay begins, which is after the failure timeout unless the leader is
+        gone."""
         replica = self.replica
         if self._leader_gone:
             return self._since

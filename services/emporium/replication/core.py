@@ -28,7 +28,8 @@ transitions (`states`), and its `_after_*` methods list the consequences of each
     Fitness                 measuring disks and links
 
 Scheduling. Besides handling events, a step has two kinds of work. Each runs only if its input has
-changed or it is due, which `_schedule` computes from the components' `idle_until`.
+changed or it is due, which `_schedule` computes from the components' `idle_until`. The table lists
+each kind, what it covers, and when its input changes.
 
     supervision   campaigns, check-quorum, voters, transfers    after an event that is not routine
     replication   committing, applying, sending, reads          after any event
@@ -84,14 +85,16 @@ _ROUTINE_MESSAGES: Final = frozenset(
 _ROUTINE_EVENTS: Final = frozenset(
     {fx.Received, fx.Persisted, fx.Propose, fx.Read, fx.FromLeaseHolder, fx.Seen, fx.Reported}
 )
-"""Routine events and messages never make supervision due earlier, unless they change this replica's
-`State` or a peer's incarnation."""
+"""The frequent events and messages of normal operation. They do not trigger supervision (see the
+module docstring), unless they change this replica's `State` or a peer's incarnation."""
 _EARLY_HEARTBEAT: Final = 1 / 8
-"""A heartbeat is sent with every periodic confirmation round, and with any other round if it is due
-within this fraction of its interval. The followers then wake once for both."""
+"""The leader sends a heartbeat with every periodic confirmation round (`rounds`). It also sends the
+heartbeat early with any other round, if the heartbeat is due within this fraction of its interval.
+The followers then handle both messages in one step."""
 _HEARTBEAT_GRACE: Final = 1 / 16
-"""A follower sends its heartbeat when the leader's arrives, which saves it a step. Its own timer
-waits this fraction of an interval longer, or it would usually fire first."""
+"""A follower sends its heartbeat in the step in which the leader's heartbeat arrives, which saves a
+step. The follower's own timer waits this fraction of an interval longer, because otherwise it would
+usually fire just before the leader's heartbeat arrives."""
 
 
 class Core:
@@ -115,8 +118,10 @@ class Core:
             raise OtherGroupError(differs)
         self.replica = replica = state_at_start(settings, durable, now)
         self.outbox = outbox = Outbox()
-        self._supervision_due = self._replication_due = now  # earlier steps skip this work
-        self._supervision_timer = self._step_due = now  # these timers trigger a step
+        # Steps that run before these times skip supervision and replication, respectively.
+        self._supervision_due = self._replication_due = now
+        # At these times a step must run, even if no event arrives.
+        self._supervision_timer = self._step_due = now
         policy, rounds = policy_of(settings.mode), Rounds()
         tracker, writer = Tracker(replica, rounds), LogWriter(replica, outbox)
         self.applier = Applier(replica, outbox, machine)
@@ -225,7 +230,9 @@ class Core:
             self._supervise_now()
         try:
             self._follow(self._inputs[type(event)](event))
-        except LogBroken as error:  # a voter that forgot its vote lets an epoch have two leaders
+        # Two logs can differ within an epoch if a voter forgot its vote, so that the epoch had two
+        # leaders.
+        except LogBroken as error:
             raise Halt(CONFLICTING_HISTORY, str(error)) from error
 
     def advance(self) -> None:
@@ -275,8 +282,11 @@ class Core:
         return lags or replica.state is not State.FOLLOWER or self.state_transfer.writing
 
     def awaits(self, event: object) -> bool:
-        """Whether the event needs a step of its own. Any thread may ask. A follower's heartbeat
-        can wait while there is nothing to supervise."""
+        """Whether the event needs an immediate step, or can be deferred to the next step.
+
+        A follower's heartbeat can be deferred while supervision is not due. Any thread may call
+        this.
+        """
         if not isinstance(event, fx.Received) or not isinstance(
             event.envelope.message, m.Heartbeat
         ):
@@ -332,9 +342,10 @@ class Core:
         self._confirm()
         periodic = self.replica.open and self.replica.now >= self.leadership.rounds.next
         if self.replicator.flush():
-            self._confirm()  # a lone voter confirms its rounds when it sends them
+            # A sole voter is its own majority, so the new round is already confirmed.
+            self._confirm()
             self._heartbeat_early(1 if periodic else _EARLY_HEARTBEAT)
-        if self.replica.transferring:  # this step's commit may have drained the queue
+        if self.replica.transferring:  # the transfer may have waited for this step's commit
             self._follow(self.transfer.go_on())
 
     def _replicate_as_follower(self) -> None:
@@ -347,8 +358,11 @@ class Core:
         self._supervision_due = self._replication_due = self.replica.now
 
     def _schedule(self) -> None:
-        """Compute when work is due. A component's `idle_until` only lets it run in steps that
-        happen anyway, while its `wake_at`, which is never earlier, triggers a step."""
+        """Compute when each kind of work is next due.
+
+        From its `idle_until` on, a component runs in any step that happens anyway. At its
+        `wake_at`, which is never earlier, a step is started for it.
+        """
         replica, write_timer = self.replica, self.applier.wake_at()
         if replica.now >= self._supervision_due:
             self._schedule_supervision()
@@ -366,8 +380,8 @@ class Core:
                 )
 
     def _schedule_supervision(self) -> None:
-        """Schedule supervision no later than the next heartbeat, which may change the timeout and
-        the set of impaired replicas."""
+        """Schedule supervision no later than this replica's next heartbeat. `Fitness` runs with
+        each heartbeat, and may change the failure timeout and the set of impaired replicas."""
         if self.replica.leading:
             parts = (self.leadership, self.membership, self.transfer)
             idle_until, timer = min(part.idle_until() for part in parts), self.transfer.wake_at()
@@ -391,7 +405,7 @@ class Core:
     def _after_state_fetched(self, fetched: ev.StateFetched) -> None:
         if fetched.bootstrap is not None:
             self._enter_group(fetched.bootstrap, "")
-            self.applier.install(fetched.snapshot)  # in the same transaction
+            self.applier.install(fetched.snapshot)  # in the bootstrap entry's transaction
             self._joined()
         elif fetched.snapshot.index > self.replica.commit:
             self.applier.install(fetched.snapshot)
@@ -401,7 +415,7 @@ class Core:
         self._writer.begin(bootstrap)
         self.become(State.FOLLOWER)
         if data:
-            self.applier.begin(data)  # in the same transaction
+            self.applier.begin(data)  # in the bootstrap entry's transaction
         self._heartbeat_now()
 
     def _joined(self) -> None:
@@ -439,7 +453,7 @@ class Core:
 
     def _after_source_compacted(self, _compacted: ev.SourceCompacted) -> None:
         self._step_down("the source no longer keeps the entries that are missing here")
-        self.election.timer.restart_later()  # the source campaigns first
+        self.election.timer.restart_later()  # let the voter with the better log campaign first
 
     def _after_won(self, won: ev.Won) -> None:
         replica = self.replica
@@ -585,7 +599,7 @@ class Core:
     # --- applying, confirming, heartbeats ---
 
     def _confirm(self) -> None:
-        """Grant the leases and serve the reads whose round is confirmed."""
+        """Grant the leases and serve the reads whose confirmation round a majority has echoed."""
         self.leases.advance()
         self.reads.advance()
 
@@ -621,8 +635,11 @@ class Core:
         self.transfer.review()
 
     def _share_proofs(self, effects: fx.Effects) -> None:
-        """Store and send row proofs. They precede each vote, so that a new leader has the proofs of
-        its voters (PROTOCOL 1.18)."""
+        """Store the proofs of committed rows that this replica lacks, and send them to its peers.
+
+        They are sent before each vote, so that a new leader has the proofs of the replicas that
+        elected it (PROTOCOL 1.18).
+        """
         known = self.proofs.known
         if known != self._stored_proofs:
             effects.proofs = self._stored_proofs = known

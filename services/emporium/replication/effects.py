@@ -63,12 +63,16 @@ class Persist:
     compact_to: int | None = None
     entries: list[Entry] = field(default_factory=list)
     fence: int | None = None  # raise the journal's format to this feature level
-    secondary_counts: dict[int, int] = field(default_factory=dict)  # of INDEXED rows, by number
+    # The number of secondary keys, by row number, of rows whose keys are written separately.
+    secondary_counts: dict[int, int] = field(default_factory=dict)
 
     @property
     def fetched(self) -> bool:
-        """Whether the transaction has only keys and indexed rows, which no snapshot covers yet.
-        They need no sync, because they can be fetched or applied again."""
+        """Whether the transaction has only index keys and rows whose keys were written separately.
+
+        Such a transaction needs no sync. No snapshot depends on these rows yet, so after a crash
+        they can be fetched again, or recreated from the log.
+        """
         return (
             not self.entries
             and bool(self.keys or self.rows)
@@ -83,8 +87,8 @@ class Persist:
 
 @dataclass(frozen=True, slots=True)
 class Received:
-    """A message from another replica of the group. `arrived` (ms) is set if it had to wait for a
-    later step."""
+    """A message from another replica of the group. `arrived` is its arrival time in ms, which is
+    set only if the message was deferred to a later step."""
 
     envelope: Envelope
     arrived: float = field(default=math.inf, compare=False)
@@ -266,7 +270,8 @@ class Reply:
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """An event to log and to count in the metrics. `name` is from a small, documented set."""
+    """An event to write to the process log and to count in the metrics. `name` is from a small,
+    documented set."""
 
     name: str
     detail: str = ""
@@ -293,14 +298,14 @@ class Effects:
     send: list[tuple[int, object]] = field(default_factory=list)  # 4. to replicas of the group
     probe: list[int] = field(default_factory=list)  # 5. peers to probe with a new connection
     heartbeat: Heartbeat | None = None  # 6. to every peer and every stream
-    activity: list[object] = field(default_factory=list)  # 7. facts for the activity log
+    activity: list[object] = field(default_factory=list)  # 7. records for the activity log
     calls: list[Call] = field(default_factory=list)  # 8. to another group
     # 8. One-way messages to another group, by role and id. They may be lost.
     pushes: dict[tuple[str, int], list[object]] = field(default_factory=dict)
     replies: list[Reply] = field(default_factory=list)  # 9. to requests
-    events: list[Event] = field(default_factory=list)  # 10. for the log and the metrics
-    vitals: Vitals | None = None  # out of order: before 3, so that a slow disk does not delay them
+    events: list[Event] = field(default_factory=list)  # 10. for the process log and the metrics
+    vitals: Vitals | None = None  # before 3, so that a slow disk does not delay sending them
     # After 4: the index and chain hash of the last applied entry, for the durability marker. They
     # need no sync.
     committed: tuple[int, str] | None = None
-    proofs: tuple[RowProof, ...] | None = None  # with 3: they replace the stored proofs
+    proofs: tuple[RowProof, ...] | None = None  # with 3: replace the stored row proofs with these

@@ -31,7 +31,7 @@ class Election:
         self.replica, self.outbox, self.writer, self.policy = replica, outbox, writer, policy
         self.timer = CampaignTimer(replica, policy)
         self._target: int  # the epoch of the pre-vote or vote
-        self._transferring_epoch: int  # of the leader that asked this replica to campaign
+        self._transferring_epoch: int  # the epoch of the leader that requested the campaign, or 0
         self._until = math.inf  # when the current phase is retried or abandoned
         self._pre_votes: dict[int, str] = {}  # id → incarnation
         self._yielded: bool  # this replica granted a preferred replica's concurrent pre-vote
@@ -71,8 +71,11 @@ class Election:
         self._until = self.replica.now + self.replica.timeout
 
     def on_nominated(self, event: fx.Nominated) -> ev.Happened:
-        """A frontend proposes a leader (PROTOCOL 2.5). That is a hint: it shortens the delay of the
-        campaign, whose pre-vote fails while a majority observes a living leader."""
+        """Handle a frontend's nomination of the next leader (PROTOCOL 2.5).
+
+        A nomination only shortens the delay before the nominee's campaign. It cannot depose a
+        leader, because the pre-vote fails while a majority observes a live leader.
+        """
         replica = self.replica
         if why := self._refuses(event):
             detail = f"replica {event.replica} after epoch {event.epoch}: {why}"
@@ -80,7 +83,8 @@ class Election:
             return None
         self.timer.nominated(event)
         if event.replica != replica.leader_id and self._leader_alive(replica.id):
-            self._probe(replica.leader_id)  # the frontend cannot reach it, so it may be dead
+            # The frontend nominates another replica, so it may have found the leader dead.
+            self._probe(replica.leader_id)
         return None
 
     def _refuses(self, event: fx.Nominated) -> str:
@@ -194,15 +198,17 @@ class Election:
         granted = granted and not self._was_removed(sender, pre_vote)
         preferred = rank(self.policy, replica.id, (sender,)) > 0
         if granted and preferred:
-            self._yielded = True  # or both would campaign, each with its own vote
+            # Give up this replica's own pre-vote. Otherwise both replicas would campaign, and each
+            # would vote for itself, which may split the vote.
+            self._yielded = True
         self.outbox.send(sender, m.PreVoted(pre_vote.epoch, granted, replica.epoch))
 
     def _was_removed(self, sender: int, pre_vote: m.PreVote) -> bool:
         """Whether the pre-candidate was removed from the voters without knowing it.
 
-        Unless it is rejected, it would campaign whenever there is no leader, and delay the others
-        (PROTOCOL 1.5). It is not rejected if its log is ahead of the local log, which may lack the
-        entry that added it.
+        Unless its pre-vote is rejected, such a replica would campaign whenever there is no leader,
+        and delay the others (PROTOCOL 1.5). It is not rejected if its log is ahead of the local
+        log, which may lack the entry that added it.
         """
         replica = self.replica
         position = (pre_vote.last_epoch, pre_vote.last_index)
@@ -213,8 +219,8 @@ class Election:
 
         A replica that is not a voter according to its own log skips the check. For example, replica
         0 has appended its own removal, and replica 1 lacks that entry. Then 0 may not campaign, and
-        1 needs its vote. The candidate syncs its log before it leads, so no committed entry is lost
-        (PROTOCOL 1.4).
+        1 needs the vote of 0, although the log of 0 is ahead. The candidate syncs its log before it
+        leads, so no committed entry is lost (PROTOCOL 1.4).
         """
         gated = self.policy.votes_gated_by_log and self.replica.voter
         position = (request.last_epoch, request.last_index)
@@ -317,12 +323,14 @@ class Election:
     # --- the voter's side ---
 
     def on_request_vote(self, peer: PeerState, request: m.RequestVote) -> ev.Happened:
-        """Grant or reject a vote. Learners vote too; the candidate's log decides who counts."""
+        """Grant or reject a vote. A learner responds too, because the candidate decides from its
+        own log which replicas are voters."""
         replica = self.replica
         granted = self._grants(peer.id, request) and self._log_may_lead(request)
         if granted:
             self.writer.vote(request.epoch, peer.id)
-            # The request may arrive before the leader's own heartbeat says that it transfers.
+            # Record that the leader is transferring its leadership. This request may arrive before
+            # the leader's heartbeat announces the transfer.
             transferred = 0 < request.transferring_epoch == replica.leader_epoch
             replica.leader_transferring |= transferred
         elif request.epoch < replica.epoch:

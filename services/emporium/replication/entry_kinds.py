@@ -1,7 +1,8 @@
 """Validates the kind of a log entry, and the JSON keys of entries that the core interprets.
 
 These are checked when an entry is appended, because membership changes take effect before they
-commit, and an unknown kind might be one. The state machine checks a command when it applies it.
+commit, and an unknown kind might be a membership change. The state machine checks a command when it
+applies it.
 """
 
 from __future__ import annotations

@@ -51,7 +51,7 @@ class StateFetched:
 
 @dataclass(frozen=True, slots=True)
 class CampaignDue:
-    """No leader is alive and the delay of this replica is over."""
+    """No leader is alive, and this replica's election timer has expired."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,8 +98,8 @@ class SourceCompacted:
 
 @dataclass(frozen=True, slots=True)
 class Won:
-    """A majority has voted for this replica in `epoch`, and no log of theirs is ahead of its own.
-    `transferring_epoch` > 0: the leader of that epoch asked for this campaign."""
+    """A majority has voted for this replica in `epoch`, and none of those voters has a more
+    up-to-date log. If `transferring_epoch` > 0, the leader of that epoch asked for the campaign."""
 
     epoch: int
     transferring_epoch: int

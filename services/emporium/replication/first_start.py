@@ -7,8 +7,8 @@ independently.
 
 A member of an existing group responds to an offer with its bootstrap entry. If the entry lists the
 empty replica's incarnation, that replica is a voter, which is safe because it has never voted.
-Otherwise it is a learner. It writes the entry only once it also has the state (`state_transfer`),
-so no member of a group is ever without a state.
+Otherwise it is a learner. The joining replica writes the entry only once it also has the state
+(`state_transfer`), so no member of a group is ever without a state.
 
 Only a replica that reaches a majority sends the entry. Otherwise a leftover replica of a replaced
 group could draw an empty replica into a group that will never have a leader again.
@@ -61,7 +61,7 @@ class FirstStart:
 
     def _seen(self) -> tuple[tuple[int, str], ...]:
         """The known empty replicas, including this replica. With `join_only` the result is empty,
-        so that no other offer agrees with this replica's."""
+        so that the offers never agree and this replica never forms a new group."""
         if self.replica.settings.join_only:
             return ()
         seen = {replica: o.incarnation for replica, o in self._offers.items() if o.empty}

@@ -1,14 +1,17 @@
 """Estimates how fast each replica would be as the leader, from disks and links (PROTOCOL 2.6).
 
-The two groups must not keep moving their leaders in reaction to each other, so they use different
+A replica's cost is the latency that it would add to an order as the leader. The catalog group and
+the order group must not keep moving their leaders in reaction to each other, so they use different
 measures. For example, order-0 and catalog-0 lead, and the link between them is down:
 
 - An order replica is measured by its link to the catalog's leader. Order-0 hands over to order-1.
 - A catalog replica is measured by its links to a majority of the order replicas, whichever leads.
   Catalog-0 still reaches order-1 and order-2, so it stays.
 
-If catalog-0 reached only one of them, it would hand over too. Once it reaches a majority, that
-majority overlaps the one that follows the order leader, which therefore has a target.
+If catalog-0 reached only one order replica, it would hand over too. The catalog's leader thus ends
+up reaching a majority of the order replicas. The order leader reaches a majority too, and the two
+majorities overlap. So the order leader can always hand over to a replica that reaches the catalog's
+leader.
 """
 
 from __future__ import annotations
@@ -29,7 +32,8 @@ from emporium.replication.vital_signs import INTERVAL_TIMEOUTS, SLOW_TIMEOUTS, U
 
 CATALOG, ORDER = "catalog", "order"
 SYNC_SAMPLES: Final = 3
-"""A disk is slow only if this many consecutive syncs were, which excludes single stalls."""
+"""A disk counts as slow only after this many consecutive slow syncs, so a single stall is
+ignored."""
 COMMITS_PER_TIMEOUT: Final = 4
 """The failure timeout must cover this many syncs, because a vote or confirmation round can wait for
 two syncs at each end."""
@@ -129,8 +133,12 @@ class Fitness:
     # --- consequences ---
 
     def _compare(self, voters: list[Vitals]) -> None:
-        """Find the outliers by cost and by disk. Costs hide a slow disk that every majority needs,
-        but a leader's disk also delays its other work."""
+        """Find the voters that are much slower than the fastest, by cost and by disk sync time.
+
+        Disks are compared separately, because all costs are equal if every majority includes the
+        slow disk. That replica should still not lead, since its disk also delays the leader's other
+        work.
+        """
         replica, costs, disks = self.replica, self._outliers, self._slow_disks
         replica.costs_ms = {each.replica: each.leader_cost_ms for each in voters}
         costs.update(replica.costs_ms, replica.now)
@@ -146,15 +154,18 @@ class Fitness:
     def _stretch_timeout(self, voters: list[Vitals]) -> None:
         """Lengthen the failure timeout while even the fastest voter would commit slowly."""
         best_ms = min((each.commit_ms for each in voters), default=UNREACHABLE)
-        if best_ms >= UNREACHABLE:  # very slow disks also delay the vitals
+        # No majority is reporting, perhaps because very slow disks delay the peers' vitals.
+        # Estimate the commit time from the local disk instead.
+        if best_ms >= UNREACHABLE:
             best_ms = self._sync_ms()
         stretch_ms = COMMITS_PER_TIMEOUT * (best_ms - SLOW_TIMEOUTS * self._base_ms)
         self.replica.stretch_ms = min(max(stretch_ms, 0.0), MAX_STRETCH_TIMEOUTS * self._base_ms)
         self._links.timeout_ms = self.replica.timeout
 
     def _probe_disk(self) -> None:
-        """Write an empty transaction if the disk is unmeasured, or was slow and is idle. Otherwise
-        an idle replica would notice neither the fault nor its end."""
+        """Time an empty transaction if the disk is idle, and its last sync was slow or none was
+        measured. Otherwise an idle replica would never learn that its disk is slow, or that it has
+        recovered."""
         replica = self.replica
         doubtful = not self._syncs or self._is_slow(self._syncs[-1])
         idle = replica.now - self._synced >= self._base_ms

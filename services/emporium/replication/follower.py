@@ -15,7 +15,8 @@ from emporium.replication.outbox import Outbox
 from emporium.replication.state import PeerState, ReplicaState
 
 TWO_DISKS = 2
-"""A follower that stores a REPLACE entry knows that it is on its own disk and the leader's."""
+"""A follower that stores a REPLACE entry knows that two disks have it: its own and the leader's
+(see `commit_replacement`)."""
 
 
 class Follower:
@@ -41,8 +42,8 @@ class Follower:
         return True
 
     def _current(self, epoch: int) -> bool:
-        """Whether `epoch` is not stale. The log's base is checked too, because a fetched snapshot
-        can be from a later epoch than the last vote."""
+        """Whether `epoch` is not stale. The epoch of the last compacted entry is checked too,
+        because a fetched snapshot can be from a later epoch than the last vote."""
         return epoch >= self.replica.epoch and epoch >= self.replica.log.base_epoch
 
     def verify_anew(self, epoch: int) -> None:
@@ -59,7 +60,9 @@ class Follower:
             match = append.previous_index + len(append.entries)
             commit = self.replica.commit
             if match < commit and append.epoch == self.replica.log.epoch_at(commit):
-                match = commit  # exposes a second leader of this epoch, which would lack that entry
+                # Report the local commit index. The leader that wrote that entry has it. If the
+                # sender lacks it, the epoch has had two leaders, and this response reveals that.
+                match = commit
             self._verified = max(self._verified, match)
             self._observe(append.commit, append.visible_index)
             answer = m.Appended(append.epoch, accepted=True, match=match, round=append.round)
@@ -112,8 +115,9 @@ class Follower:
         return max(log.first_of_epoch(previous) - 1, self.replica.commit)
 
     def on_check_match(self, peer: PeerState, check: CheckMatch) -> None:
-        """Raise Halt if this log or the leader's lacks an entry that this replica acknowledged.
-        Only a later leader may remove such an entry."""
+        """Raise Halt if the local log or the leader's log lacks an entry that this replica has
+        acknowledged. Only the leader of a later epoch may truncate such an entry, so its absence
+        means that a disk was rolled back."""
         log, index = self.replica.log, check.index
         if check.incarnation != self.replica.incarnation or not self._current(check.epoch):
             return

@@ -24,7 +24,7 @@ BATCH_ROWS: Final = 100_000
 """The number of rows per batch, which need about 40 MB of memory."""
 BATCH_CHARACTERS: Final = 16 * 1024 * 1024
 BATCH_KEYS: Final = 2 * BATCH_ROWS
-"""A batch of large rows ends at either limit."""
+"""A batch also ends when it reaches `BATCH_CHARACTERS` or `BATCH_KEYS`."""
 _PIECES: Final = 64  # even a small batch is split into about this many chunks
 
 

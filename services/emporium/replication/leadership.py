@@ -39,7 +39,7 @@ class Leadership:
         self.replica, self.outbox, self.writer = replica, outbox, writer
         self.tracker, self.rounds = tracker, rounds
         self._reviewed = replica.now
-        # The majority's match index at the last review, if entries were waiting for it.
+        # The majority's match index at the last call of `_stuck`; None if no entries were waiting.
         self._waiting_at: int | None = None
 
     # --- begin and end ---
@@ -94,7 +94,8 @@ class Leadership:
             index = self._majority_index()
             if index <= replica.commit or not self._countable(index):
                 return
-            replica.commit = index  # this may make a new voter count, so check again
+            # Committing a REPLACE entry makes the new voter count, so the loop checks again.
+            replica.commit = index
 
     def completes_majority(self) -> bool:
         """Whether more could be committed if the local disk had the whole log."""
@@ -127,8 +128,8 @@ class Leadership:
 
     def _stuck(self) -> bool:
         """Whether entries have waited since the last call, while the majority's match index did not
-        advance. A voter's state transfer counts as progress, because it needs a leader to
-        finish."""
+        advance. A voter's state transfer counts as progress, because stepping down would interrupt
+        the transfer."""
         replica, before, index = self.replica, self._waiting_at, self._majority_index()
         waiting = index < replica.durable and not any(
             progress.fetches for progress in self._live_voters()
@@ -168,5 +169,6 @@ class Leadership:
         return min(rounds.next, rounds.unheard_since + timeout, review)
 
     def wake_at(self) -> float:
-        """When the next round is due, or just after a silent majority's timeout."""
+        """When the next confirmation round is due, or just after the check-quorum timeout
+        expires."""
         return min(self.rounds.next, self.rounds.unheard_since + self.replica.timeout + 1.0)

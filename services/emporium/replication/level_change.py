@@ -20,7 +20,7 @@ class LevelChange:
 
     def __init__(self, replica: ReplicaState, outbox: Outbox, writer: LogWriter) -> None:
         self.replica, self.outbox, self.writer = replica, outbox, writer
-        self._appended = (0, levels.BASE)  # (epoch, level)
+        self._appended = (0, levels.BASE)  # the (epoch, level) of the last appended `SetLevel`
 
     def on_request(self, request: fx.LevelRequest) -> None:
         """Raise the level for an operator, or name the processes that prevent it."""
@@ -35,7 +35,7 @@ class LevelChange:
         self.outbox.effects.replies.append(fx.Reply(request.correlation_id, response))
 
     def on_seen(self, seen: fx.Seen) -> None:
-        """Follow a level that the catalog has committed."""
+        """Raise the order group's level to the level in a catalog replica's heartbeat."""
         if seen.heartbeat.role == "catalog" and self._leads():
             self._append(levels.of_heartbeat(seen.heartbeat))
 

@@ -51,7 +51,7 @@ def checked(level: object) -> int:
 
 
 def key_for(level: int) -> dict[str, int]:
-    """The first key of a snapshot or data set at `level`."""
+    """The `level` field that starts a snapshot or data set; empty at the base level."""
     return {} if level == BASE else {"level": level}
 
 

@@ -16,13 +16,15 @@ from emporium.replication.vital_signs import UNREACHABLE, Link, Name, Vitals
 
 SILENT_TIMEOUTS: Final = 2
 SILENT_SYNCS: Final = 2
-"""A peer may be silent for this many syncs longer, because it sends no vitals during a sync."""
+"""A peer counts as silent after `SILENT_TIMEOUTS` failure timeouts plus the duration of this many
+of its disk syncs, because it sends no vitals during a sync."""
 FORGOTTEN_TIMEOUTS: Final = 20
 MAX_UNANSWERED: Final = 4
-"""A peer that keeps reporting but echoes none of this many vitals does not receive them."""
+"""If a peer keeps sending vitals, but leaves more than this many of ours without an echo, the link
+to that peer counts as down."""
 SAMPLES: Final = 4
-"""The minimum of this many round trips counts, so that a busy process does not look like a slow
-link."""
+"""The round-trip time is the minimum of this many samples, so that a briefly busy process does not
+look like a slow link."""
 ECHOED_VITALS: Final = 256
 MAX_PEERS: Final = 256
 
@@ -31,7 +33,7 @@ MAX_PEERS: Final = 256
 class _Peer:
     vitals: Vitals
     received: float
-    echoed: float = -math.inf  # the newest of our times that it has echoed
+    echoed: float = -math.inf  # the send time of our newest vitals that the peer has echoed
     unanswered: int = 0
     samples: deque[float] = field(default_factory=lambda: deque(maxlen=SAMPLES))
 
@@ -62,8 +64,9 @@ class Links:
 
     def _on_echo(self, peer: _Peer, link: Link) -> None:
         if link.echo not in self._sent:
-            # It is meant for another process with our name: an earlier one, or a frontend that
-            # also has the default id. While that one is heard, missing echoes prove nothing.
+            # The echo is for another process with our role and id: our predecessor before a
+            # restart, or another frontend with the default id. The peer echoes only one process per
+            # name, so while it hears that process, missing echoes do not mean a broken link.
             if link.held_ms <= self.timeout_ms:
                 peer.unanswered = 0
         elif link.echo > peer.echoed:

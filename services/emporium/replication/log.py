@@ -18,9 +18,13 @@ from emporium.replication.migrated import COMMAND_PREFIX, MIGRATED_GROUP
 
 
 def chain_hash(previous: str, epoch: int, index: int, kind: str, command: str) -> str:
-    """The chain hash of an entry, given the `previous` entry's hash; 32 hex digits."""
+    """The chain hash of an entry, given the `previous` entry's hash; 32 hex digits.
+
+    An entry that was migrated from journal format 1 keeps its original hash (see `migrated`).
+    """
     if str(command).startswith(COMMAND_PREFIX):
-        with contextlib.suppress(ValueError):  # a corrupt entry gets another hash
+        # A corrupt command is hashed as it is, so the caller sees a hash mismatch.
+        with contextlib.suppress(ValueError):
             _, command = json.loads(command)
     elif index == 1 and (group := MIGRATED_GROUP.match(str(command))):
         return group[1]
@@ -33,8 +37,8 @@ _ENTRY_BYTES = 96
 
 
 def wire_bytes(text: str) -> int:
-    """How many bytes a JSON text takes as a string within a message: a character may be several
-    bytes, and quotes and backslashes get one more."""
+    """The size in bytes of a JSON text when it is embedded as a string in a message. This counts
+    multi-byte characters, and the escapes of quotes and backslashes."""
     size = len(text) if text.isascii() else len(text.encode("utf-8", "surrogatepass"))
     return size + text.count('"') + text.count("\\")
 

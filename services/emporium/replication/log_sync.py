@@ -38,8 +38,8 @@ class LogSync:
         self.outbox.send(source, m.FetchLog(epoch, self.replica.commit))
 
     def on_fetch_log(self, peer: PeerState, fetch: m.FetchLog) -> ev.Happened:
-        """Send a batch of entries to a candidate, but only while it has this replica's newest vote.
-        After a newer vote, the log may change."""
+        """Send a batch of entries to the candidate for which this replica last voted. Other
+        requests are ignored, because the log may have changed since an earlier vote."""
         replica, settings = self.replica, self.replica.settings
         if replica.voted_for != VotedFor(fetch.epoch, peer.id):
             return None
@@ -62,7 +62,8 @@ class LogSync:
         if part.after < expected:
             return None  # a duplicate
         if not self._entries and part.last_index <= replica.commit:
-            # A more up-to-date log would continue the committed entries.
+            # The source's log is more up to date, so it should extend past the local commit index.
+            # It does not, which means that the source lacks an entry that is committed here.
             raise conflict(f"entry {replica.commit}")
         self._entries.extend(part.entries)
         reached = self._entries[-1].index if self._entries else part.after

@@ -16,8 +16,12 @@ from emporium.replication.state import ReplicaState
 
 
 def raise_fence(replica: ReplicaState, outbox: Outbox, level: int) -> None:
-    """Lock out the releases below `level`, in the transaction that stores something of that level.
-    Waiting for the commit would be too late: an older release would skip the entry."""
+    """Raise the journal's format, so that releases without feature level `level` cannot open it.
+
+    This happens in the transaction that first stores an entry or snapshot of that level. Waiting
+    for the entry to commit would be too late: an older release could open the journal meanwhile,
+    and would skip the entry.
+    """
     if level > replica.fence:
         replica.fence = outbox.persist().fence = level
 

@@ -33,7 +33,8 @@ from emporium.replication.voters import addition, majority, removal, replacement
 
 @dataclass(frozen=True, slots=True)
 class _Unconfirmed:
-    """An operator's change that waits for `round`, at most until `until` (ms)."""
+    """An operator's change that waits for confirmation round `round`, with deadline `until`
+    (ms)."""
 
     correlation_id: object
     change: m.ChangeVoters
@@ -84,7 +85,8 @@ class Membership:
         return None
 
     def idle_until(self) -> float:
-        """The current time while a change is requested, uncommitted or needed; else infinity."""
+        """When `tick` next has work: now if a change is requested, uncommitted or needed, and
+        otherwise never."""
         replica = self.replica
         replaceable = any(
             replica.voters.incarnation(peer.id) not in ("", peer.incarnation)
@@ -95,8 +97,9 @@ class Membership:
     def _may_join(self, progress: Progress) -> bool:
         """Whether a learner may become a voter (PROTOCOL 1.6).
 
-        It must be within one batch of the leader, and have every entry that was committed when it
-        appeared. A majority must also have confirmed the leader since then.
+        It must lag the leader by at most one batch of entries, and have every entry that was
+        committed when the leader first saw it. A majority must also have confirmed the leader since
+        then.
         """
         replica = self.replica
         near = progress.match + replica.settings.batch_entries >= replica.log.last_index

@@ -46,7 +46,7 @@ class Snapshot(Record, frozen=True):
 
 
 class Heartbeat(Record, frozen=True):
-    """A replica's liveness and status, sent to all peers and streams. Not used for safety."""
+    """A replica's liveness and status, sent to all connected processes. Not used for safety."""
 
     role: str
     replica: Int64
@@ -66,7 +66,7 @@ class Heartbeat(Record, frozen=True):
     runs: tuple[tuple[Int64, Int64], ...] = ()
     """The (first index, epoch) of the newest epochs in the sender's log."""
     chosen: bool = False  # it leads because an operator has chosen it
-    revision: str = ""  # of its program and settings; empty: unknown
+    revision: str = ""  # identifies the sender's program and settings; empty if unknown
 
     @property
     def gives_way(self) -> bool:
@@ -174,8 +174,8 @@ class PreVoted(Record, frozen=True):
 
 
 class RequestVote(Record, frozen=True):
-    """The sender campaigns for `epoch`. `transferring_epoch` > 0: the leader of that epoch gives
-    its leadership to the sender (PROTOCOL 2.4)."""
+    """The sender campaigns for `epoch`. If `transferring_epoch` > 0, the leader of that epoch is
+    transferring its leadership to the sender (PROTOCOL 2.4)."""
 
     epoch: Int64
     last_epoch: Int64
@@ -223,7 +223,9 @@ class Append(Record, frozen=True):
     visible_index: Int64
     round: Int64  # confirmation round, echoed in the response
     transferring: bool
-    previous_chain: str  # must match if the index and epoch match; otherwise a log is corrupt
+    # The chain hash at `previous_index`. If the follower has the same epoch there but another hash,
+    # one of the logs is corrupt.
+    previous_chain: str
 
 
 class Appended(Record, frozen=True):
@@ -237,7 +239,8 @@ class Appended(Record, frozen=True):
 
 class EntriesDeleted(Record, frozen=True):
     """Tells a follower to fetch the state, because the leader has compacted its log up to `index`.
-    The response is an `Appended`, which is accepted once the follower has committed that index."""
+    The follower responds with `Appended`, and sets `accepted` once its commit index has reached
+    `index`."""
 
     epoch: Int64
     index: Int64
@@ -315,7 +318,7 @@ class ChangeVoters(Record, frozen=True):
 
 class VotersChanging(Record, frozen=True):
     """The change was appended at `index`, and is complete once that is committed. Index 0 means
-    that the committed set needs no change. `voters` has the ids after the change."""
+    that the committed voter set is already as requested. `voters` has the ids after the change."""
 
     index: Int64
     voters: tuple[Int64, ...]
@@ -345,7 +348,7 @@ class ChangeRefused(Record, frozen=True):
 NOT_LEADING, CHANGING, NOT_READY, NO_MAJORITY = (
     "not leading",  # ask `leader`
     "changing",  # another change is under way
-    "not ready",  # the new voter or leader has to be within one batch first
+    "not ready",  # the new voter or leader must first catch up to within one batch of entries
     "no majority",  # too few voters of the new set are alive
 )
 
@@ -367,7 +370,7 @@ class RaiseLevel(Record, frozen=True):
 
 
 class LevelChecked(Record, frozen=True):
-    """The response to `RaiseLevel`: the names of the processes that prevent it."""
+    """The response to `RaiseLevel`: the names of the processes that prevent the change."""
 
     outdated: tuple[str, ...]
     unreachable: tuple[str, ...]
@@ -377,8 +380,11 @@ class LevelChecked(Record, frozen=True):
 
 
 class Renew(Record, frozen=True):
-    """A holder asks for a session (`session` empty) or to renew its lease. `sent` is the holder's
-    own clock, echoed, from which it counts the lease."""
+    """Requests a new session if `session` is empty, and otherwise renews the holder's lease.
+
+    `sent` is the send time on the holder's clock. The grant echoes it, and the holder counts the
+    lease from that time.
+    """
 
     holder: str
     session: str

@@ -13,7 +13,8 @@ from emporium.replication.wire import Record
 
 COMMAND_PREFIX: Final = '["MigratedCommand",'
 MIGRATED_GROUP: Final = re.compile(r'\{"migrated_group":"([0-9a-f]{32})",')
-"""The original bootstrap entry may contain a whole backup, so its replacement records its hash."""
+"""Extracts the original hash from a migrated bootstrap entry. The original entry may contain a
+whole backup, so the migrated entry stores only its hash and not its text."""
 
 
 class MigratedCommand(Record, frozen=True):

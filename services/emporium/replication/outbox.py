@@ -21,7 +21,7 @@ class Outbox:
         self.effects.send.append((replica, message))
 
     def report(self, name: str, detail: str = "") -> None:
-        """Add an event for the log and the metrics."""
+        """Add an event for the process log and the metrics."""
         self.effects.events.append(fx.Event(name, detail))
 
     def persist(self) -> fx.Persist:

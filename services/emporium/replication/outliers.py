@@ -12,22 +12,23 @@ from emporium.replication.vital_signs import SLOW_TIMEOUTS, UNREACHABLE
 
 SLOW_FOR_TIMEOUTS: Final = 3
 UNREACHABLE_FOR_TIMEOUTS: Final = 1
-"""Two intervals of vitals, which give the peers time to report a fault that affects them too."""
+"""A replica with a broken link is impaired after this many failure timeouts. Vitals are sent twice
+per timeout, so the peers have time to report that the same fault affects them too."""
 
 
 def much_slower(cost_ms: float, other_ms: float, timeout_ms: float) -> bool:
-    """Whether a latency is so much higher than another that a change is worth its disruption."""
+    """Whether `cost_ms` exceeds `other_ms` by enough to justify switching to another replica."""
     return cost_ms > 2 * other_ms + SLOW_TIMEOUTS * timeout_ms
 
 
 class Outliers:
-    """`suspects` are much slower than the fastest replica now, and `impaired` have been so for
-    some time."""
+    """Tracks slow replicas. `suspects` has the replicas that are much slower than the fastest
+    replica now, and `impaired` has those that have been suspects for some time."""
 
     def __init__(self, timeout_ms: float) -> None:
         """`timeout_ms` is the configured failure timeout."""
         self._timeout_ms = timeout_ms
-        self.suspects: dict[int, float] = {}  # id → since when
+        self.suspects: dict[int, float] = {}  # replica id → when it became a suspect
         self.impaired: frozenset[int] = frozenset()
 
     def update(self, costs_ms: Mapping[int, float], now: float) -> None:

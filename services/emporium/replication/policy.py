@@ -19,7 +19,7 @@ class CampaignView:
     replica: int
     incarnation: str
     epoch: int  # the newest epoch that this replica has voted in
-    attempts: int  # campaigns that failed since it led or started
+    attempts: int  # failed campaigns since this replica last won an election or started
     timeout_ms: float
     heartbeat_interval_ms: float
     leader_gone: bool  # the leader is dead or none was observed, so the timeout was skipped
@@ -57,7 +57,8 @@ def rank(policy: Policy, replica: int, others: tuple[int, ...]) -> int:
 
 
 def delay_by_rank(policy: Policy, view: CampaignView) -> float:
-    """A quarter of the timeout for each voter that goes first, in ms (PROTOCOL 2.2)."""
+    """The campaign delay in ms: a quarter of the failure timeout for each voter that should
+    campaign before this replica (PROTOCOL 2.2)."""
     first = len(view.alive) if view.goes_last else rank(policy, view.replica, view.ready)
     return first * view.timeout_ms / 4
 

@@ -1,10 +1,10 @@
 """Serves linearizable reads by the leader's lease or by ReadIndex (PROTOCOL 1.9, 1.11; Raft, 6.4).
 
 While the leader's lease is valid, no other leader has made a write visible, so the leader reads its
-local state. Otherwise a read waits for a confirmation round that is sent after it arrived, and
-until the commit index at its arrival is applied. Reads that arrive together share a round. A
-follower (`backup` in this module) requests one read index from the leader for all its waiting
-reads.
+local state. Otherwise a read waits until a majority has echoed a confirmation round (`rounds`) that
+was sent after the read arrived, and until the commit index at its arrival is applied. Reads that
+arrive together share a round. A follower (`backup` in this module) requests one read index from the
+leader for all its waiting reads.
 
 An example with replicas 0, 1 and 2 shows why the lease is safe. Leader 0 sends a round at 100 ms,
 and 2 echoes it. Then 0 is partitioned, and 2 votes for 1. That vote is later than 100 ms, because a
@@ -31,7 +31,7 @@ from emporium.replication.tracker import Tracker
 
 @dataclass(slots=True)
 class LeaderRead:
-    """A read at the leader that waits for its round and then for its index."""
+    """A read at the leader, which waits until `round` is confirmed and `index` is applied."""
 
     correlation_id: object
     round: int
@@ -67,7 +67,8 @@ class Reads:
         self.replica, self.outbox, self.tracker, self.rounds = replica, outbox, tracker, rounds
         self._at_leader: deque[LeaderRead | PeerReads] = deque()
         self._at_backup: deque[BackupRead] = deque()
-        # Numbering starts from the time, so a response to an earlier process matches no new read.
+        # Read numbers start from the current time, so that a late response to a request from before
+        # a restart matches no new read.
         self._number = int(replica.now * 1000)
         self._asked_up_to = 0
         self._ask_again = math.inf
@@ -109,8 +110,9 @@ class Reads:
     def _leased(self) -> bool:
         """Whether a majority has confirmed a round that was sent less than one lease ago.
 
-        The no-op counts as the first round. A transferring leader has no lease, because its
-        successor does not wait for that lease to expire.
+        A new leader's lease runs from its election, but serves no read until a majority has
+        committed the no-op. A transferring leader has no lease, because its successor does not wait
+        for that lease to expire.
         """
         replica = self.replica
         if not replica.settings.leased_reads or replica.state is not State.LEADER:
@@ -135,8 +137,9 @@ class Reads:
             self.outbox.answer(read.correlation_id, fx.READY, replica.applied)
 
     def leader_changed(self) -> None:
-        """Handle the waiting reads after a leader change. The old and the new leader reject their
-        reads, which had no effect. A follower repeats its request at the next leader."""
+        """Handle the waiting reads after a leader change. A replica that has just lost or won the
+        leadership rejects its waiting reads, which are safe to retry. A follower asks the next
+        leader for a read index."""
         while self._at_leader:
             read = self._at_leader.popleft()
             if isinstance(read, LeaderRead):
@@ -173,8 +176,8 @@ class Reads:
         return self._ask_again
 
     def on_ask(self, peer: PeerState, ask: m.AskReadIndex) -> ev.Happened:
-        """Handle a follower's request for a read index. For the next timeout, that follower is sent
-        new commit indexes immediately."""
+        """Handle a follower's request for a read index. For one failure timeout, that follower is
+        then sent each new commit index immediately, because its reads may wait for it."""
         replica = self.replica
         if replica.leading and ask.epoch == replica.epoch:
             self.tracker.progress(peer.id).wants_reads = replica.now

@@ -33,12 +33,12 @@ class Replicator:
         self._resend_ms = 2 * replica.settings.heartbeat_interval_ms
 
     def flush(self) -> bool:
-        """Send each peer what it lacks: entries, a round, a commit index. Returns whether a new
-        round began."""
+        """Send each peer the entries, confirmation round and commit index that it lacks. Return
+        whether a new round began."""
         replica = self.replica
         new_round = self.rounds.send(replica.now, replica.settings.heartbeat_interval_ms)
         if new_round:
-            self.tracker.confirm_rounds()  # a lone voter is the majority
+            self.tracker.confirm_rounds()  # a sole voter is its own majority, and needs no echo
         self._batch_due = self._retry_due = math.inf
         for peer in replica.peers:
             progress = self.tracker.progress(peer)
@@ -62,7 +62,8 @@ class Replicator:
         return self._batch_due
 
     def _may_defer(self, progress: Progress) -> bool:
-        """Whether the peer lacks a few entries, and no commit, read or transfer waits for it."""
+        """Whether sending can be delayed: the peer is a spare follower that lacks less than a batch
+        of entries, and no read or leadership transfer waits for it."""
         replica = self.replica
         return (
             progress.spare
@@ -107,8 +108,9 @@ class Replicator:
         return pending - 1 if early or outside else replica.log.last_index
 
     def _has_news(self, progress: Progress) -> bool:
-        """Whether to send the commit and visible index at once, not with the next round: the peer
-        has reads that wait for them, or the voters have changed (PROTOCOL 1.13)."""
+        """Whether to send the commit index and visible index now, instead of with the next round.
+        That is needed if the peer may have reads that wait for them, or has not been told that a
+        membership change is committed (PROTOCOL 1.13)."""
         replica = self.replica
         if progress.commit_sent < replica.voters.changed_at(replica.commit):
             return True
@@ -165,11 +167,15 @@ class Replicator:
     # --- responses ---
 
     def awaits(self, event: object) -> bool:
-        """Whether the event needs a step of its own. At a leader, a lease holder's acknowledgement
-        can wait until its entry is applied, and a redundant one from a voter can always wait."""
+        """Whether the event needs an immediate step, or can be deferred to the next step.
+
+        A leader defers a lease holder's acknowledgement until the entry that caused the
+        invalidation is applied. It always defers a voter's acknowledgement that can commit or
+        confirm nothing new.
+        """
         replica = self.replica
         if isinstance(event, fx.Reported):
-            return False  # it carries its time of arrival
+            return False  # vitals record their arrival time, so a delay distorts no measurement
         if isinstance(event, fx.Seen):
             return event.heartbeat.leading
         if replica.state is not State.LEADER:
@@ -220,8 +226,11 @@ class Replicator:
         return None
 
     def _doubt(self, peer: PeerState, index: int) -> None:
-        """Have a peer check an entry that it has acknowledged. Only the peer can tell a rollback
-        from a late response."""
+        """Ask a peer to verify that both logs have an entry which it has acknowledged.
+
+        The peer's response suggests that a disk was rolled back, but it may just be an old, delayed
+        response. Only the peer can tell which (PROTOCOL 1.17).
+        """
         replica, log = self.replica, self.replica.log
         if replica.leading:
             chain = log.chain_at(index) if log.base_index <= index <= log.last_index else ""

@@ -1,8 +1,9 @@
 """Confirmation rounds, by which a leader verifies that it still leads (PROTOCOL 1.9, 1.11).
 
-A round is a number that appends carry and responses echo. A read, lease renewal or quorum check
-waits for a round that is sent *after* it arrived. An earlier round is not enough, because another
-leader may have committed entries since that round was echoed.
+A round is a number that appends carry and responses echo. It is confirmed once a majority has
+echoed it. A read, lease renewal or quorum check waits for a round that is sent *after* the request
+arrived. An earlier round is not enough, because another leader may have committed entries since
+that round was echoed.
 """
 
 from __future__ import annotations
@@ -19,7 +20,8 @@ class Rounds:
         self.confirmed: int  # the newest round that a majority has echoed
         self.confirmed_sent: float  # when that round was sent, ms
         self.next: float  # when the next round is due, ms
-        self._excused = -math.inf  # start of the last grace period, even in an earlier epoch, ms
+        # When the last grace period began (see `excuse`), in ms. It is kept across leaderships.
+        self._excused = -math.inf
         self._unconfirmed: deque[tuple[int, float]] = deque()  # (round, when it was sent)
         self._wanted = False
 

@@ -1,9 +1,11 @@
 """The unbounded part of a state machine's state: numbered, append-only rows.
 
 A state machine keeps its bounded state in memory, where snapshots capture it (`StateMachine.head`),
-and its rows in a table on disk. A row stays in memory until the table has it:
+and its rows in a table on disk. A row stays in memory until the table has it. By row number:
 
-    1 … on disk | … taken (being written) | … length
+    up to `on_disk`   in the table
+    up to `_taken`    in memory, and in a batch that is being written
+    up to `length`    in memory, waiting for the next batch
 
 Only committed entries create rows, so rows are identical at every replica of a group. A row may
 therefore reach the disk before the snapshot that covers it. After a crash, the table has rows
@@ -26,14 +28,16 @@ from typing import Final, NamedTuple, Protocol
 
 PAGE_ROWS: Final = 256  # the number of rows read from the table at once
 PAGE_CHARACTERS: Final = 2 * 1024 * 1024
-"""The size limit of a page outside a replica's step, as in a backup."""
+"""The size limit of a page of rows that is read outside a replica's step, such as for a backup."""
 INDEXED: Final = ""
 """The placeholder for `Row.key` when the row's keys are already in the index."""
 _ABSENT_KEYS: Final = 10_000
 """The size limit of the cache of keys that are known to be absent from the table."""
 _CACHED_HASHES: Final = 4_096
-"""A key's hash is needed for its lookup, and again when its row joins a batch."""
-_IN_NUMBERS: Final = b"0123456789abcdefABCDEFxX_+ \t\n\v\f\r"  # all that `int` accepts
+"""The size of the cache of key hashes. A hash is needed twice: when the key is looked up, and when
+its row is added to a write batch."""
+# The bytes that `int(..., 16)` can accept.
+_IN_NUMBERS: Final = b"0123456789abcdefABCDEFxX_+ \t\n\v\f\r"
 _hash = hashlib.blake2b(digest_size=8).copy  # copying is several times faster than constructing
 
 
@@ -43,14 +47,16 @@ def key_hash(key: str) -> int:
 
     If the key starts with ten hexadecimal digits, the value is their low 21 bits followed by 42
     bits of a hash. Otherwise all 63 bits are a hash. Version 7 UUIDs created within the same 256 ms
-    are therefore adjacent, and a new key falls on a cached page. A lookup reads all rows with the
-    key's value, so a shorter hash would let an attacker create many colliding keys.
+    are therefore adjacent in the index, so a new key is usually inserted into a page that is
+    already cached. A lookup reads all rows with the key's value, so a shorter hash would let an
+    attacker create many colliding keys.
     """
     digest, data = _hash(), key.encode("utf-8", "surrogatepass")
     digest.update(data)
     hashed = int.from_bytes(digest.digest(), "big") >> 1
     prefix = data.replace(b"-", b"")[:10]
-    if prefix.strip(_IN_NUMBERS):  # an exception would cost more than the hash
+    # Detect most non-hexadecimal prefixes here, because a ValueError costs more than the hash.
+    if prefix.strip(_IN_NUMBERS):
         return hashed
     try:
         return (int(prefix, 16) & 0x1F_FFFF) << 42 | hashed & 0x3FF_FFFF_FFFF
@@ -59,8 +65,11 @@ def key_hash(key: str) -> int:
 
 
 def secondary_hash(key: str) -> int:
-    """The index value of a secondary key. It differs from that of the same text as a primary key,
-    so that no idempotency key makes `Rows.find` read all rows of a secondary key."""
+    """The value under which the index stores a secondary key.
+
+    It differs from the `key_hash` of the same text. Otherwise a client could choose an idempotency
+    key that equals a secondary key, and make `Rows.find` read all rows that share that key.
+    """
     return key_hash(f"{key}\n")
 
 
@@ -106,7 +115,8 @@ class Row(NamedTuple):
 
 
 class RowTable(Protocol):
-    """The rows on the disk. Those above the state's length are not part of the state."""
+    """The rows on disk. The table may have rows above `Rows.length`, which are not yet part of the
+    state."""
 
     @property
     def last(self) -> int:
@@ -183,7 +193,8 @@ class Rows:
         """Reset the state to the first `length` rows of the table."""
         self.length = self._taken = self._on_disk = length
         self.waiting_characters = self.waiting_keys = 0  # `waiting_keys` counts secondary keys
-        # The rows after `_on_disk`, by column: an object per row would cost more than writing it.
+        # The rows after `_on_disk`, as parallel lists. Creating an object for each row would cost
+        # more than writing the row.
         self._primary, self._keys, self._texts = list[str](), list[str](), list[str]()
         self._numbers: dict[str, int] = {}
         self._secondary: dict[str, list[int]] = {}  # ascending numbers of recent rows, by key
@@ -220,7 +231,8 @@ class Rows:
         return found
 
     def prefetch(self, keys: Iterable[str]) -> None:
-        """Look up many keys at once, so that `find` needs no query for those that are new."""
+        """Look up many keys with one query and cache the misses, so that `find` needs no query for
+        a new key."""
         unknown = [key for key in keys if key not in self._absent and key not in self._numbers]
         if len(unknown) > 1 and self._on_disk and isinstance(self.table, BulkLookups):
             if len(self._absent) >= _ABSENT_KEYS:
@@ -228,7 +240,8 @@ class Rows:
             self._absent.update(self.table.absent(unknown))
 
     def matching_each(self, keys: Sequence[str]) -> Iterator[Iterator[int]]:
-        """`matching_numbers` of many keys, newest first. One query finds the newest of each."""
+        """Return `matching_numbers` for each key, newest row first. A single query finds the newest
+        row of every key."""
         if isinstance(self.table, BulkLookups):
             return map(self._from_newest, keys, self.table.newest(keys, self._on_disk))
         return map(self._from_newest, keys, repeat(-1))
@@ -302,11 +315,11 @@ class Rows:
 
     @property
     def waiting(self) -> int:
-        """How many rows are in no batch yet."""
+        """The number of rows that have not been added to a write batch yet."""
         return self.length - self._taken
 
     def take(self) -> list[Row]:
-        """`take_columns`, as rows."""
+        """Like `take_columns`, but return `Row` objects."""
         return list(map(Row, *self.take_columns()))
 
     def take_columns(self) -> tuple[Sequence[int], list[str], list[str]]:

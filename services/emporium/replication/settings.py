@@ -35,7 +35,7 @@ class CoreSettings:
     batch_bytes: int = 512 * 1024  # maximum size of the entries in one message
     apply_entries: int = 64  # a step stops applying at this many entries or rows: about 5 ms
     snapshot_entries: int = 1_000  # minimum number of applied entries that makes a snapshot due
-    snapshot_rows: int = 4_096  # the same for new rows, which a restart would recreate
+    snapshot_rows: int = 4_096  # likewise for new rows, which a restart would have to recreate
     keep_entries: int = 2_000  # entries kept before a snapshot, so lagging peers can catch up
     keep_characters: int = 16 * 1024 * 1024  # memory limit for those entries; each may be 16 KB
     batch_rows: int = BATCH_ROWS  # rows that a state transfer buffers before writing them
@@ -43,7 +43,8 @@ class CoreSettings:
     pending_reads: int = 4_096
     steady_ms: float = 2_000.0  # how long a returning replica must be healthy before a failback
     join_only: bool = False  # the replica has lost a journal, and must not form a group from `data`
-    spare_batch_ms: float = 0.0  # between appends to a follower that the majority does not need
+    # The interval between appends to a follower that the majority does not need (PROTOCOL 1.16).
+    spare_batch_ms: float = 0.0
     write_units: int = STEP_UNITS  # the disk work of one step for rows and snapshots (`_pieces`)
 
     def __post_init__(self) -> None:

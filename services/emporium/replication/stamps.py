@@ -5,14 +5,16 @@ starts from the newest known timestamp (`stamp`), and advances it with its monot
 the allowed drift. It also catches up with the time that a majority of the voters' wall clocks has
 reached, but not beyond a ceiling.
 
-A process trusts the wall clocks until it has read those of a majority, because only they show how
-long an outage has lasted. The latest clock becomes its ceiling, which is therefore not behind a
-correct clock. From then on the ceiling gains at most the allowed drift on the monotonic clock, so a
-jump of the wall clocks is adopted gradually. Followers keep a ceiling too, so that a failover does
-not adopt a jump.
+The ceiling protects against a jump of most wall clocks. A starting process must trust the wall
+clocks, because only they show how long an outage has lasted. When it first knows the clocks of a
+majority, it sets its ceiling to the clock that is furthest ahead, so the ceiling is not behind a
+correct clock. From then on the ceiling runs at most 1% (`DRIFT`) faster than the monotonic clock,
+so a jump of the wall clocks is adopted gradually. Followers keep a ceiling too, so that a failover
+does not adopt a jump.
 
-After a clock reset, the state's `clock_shift` is subtracted from the wall clocks. Log time itself
-does not move, so older stamps and deadlines keep their meaning.
+A clock reset records the offset between the wall clocks and log time in the state, as
+`clock_shift`. That offset is then subtracted from every wall clock. Log time itself does not move,
+so older stamps and deadlines keep their meaning.
 
 Invariants
 - Log time never decreases, and never stops at a leader.
@@ -56,8 +58,8 @@ class StampedTime:
         self._follow()
 
     def now(self) -> int:
-        """The group's time in ms since 1970. In a replica that doesn't lead: the newest stamp in
-        its state."""
+        """The current log time in ms since 1970. A replica that is not the leader returns the
+        newest stamp in its state."""
         self._adopt_shift()
         if not self.replica.open:
             self._follow()
@@ -70,13 +72,15 @@ class StampedTime:
 
     @property
     def offset_ms(self) -> float:
-        """How far the wall clocks of a majority are ahead of the group's time (negative: behind),
-        as of the last `now`; 0 in a replica that doesn't lead."""
+        """How far the wall clocks of a majority are ahead of log time (negative: behind), as of the
+        last `now`; 0 in a replica that doesn't lead."""
         return self._reached - self._value if self.replica.open and self._reached else 0.0
 
     def wall_clocks(self, *, unanimous: bool = False) -> tuple[int, dict[int, int]]:
-        """The time on which a majority of the voters agree, or 0, and their known clocks by id.
-        If `unanimous`, no known clock may disagree."""
+        """Return the wall-clock time on which most voters agree, and their known clocks by id.
+
+        The time is 0 if no majority agrees or, with `unanimous`, if any known clock disagrees.
+        """
         clocks, majority = self._voters_clocks(), self.replica.voters.majority
         reached = reached_by_majority(list(clocks.values()), majority)
         tolerance = _AGREEMENT_MS + self.replica.settings.heartbeat_interval_ms
@@ -84,8 +88,11 @@ class StampedTime:
         return reached if agreeing >= (len(clocks) if unanimous else majority) else 0, clocks
 
     def _adopt_shift(self) -> None:
-        """After a clock reset, trust the wall clocks again as at startup. A time far ahead of them
-        is discarded: it came from a former leader, and never reached the log."""
+        """After a clock reset, trust the wall clocks again as at startup.
+
+        If this replica's estimate of log time is far ahead of all wall clocks, it is discarded. It
+        came from a former leader's heartbeats, and was never written to the log.
+        """
         if self._shifted is None or self._shifted.clock_shift == self._shift:
             return
         self._shift, self._ceiling = self._shifted.clock_shift, 0.0
@@ -94,7 +101,8 @@ class StampedTime:
             self._value, self._first_epoch = 0.0, self.replica.epoch
 
     def _follow(self) -> None:
-        """Keep up with the leaders' stamps and with the clocks, for a later leadership."""
+        """Track the peers' stamps and wall clocks, so that this replica knows the time if it
+        becomes the leader."""
         heartbeats = (peer.heartbeat for peer in self.replica.peers.values())
         stamps = [each.stamp for each in heartbeats if each and each.epoch >= self._first_epoch]
         self._advance(max([self.machine.stamp, *stamps]))
@@ -112,7 +120,9 @@ class StampedTime:
         self._reached = reached_by_majority(clocks, replica.voters.majority)
         latest = float(max([replica.clock - self._shift, *clocks]))
         if self._ceiling:
-            if not self._reached:  # the correct clocks may be unreachable
+            # Only a minority of the clocks is known, and they may all be wrong. Do not let them
+            # hold back the ceiling.
+            if not self._reached:
                 latest = max(latest, self._ceiling + passed / DRIFT)
             self._ceiling = max(self._value, min(latest, self._ceiling + passed * DRIFT))
         elif self._reached:

@@ -45,7 +45,7 @@ class ReplicaState:
     now: float  # time of the present step
     started: float
     voted_for: VotedFor
-    seen_epoch: int  # the newest epoch in any message: it only helps to pick the next one
+    seen_epoch: int  # the newest epoch in any message; used only to choose a campaign's epoch
     clock: int = 0  # wall clock of the present step, ms since 1970
     state: State = State.EMPTY
     shutting_down: bool = False  # SIGTERM was received
@@ -83,14 +83,16 @@ class ReplicaState:
     lag: Lag = field(default_factory=Lag)
 
     # Disks and links (PROTOCOL 2.6), by the ids of the voters that report vitals.
-    costs_ms: dict[int, float] = field(default_factory=dict)  # the latency of each as the leader
+    # The latency that each voter would add to an order if it were the leader.
+    costs_ms: dict[int, float] = field(default_factory=dict)
     suspects: frozenset[int] = frozenset()  # unfit to lead at this moment
     impaired: frozenset[int] = frozenset()  # much slower than another voter, for some time
     stretch_ms: float = 0.0  # added to the failure timeout while every voter is slow
 
     # Feature levels: level ≤ fence.
     level: int = 1  # of the applied state
-    fence: int = 1  # the highest level that was ever in the log; older releases are locked out
+    # The highest level that was ever in the log. Releases that lack it cannot open the journal.
+    fence: int = 1
 
     def __post_init__(self) -> None:
         self.id = self.settings.replica
@@ -124,7 +126,7 @@ class ReplicaState:
 
     @property
     def accepting(self) -> bool:
-        """Whether this replica accepts new commands: it is open and not transferring."""
+        """Whether this replica accepts new commands: it is `open` and not transferring."""
         return self.state is State.LEADER and self.applied >= self.noop_index
 
     @property
@@ -167,8 +169,9 @@ class ReplicaState:
 
     @property
     def outside(self) -> bool:
-        """Whether the voter set lacks this replica's id: it stays a learner until an operator adds
-        it. The id of a voter that lost its disk isn't outside."""
+        """Whether the voter set lacks this replica's id, so that it stays a learner until an
+        operator adds it. This is false for a voter that lost its disk, whose id remains in the
+        set."""
         return self.bootstrap is not None and self.id not in self.voters.ids
 
     # --- health ---
@@ -195,7 +198,7 @@ class ReplicaState:
 
     @property
     def caught_up(self) -> bool:
-        """Whether this replica is within one batch of what it knows to be committed."""
+        """Whether this replica lacks at most one batch of the entries known to be committed."""
         if self.leading:
             return self.open
         if self.state is State.EMPTY:
@@ -206,7 +209,8 @@ class ReplicaState:
 
     @property
     def serving(self) -> bool:
-        """Whether reads can be served: by an open leader, or a caught-up follower of a live one."""
+        """Whether this replica can serve reads: it is a leader that has applied its no-op, or a
+        caught-up follower of a live leader."""
         if self.leading:
             return self.open
         fresh = self.leader_id >= 0 and self.now - self.leader_observed <= self.timeout
@@ -214,8 +218,8 @@ class ReplicaState:
 
     @property
     def clock_ahead(self) -> bool:
-        """Whether the local wall clock is so far ahead of the others' median that stamps would
-        jump. Such a replica campaigns last (PROTOCOL 3.3)."""
+        """Whether the local wall clock is so far ahead of the others' median that log time could
+        jump if this replica led. Such a replica campaigns last (PROTOCOL 3.3)."""
         clocks = [
             peer.heartbeat.clock
             for peer in self.peers.values()

@@ -34,8 +34,8 @@ class StateMachine(Protocol):
         release does not understand (PROTOCOL 1.10)."""
 
     def start(self, data: str) -> tuple[object, ...]:
-        """Load the data set that the bootstrap entry carries (JSON text). Return the facts for the
-        activity log."""
+        """Load the data set that the bootstrap entry carries (JSON text). Return the records for
+        the activity log."""
 
     def head(self) -> str:
         """Return the snapshot text: the whole state except its rows. Its size is bounded."""

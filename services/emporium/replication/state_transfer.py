@@ -36,7 +36,8 @@ from emporium.replication.states import State
 
 _NO_HEAD = (0, "", 0)
 _MOST_ROWS = 1_024  # per message; a busy CPU needs 25 ms to check this many
-_MAX_CHARACTERS = 160 * 1024  # of those rows: carts of this size have up to 10,000 keys
+# The size limit of one message's rows. This much text of carts has up to 10,000 index keys.
+_MAX_CHARACTERS = 160 * 1024
 
 
 class StateTransfer:
@@ -63,8 +64,9 @@ class StateTransfer:
     def fetch(self, missing: ev.StateMissing) -> None:
         """Start a transfer from this source, unless another source is already sending.
 
-        A repeated call for the same source retries an unanswered request. Committed entries are
-        applied first, so that the source compares their rows with its own.
+        A repeated call for the same source retries an unanswered request. A new transfer waits
+        until this replica has applied all its committed entries, so that the source's check of the
+        last local row covers them too.
         """
         replica = self.replica
         silent = replica.now - replica.state_received
@@ -81,7 +83,8 @@ class StateTransfer:
 
     def follow(self, leader: int) -> None:
         """Abandon a transfer from a former leader, which may be too slow to ever finish it. The
-        current leader then sends the missing entries, or a new transfer continues from the disk."""
+        current leader then sends the missing entries, or a new transfer resumes after the rows that
+        are already on disk."""
         if self._bootstrap is None and self._source not in (-1, leader) and not self.writing:
             self._stop()
 
@@ -178,10 +181,10 @@ class StateTransfer:
     def _differs(self, length: int) -> None:
         """Handle a source with `length` rows that lacks the row after which this replica resumed.
 
-        If the source has fewer rows, it is lagging, as after a restart, so continue after the last
-        row that both have. Otherwise the rows beyond the local state are left over from another
-        group, so start again after the local state. The same applies to a source of an older
-        release, which reports 0 rows.
+        If the source has fewer rows, it is lagging, for example after a restart, so continue after
+        the last row that both have. Otherwise the rows beyond the local state are left over from
+        another group, so start again after the local state. Also start there if the source runs an
+        older release, which reports 0 rows.
 
         Raises Halt if the source lacks a row of the local state that it must have.
         """

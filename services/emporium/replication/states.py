@@ -19,7 +19,7 @@ class State(Enum):
     FOLLOWER = "follower"  # a voter or a learner
     PRE_CANDIDATE = "pre-candidate"  # asking whether it could win
     CANDIDATE = "candidate"  # collecting votes of a new epoch
-    SYNCING = "syncing"  # fetching the most up-to-date log of its vote majority
+    SYNCING = "syncing"  # fetching the most up-to-date log among the replicas that voted for it
     LEADER = "leader"
     TRANSFERRING = "transferring"  # a leader that is handing over, and accepts no proposals
 

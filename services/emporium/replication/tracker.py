@@ -24,7 +24,7 @@ class Progress:
     incarnation: str
     next: int  # the next entry to send
     match: int = 0  # its durable log matches the leader's up to this index
-    round: int = 0  # the newest round that it echoed
+    round: int = 0  # the newest confirmation round that the peer has echoed
     in_flight: deque[int] = field(default_factory=deque)  # last index of each unanswered append
     unanswered: int = 0  # the index of the first entry in flight
     sent: float = -math.inf  # when the last append with entries was sent
@@ -36,7 +36,7 @@ class Progress:
     joined_round: int = 0  # the first round that was sent after it appeared
     refused: bool = False  # it rejected the last append, so appends are not pipelined
     resynced: float = -math.inf  # when it last rejected an append
-    spare: bool = False  # a majority had its newest entry before it did
+    spare: bool = False  # a majority was faster than this peer, so appends to it may be delayed
 
 
 class Tracker:
@@ -70,8 +70,11 @@ class Tracker:
         return iter(self._progress.items())
 
     def reached(self, number_of: Callable[[Progress], int], own: int) -> int:
-        """The greatest number that a majority of the voters has reached; `own` is this replica's.
-        0 when too few voters are known."""
+        """The highest match index or round that a majority of the voters has reached.
+
+        `number_of` selects that value from a peer's progress, and `own` is this replica's value.
+        The result is 0 if too few voters are known.
+        """
         replica = self.replica
         numbers = [
             number_of(progress)

@@ -4,16 +4,16 @@ Only the leader starts a transfer. It stops accepting proposals and granting lea
 target has the whole log, and sends `TimeoutNow`. The target campaigns at once, and the other
 replicas vote for it although they observe a live leader.
 
-`TimeoutNow` and its table of leases are valid only for the next epoch. For example, replica 0 leads
-epoch 4, and sends `TimeoutNow(4)` with a table in which one lease has 200 ms left. Replica 1
-campaigns for epoch 5 and gets no vote, so 0 wins epoch 6, and grants a new lease of 400 ms. Then 0
-dies, and 1 wins epoch 7. If it used the table, it would make new writes visible after 200 ms, while
-the holder still serves stale cache entries. A replica that has seen a newer epoch therefore ignores
-the request.
+`TimeoutNow` and its table of the remaining cache leases are valid only for the next epoch. For
+example, replica 0 leads epoch 4, and sends `TimeoutNow(4)` with a table in which one lease has 200
+ms left. Replica 1 campaigns for epoch 5 and gets no vote, so 0 wins epoch 6, and grants a new lease
+of 400 ms. Then 0 dies, and 1 wins epoch 7. If it used the table, it would make new writes visible
+after 200 ms, while the holder still serves stale cache entries. A replica that has seen a newer
+epoch therefore ignores the request.
 
 Failback does not apply to a leader that an operator has chosen. The choice ends with that
-leadership, so a group whose chosen leader has died follows its mode again. An impaired leader hands
-over even if it was chosen (PROTOCOL 2.6).
+leadership, so a group whose chosen leader has died returns to the replica that its mode prefers. An
+impaired leader hands over even if it was chosen (PROTOCOL 2.6).
 """
 
 from __future__ import annotations
@@ -69,7 +69,8 @@ class LeadershipTransfer:
         return self.go_on() if replica.transferring else None
 
     def idle_until(self) -> float:
-        """The current time while this leader has a reason to hand over; otherwise infinity."""
+        """When `tick` next has work: now if this leader has a reason to hand over, otherwise
+        never."""
         replica = self.replica
         leaving = replica.transferring or replica.shutting_down or replica.removed
         outranked = replica.id in replica.impaired or self._failback_targets()
@@ -102,15 +103,17 @@ class LeadershipTransfer:
 
     def _faster(self) -> PeerState | None:
         """The replica that an impaired leader hands over to. A leader that cannot process orders at
-        all has nothing to lose, and skips the backoff."""
+        all has nothing to lose, and ignores the backoff after failed transfers."""
         replica, backoff = self.replica, self._backoff
         own_ms, timeout_ms = replica.costs_ms[replica.id], replica.settings.failure_timeout_ms
         max_delay_ms = 0.0 if own_ms >= UNREACHABLE else MAX_HANDOVER_DELAY_MS
+        # If no peer has a much lower cost, the leader's disk is the problem. Any peer that is not
+        # slow itself is then a better leader.
         faster = [
             peer
             for peer, cost_ms in replica.costs_ms.items()
             if much_slower(own_ms, cost_ms, timeout_ms)
-        ] or [peer for peer in replica.costs_ms if peer not in replica.suspects]  # a faster disk
+        ] or [peer for peer in replica.costs_ms if peer not in replica.suspects]
         allowed = [peer for peer in faster if backoff.allows(peer, replica.now, max_delay_ms)]
         return min(
             self._able(allowed),
@@ -119,7 +122,8 @@ class LeadershipTransfer:
         )
 
     def _able(self, peers: Sequence[int]) -> list[PeerState]:
-        """The peers that can lead now, sorted with suspects last, and then by preference."""
+        """The peers that can lead now, best first. Peers with a slow disk or link (`suspects`) come
+        last, and the mode's preference breaks ties."""
         replica = self.replica
         able = [
             peer
@@ -133,7 +137,8 @@ class LeadershipTransfer:
 
     def _steady(self, peer: PeerState) -> bool:
         """Whether a peer has been healthy for long enough to lead again. The required time doubles
-        with each recently lost leadership after the first."""
+        each time that the peer has recently lost the leadership without a transfer, except the
+        first time."""
         replica = self.replica
         if peer.id in replica.suspects:
             return False
@@ -226,13 +231,15 @@ class LeadershipTransfer:
         self.replica.chosen = False
 
     def leader_changed(self, previous: int, *, transferred: bool) -> None:
-        """Another leader is observed: remember whether `previous` lost its leadership."""
+        """Record a leader change. Unless `previous` transferred its leadership, it counts as having
+        lost it, which can delay a failback to it."""
         self._leader_since = self.replica.now
         if not transferred:
             self._lost.setdefault(previous, deque(maxlen=8)).append(self.replica.now)
 
     def review(self) -> None:
-        """End the backoff for a replica that has kept the leadership, or has stopped."""
+        """Clear the transfer backoff of a replica that has led for long enough, or whose process
+        has stopped."""
         replica = self.replica
         self._backoff.leads(replica.known_leader, replica.now, self._leader_since)
         for peer in replica.peers.values():

@@ -1,8 +1,8 @@
 """Delays automatic leadership transfers to a replica after a failed transfer to it.
 
-A transfer counts as failed from its start until the target has led for some time. A target that
-shuts down or is proven dead is forgiven, because the delay after a restart covers it (PROTOCOL
-2.4).
+A transfer counts as failed from its start until the target has led for some time. The failures of a
+target that shuts down or is proven dead are forgotten, because a restarted replica must stay
+healthy for a while before a failback anyway (PROTOCOL 2.4).
 """
 
 from __future__ import annotations

@@ -49,4 +49,5 @@ class Visibility(Protocol):
 
 
 MakeVisibility = Callable[[ReplicaState, Outbox, Rounds], Visibility]
-"""Creates a replica's lease manager, which sends through the outbox and waits for rounds."""
+"""Creates a replica's lease manager, which sends through the outbox and waits for the leader's
+confirmation rounds."""

@@ -22,8 +22,12 @@ Name = tuple[str, int]
 
 
 class Link(Record, frozen=True):
-    """The sender's link to a peer. The peer's newest vitals had the time `echo` and arrived
-    `held_ms` ago, which gives the peer a round-trip time without synchronized clocks."""
+    """The sender's link to a peer.
+
+    `echo` is the send time of the peer's newest vitals, which arrived `held_ms` before this report
+    was sent. The peer computes the round-trip time as now - `echo` - `held_ms`, which needs no
+    synchronized clocks.
+    """
 
     role: str
     replica: Int64
@@ -45,7 +49,7 @@ class Vitals(Record, frozen=True):
     group: str = ""
     majority: Int64 = 0  # the size of the group's majority; 0 if the sender is not a voter
     leader: Int64 = -1
-    epoch: Int64 = 0  # the leader's
+    epoch: Int64 = 0  # the epoch of `leader`
     leader_silent_ms: float = 0.0
     sync_ms: float = 0.0
     commit_ms: float = 0.0  # how long a commit would take with the sender as the leader

@@ -9,10 +9,10 @@ majority after it:
 
     majority(n) + majority(n + 1) > n + 1
 
-REPLACE keeps the size. From its append to its commit, neither incarnation counts. For example, with
-voters 0, 1 and 2, replica 2 votes for 1 in epoch 5, and loses its disk while the vote is in
-transit. Leader 0 of epoch 4 does not know of the vote, and appends entry 9, which replaces "2, old"
-with "2, new".
+REPLACE swaps a voter's old incarnation for its new incarnation. From the entry's append to its
+commit, neither incarnation counts toward a majority. For example, with voters 0, 1 and 2, replica 2
+votes for 1 in epoch 5, and loses its disk while the vote is in transit. Leader 0 of epoch 4 does
+not know of the vote, and appends entry 9, which replaces "2, old" with "2, new".
 
 - If "2, new" counted at once, 0 and 2 would be a majority, and commit entries in epoch 4. Then the
   late vote arrives, and 1 leads epoch 5 with its own vote and that of "2, old". The two majorities
@@ -21,8 +21,9 @@ with "2, new".
   entry, and 0 steps down. Otherwise 1 has entry 9 before it campaigns, and no longer counts a vote
   of "2, old".
 
-With an even number of voters, the new incarnation counts from the append. With four, each majority
-has two of the three unchanged voters, so the old and new majorities share an unchanged voter.
+With an even number of voters, the new incarnation counts from the append. With four voters, for
+example, each majority has two of the three unchanged voters, so the old and new majorities share an
+unchanged voter.
 """
 
 from __future__ import annotations
@@ -142,7 +143,7 @@ class Voters:
         return self._newest.get(replica) == incarnation
 
     def incarnation(self, replica: int) -> str:
-        """The newest incarnation of a voter's id, committed or not; empty for another id."""
+        """The newest incarnation of a voter's id, committed or not; empty for a non-voter."""
         return self._newest.get(replica, "")
 
     def pending(self, commit: int) -> int:

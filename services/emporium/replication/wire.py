@@ -16,11 +16,12 @@ NEWEST_MESSAGE_VERSION = 12
 to peers that know it. Two processes agree on the newest version that both know
 (`net/frames.py`)."""
 OLDEST_MESSAGE_VERSION = 3
-"""The oldest supported version. It is raised one release later, because both releases need a common
-version during a rolling upgrade or rollback."""
+"""The oldest supported message version. It must not exceed the previous release's newest version,
+because both releases need a common version during a rolling upgrade or rollback."""
 
 Int64 = Annotated[int, msgspec.Meta(ge=-(2**62), le=2**62 - 1)]
-"""An integer field of a record. The journal stores 64 bits; one bit is reserved for sums."""
+"""An integer field of a record. The journal stores 64 bits; one bit is left unused, so that the sum
+of two fields cannot overflow."""
 
 
 class WireError(ValueError):
@@ -44,7 +45,8 @@ class Record(msgspec.Struct, frozen=True, array_like=True, tag=True, forbid_unkn
     min_level: ClassVar[int] = 1
     """The feature level below which this record is rejected as a request."""
     min_version: ClassVar[int] = 0
-    """The first message version with this request or group message, if it needs no new level."""
+    """The oldest message version that knows this record, which is not sent to older peers. It is
+    needed only for a request or group message that `min_level` does not already restrict."""
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
@@ -103,8 +105,8 @@ def encode(record: object) -> str:
 
 _DECODE_ERRORS = (msgspec.DecodeError, UnicodeError, RecursionError)
 _decoder: msgspec.json.Decoder[Any] = msgspec.json.Decoder(None)
-"""Decodes the union of the classes that this process has met. A union of all classes would cost
-every process 50 ms, and more classes may be imported at any time."""
+"""A fast decoder for the record classes that this process has decoded so far. Building a decoder
+for all classes would cost every process 50 ms, and more classes may be imported at any time."""
 
 
 def decode(text: str | bytes) -> Record:
@@ -117,8 +119,11 @@ def decode(text: str | bytes) -> Record:
 
 
 def _decode_first(text: str | bytes) -> Record:
-    """Decode the first record of its class, or raise the WireError that explains the text. If
-    another thread overwrites the new decoder, the class is added again with its next record."""
+    """Decode a text that `_decoder` rejected, and add its record class to `_decoder`.
+
+    Raises WireError if the text is invalid. No lock is needed: if another thread overwrites the new
+    decoder, the class is added again with its next record.
+    """
     global _decoder  # noqa: PLW0603
     try:
         plain = msgspec.json.decode(text)

@@ -2,7 +2,8 @@
 
 In course designs 002 to 004, the frontend's announcement appoints the leader. Here it is only a
 nomination: the nominee campaigns at once, and needs a majority as in every mode (PROTOCOL 2.5). The
-other replicas wait so that it can win. Without frontends, the replicas campaign in rank order.
+other replicas wait so that it can win. Without frontends, the replicas campaign in descending order
+of id.
 """
 
 from __future__ import annotations
@@ -30,7 +31,8 @@ class PickedLeader:
         return -replica
 
     def campaign_delay(self, view: CampaignView) -> float:
-        """The nominee waits only after failures. Others wait for a nomination, and then by rank."""
+        """The nominee campaigns at once, except for a backoff after failed campaigns. Any other
+        replica first waits for a nomination, and then for each voter that is preferred to it."""
         if view.nominated:
             return delay_after_failures(view)
         head_start = HEAD_START_HEARTBEATS * view.heartbeat_interval_ms

@@ -26,7 +26,7 @@ class Raft:
 
     def campaign_delay(self, view: CampaignView) -> float:
         """A pseudo-random delay of up to one timeout, or half of that if the leader is known to be
-        gone. A replica with `goes_last` waits one timeout longer."""
+        gone. A replica that should campaign last (`goes_last`) waits one timeout longer."""
         longest = view.timeout_ms / 2 if view.leader_gone else view.timeout_ms
         return self.fraction(view) * longest + view.timeout_ms * view.goes_last
 
