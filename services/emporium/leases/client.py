@@ -80,19 +80,22 @@ class CacheClient:
             return self._holder.get(key, self._clock.now_ms())
 
     def get_quietly(self, key: str) -> object | None:
-        """As `get`, but a miss isn't counted: the caller tries again with `get`."""
+        """Like `get`, but do not count a miss. After a miss the caller repeats the lookup with
+        `get`, which counts it."""
         with self._lock:
             now = self._clock.now_ms()
             return self._holder.get(key, now) if self._holder.has(key, now) else None
 
     def get_together(self, read: Callable[[Callable[[str], object]], object]) -> object:
-        """Call `read` with a `get` whose results are all current at the same instant."""
+        """Call `read` with a lookup function like `get`. The lock is held throughout, so all its
+        lookups see the cache at the same instant."""
         with self._lock:
             now = self._clock.now_ms()
             return read(lambda key: self._holder.get(key, now))
 
     def session(self) -> str:
-        """The session to pass to `put`; get it before reading the value. Empty without a lease."""
+        """The current session, or "" without a lease. Call this before reading a value from the
+        catalog, and pass the result to `put`."""
         with self._lock:
             return self._holder.session(self._clock.now_ms())
 

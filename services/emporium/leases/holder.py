@@ -18,8 +18,8 @@ A session begins in three steps:
 Rules
 - A cache fill is accepted only under the current session, and only if it was read at or above two
   minimum indexes: the general minimum, and the key's minimum, which is the index of its last
-  invalidation. The number of per-key minimums is bounded. The least recently updated is evicted
-  first, and raises the general minimum.
+  invalidation. The number of per-key minimums is bounded. When the least recently updated minimum
+  is evicted, the general minimum is raised to its value.
 - A holder that requests a new session, or accepts an offer, ends the old session. The catalog
   tracks only the new session from then on, so no older cache entry may be served.
 - The holder accepts only the offer for its newest request, and a lease only for its current
@@ -28,8 +28,9 @@ Rules
   minimum to the commit index in the grant. Like a group's commit index, minimums never decrease,
   except in the next two cases.
 - An offer from another epoch clears the per-key minimums, because the log entry behind an
-  invalidation may never have been committed. That is safe before a session: a majority confirms the
-  leader after the renewal, so the granted minimum covers everything that was visible before.
+  invalidation may never have been committed. Nothing is lost: before the new session gets a lease,
+  a majority confirms the leader, so the general minimum in the grant covers every write that was
+  visible before.
 - A session's name includes its group. An offer from another group (a restored store, whose indexes
   restart) also resets the general minimum, and late messages of the old group set no minimum.
 - An invalidation applies even if its session is still unknown, because the grant may be in transit.
@@ -60,11 +61,12 @@ from emporium.replication.messages import (
 )
 
 RENEWALS_PER_LEASE = 3.25
-"""With the default timings, every second renewal arrives just before the leader's heartbeat is due,
-so the heartbeat shares the steps and network frames of the renewal's confirmation round."""
+"""With this value and the default timings, every second renewal arrives just before the leader's
+heartbeat is due. The leader must contact its followers to confirm the renewal, and can then send
+the heartbeat in the same step and network frame."""
 MINIMUM_INDEXES_PER_COPY = 4
 NOBODY = -1
-NUMBERS_IN_A_NAME = 3  # at the end of a session's name
+NUMBERS_IN_A_NAME = 3  # a session's name ends in EPOCH-REPLICA-NUMBER
 
 Outgoing = list[tuple[int, object]]
 """Messages to send, as (catalog replica id, message) pairs."""
@@ -95,7 +97,7 @@ def epoch_of(session: str) -> float:
     return int(number) if number.isdecimal() else math.inf
 
 
-@lru_cache(maxsize=8)  # every invalidation names its session
+@lru_cache(maxsize=8)  # every invalidation would otherwise parse the same session name again
 def _leadership_of(session: str) -> tuple[str, float]:
     return group_of(session), epoch_of(session)
 
@@ -154,7 +156,8 @@ class LeaseHolder:
         return self._lease_runs(now) and key in self._copies
 
     def session(self, now: float) -> str:
-        """The session to pass to `put`; get it before reading the value. Empty without a lease."""
+        """The current session, or "" without a lease. Call this before reading a value from the
+        catalog, and pass the result to `put`."""
         return self._session if self._lease_runs(now) else ""
 
     def put(self, key: str, value: object, index: int, session: str, now: float) -> bool:
@@ -217,7 +220,7 @@ class LeaseHolder:
             case NotGranted():
                 self._not_granted(message, now)
             case _:
-                pass  # of a later version, or not for holders
+                pass  # ignore a message that is from a later release, or is not meant for holders
         return []
 
     def disconnected(self, replica: int) -> None:
@@ -317,7 +320,8 @@ class LeaseHolder:
     def _invalidate(self, replica: int, message: Invalidate) -> Outgoing:
         group, epoch = _leadership_of(message.session)
         if group == self._group and epoch >= self._epoch:
-            for key in dict.fromkeys(message.keys):  # a batch names an item once per order
+            # Skip duplicate keys: a batch of orders lists an item once for each order.
+            for key in dict.fromkeys(message.keys):
                 self._make_old(key, message.index)
         else:
             self.drop(message.keys)
@@ -335,8 +339,9 @@ class LeaseHolder:
             self._minimum_index = max(self._minimum_index, minimum_index)
 
     def _raise_minimum_index(self, minimum_index: int) -> None:
-        """Reject fills below `minimum_index`, and drop the per-key minimums that this covers. The
-        cache is empty, because a session is just starting."""
+        """Reject fills below `minimum_index`, and drop the per-key minimums that this covers. No
+        cache entry needs to be dropped, because this is called only at the start of a session, when
+        the cache is empty."""
         self._minimum_index = max(self._minimum_index, minimum_index)
         for key in [
             key for key, low in self._key_minimum_indexes.items() if low <= self._minimum_index

@@ -30,7 +30,8 @@ GROUP_NAME = 12
 """The length of the group id prefix in a session name. A holder may outlive a group, so the
 sessions of two groups must have different names."""
 RIVAL_LEADERSHIP = 1.02
-"""A new leader waits for this many lease lengths: the holder's clock and its own may both drift."""
+"""A new leader waits this multiple of the lease length for its predecessor's leases to expire. The
+extra 2% allows both the holder's clock and the leader's clock to drift by 1%."""
 UNKNOWN_HOLDERS = ""
 """The key in a transfer's lease table that stands for the unknown holders of earlier leaders."""
 
@@ -53,12 +54,13 @@ class Session:
     minimum_index: int
     # The unacknowledged invalidations by log index, oldest first.
     unacknowledged: dict[int, Invalidation] = field(default_factory=dict)
-    awaited: dict[int, float] = field(default_factory=dict)  # when those entries were applied
+    # When each of those entries was applied. From then on, the write waits for this holder.
+    awaited: dict[int, float] = field(default_factory=dict)
 
 
 @dataclass(slots=True)
 class Renewal:
-    """A renewal that waits for its confirmation round."""
+    """A renewal that waits until a majority confirms the leader by echoing `round`."""
 
     message: m.Renew
     round: int
@@ -78,10 +80,12 @@ class LeaseManager:
     def __init__(self, replica: ReplicaState, outbox: Outbox, rounds: Rounds) -> None:
         self.replica, self.outbox, self.rounds = replica, outbox, rounds
         self._sessions: dict[str, Session] = {}  # by holder
-        # By (holder, session), in round order. A renewal is ignored while another is waiting.
+        # The waiting renewals by (holder, session), oldest first. Further renewals of a session are
+        # ignored while it has a renewal here.
         self._renewals: dict[tuple[str, str], Renewal] = {}
         self._blanket_until = -math.inf  # when all unknown leases of earlier leaders have expired
-        self._inherited: dict[str, float] = {}  # holder → until, from the transfer's table
+        # When each holder's lease from the previous leader expires, after a leadership transfer.
+        self._inherited: dict[str, float] = {}
         self._base = 0  # caps the visible index while earlier leaders' leases may be valid
         self._count = 0
         self._proposed: dict[int, tuple[str, ...]] = {}  # keys of entries that aren't applied yet
@@ -235,7 +239,8 @@ class LeaseManager:
     def _forget_offers(self) -> None:
         """Drop offers that were not accepted within a timeout, and the oldest beyond the limit.
 
-        A restarted holder has a new name, and a holder that still wants a session asks again.
+        Offers would otherwise accumulate, because a holder gets a new name at each restart.
+        Dropping an offer is harmless, because a holder that still wants a session asks again.
         """
         while self._offered:
             holder, offer = next(iter(self._offered.items()))
@@ -245,8 +250,9 @@ class LeaseManager:
             del self._offered[holder]
 
     def _offer(self, renew: m.Renew) -> None:
-        """Offer a session without a lease. The holder empties its cache, and renews under the new
-        name. Until then no write waits for the new session, but any earlier lease still applies."""
+        """Offer a session without a lease. The holder empties its cache, and then requests a lease
+        for the new session. Until then no write waits for the new session, but any earlier lease
+        still applies."""
         replica = self.replica
         self._count += 1
         name = f"{replica.group[:GROUP_NAME]}-{replica.epoch}-{replica.id}-{self._count}"

@@ -21,7 +21,7 @@ MAX_HOLDERS: Final = 1_024
 
 @dataclass(slots=True)
 class _Record:
-    delays: int = 0  # consecutive
+    delays: int = 0  # the number of consecutive writes that the holder has delayed
     since: float = 0.0  # the time of the first of these delays
     suspension_ms: float = 0.0
     until: float = -math.inf
