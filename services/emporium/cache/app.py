@@ -32,7 +32,7 @@ def create_app(dependencies: CacheDependencies, edition: Edition) -> Flask:
 
     @app.get("/v1/status")
     def show_status() -> Response:
-        """Return the lease state, the minimum index and the counters."""
+        """Return the lease state, the minimum commit index for cache fills, and the counters."""
         web.parameters()
         status = {"role": "cache", **dependencies.cache_client.status()}
         return web.answer(status_with_aliases(status), 200, {"Cache-Control": "no-store"})

@@ -93,7 +93,7 @@ def _answering(service: CacheService) -> Callable[[Ask], object]:
 
 
 def _ignore_change(stream: Stream, *, up: bool) -> None:
-    """Frontends may connect and disconnect at any time."""
+    """Ignore a frontend's connection or disconnection: the cache keeps no state per frontend."""
     del stream, up
 
 
