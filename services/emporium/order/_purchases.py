@@ -1,7 +1,9 @@
 """Builds the order leader's messages for plain purchases, which predate carts (PROTOCOL 3.1).
 
-A successful purchase gets no reply of its own, and its ledger row does not say which request made
-it. But a row that is older than a request cannot be its result.
+The catalog sends no reply to a successful purchase: the order leader finds the result in the ledger
+stream. The row does not say whether this request created it, or an earlier request with the same
+idempotency key. The leader therefore compares timestamps: if the row is older than the request, the
+request is a retry.
 """
 
 from __future__ import annotations
@@ -29,8 +31,12 @@ def attempt(number: int, purchase: Purchase, group: str, epoch: int, until: int)
 def response(
     purchase: Purchase, row: LedgerRecord, sent_stamp: float = math.inf
 ) -> OrderRecorded | PurchaseConflict:
-    """The response to a purchase whose key has this row. An order from before the first attempt, at
-    `sent_stamp`, may have been acknowledged and even cancelled, so it counts as repeated."""
+    """Build the response to a purchase from the ledger row that has its idempotency key.
+
+    `sent_stamp` is the catalog's time when this request was first sent to it. An older row comes
+    from an earlier request, whose order may have been acknowledged and even cancelled since. The
+    response is then marked as `repeated`.
+    """
     if not caused_by(row, ("take", *fingerprint(purchase))):
         return PurchaseConflict()
     order = sale_of(row)
@@ -44,9 +50,11 @@ class CatalogTime:
     def __init__(self, watch: CatalogWatch) -> None:
         self._watch = watch
         self._leader = 0  # the leader's `CatalogWatch.number`
-        self._stamp, self._seen_at = 0, 0.0  # of that leader's newest heartbeat
-        # The watch's stamp when that leader appeared. It may be ahead of the leader, because a
-        # restarted catalog resumes from the last stamp in its log.
+        # The timestamp in that leader's newest heartbeat, and the local time of its arrival.
+        self._stamp, self._seen_at = 0, 0.0
+        # The newest timestamp that `watch` knew when that leader appeared. It is not a safe lower
+        # bound, because a restarted catalog resumes from the last timestamp in its log, which may
+        # be earlier.
         self._inherited = 0
 
     def observe(self, heartbeat: Heartbeat, now: float) -> None:
@@ -59,8 +67,9 @@ class CatalogTime:
                 self._stamp, self._seen_at = heartbeat.stamp, now
 
     def reached(self, now: float) -> int:
-        """A stamp that the catalog has reached by `now`."""
-        # The catalog's clock may be slower than this one, and log time slower than that clock.
+        """A log time that the catalog has certainly reached at the local time `now`."""
+        # Allow for drift twice: the catalog's clock may be slower than the local clock, and log
+        # time may be slower than the catalog's clock.
         continued = self._stamp + int((now - self._seen_at) / DRIFT**2)
-        newest = self._watch.stamp  # includes responses, such as that to the registration
+        newest = self._watch.stamp  # also includes the timestamps in the catalog's responses
         return max(continued, newest) if newest > self._inherited else continued

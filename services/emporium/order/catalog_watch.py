@@ -14,15 +14,15 @@ SILENCE_MS = 3_000.0  # how long the known catalog group must be silent before a
 
 
 class CatalogWatch:
-    """The newest known leader of the catalog, and the newest known stamp."""
+    """The newest known leader of the catalog, and the newest known log time (`stamp`)."""
 
     def __init__(self) -> None:
         self.group = ""
         self.leader = -1  # its id; -1 before the first heartbeat
         self.epoch = self._commit = 0
         self.stamp = 0  # ms since 1970; 0 before the first heartbeat
-        self.number = 0  # counts the known leaders, over all groups
-        self._observed_at = -math.inf  # of the last heartbeat of this group's leader
+        self.number = 0  # incremented at each change of the catalog's leader or group
+        self._observed_at = -math.inf  # when this group's leader last sent a heartbeat
 
     def observe(self, heartbeat: Heartbeat, now: float) -> bool:
         """Record a heartbeat. Return whether it comes from a newer leader."""

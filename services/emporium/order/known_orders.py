@@ -3,6 +3,8 @@
 An order's lines never change, so any replica may return them (PROTOCOL 3.2). With the setting
 `order.acknowledge: sold`, the leader also returns ledger rows that the catalog has committed but
 the order group has not recorded yet.
+
+A row is recorded once the order group has committed and applied it in its own log.
 """
 
 from __future__ import annotations
@@ -23,7 +25,8 @@ def answers_when_sold(acknowledge: str, mode: str) -> bool:
 
 
 class KnownOrders:
-    """The recorded orders and, if `sold` is set, the verified sales that are not recorded yet."""
+    """The recorded orders. If `sold` is set, it also has the ledger rows that have passed the hash
+    chain check but are not recorded yet."""
 
     def __init__(self, state: OrderState, sequencer: SaleSequencer, *, sold: bool) -> None:
         self.sold = sold
@@ -43,7 +46,7 @@ class KnownOrders:
         return self._sequencer.sale(number) if self.sold else None
 
     def clock_shift(self, row: int) -> int:
-        """The clock shift with which a known row was written."""
+        """The offset of cluster time from log time when this ledger row was written, in ms."""
         for first, shift in self._sequencer.clock_shifts:
             if self._state.watermark < first <= row:
                 return shift
@@ -55,7 +58,8 @@ class KnownOrders:
         if sale is not None or not self.sold:
             return sale
         sale = self._sequencer.find(request_id)
-        # A former leader may still buffer a sale whose number its successor recorded differently.
+        # A former leader may still buffer a row although its successor has recorded a different row
+        # with that number. Trust the buffer only above the recorded rows.
         return sale if sale is not None and sale.number > self._state.watermark else None
 
     @property
@@ -65,18 +69,18 @@ class KnownOrders:
         return self._state.orders.orders if newest is None else order_count(newest)
 
     def order(self, number: int) -> Sale | None:
-        """The order of this number, as it was placed."""
+        """The order with this number, ignoring any later confirmation, cancellation or expiry."""
         placed = self.placement(number)
         return None if placed is None else sale_of(placed)
 
     def placement(self, number: int) -> LedgerRecord | None:
-        """The record that placed this order, if it is known."""
+        """The ledger row that created the order with this number, if it is known."""
         if number <= self._state.orders.orders:
             return OrderBook(self._state.orders).placement(number)
         return self._sequencer.placement(number, self._state.watermark) if self.sold else None
 
     def after(self, number: int, limit: int) -> tuple[Sale, ...]:
-        """At most `limit` orders with numbers above `number`, as they were placed."""
+        """At most `limit` orders with numbers above `number`, each in its initial state."""
         recorded = OrderBook(self._state.orders).placements(number, limit)
         newer = (
             each for each in self.unrecorded(0) if places_order(each) and order_count(each) > number

@@ -1,13 +1,15 @@
 """Subscribes the order group's leader to the catalog's ledger.
 
-A new leader registers with the catalog (`RegisterOrders`); a group that is behind first rebuilds
-itself from the ledger. The catalog then streams the sales as they become visible, even if no
-request waits for them any more, so that each sale gets its order (PROTOCOL 3.2). The leader renews
-the subscription periodically, and early when it notices a gap. While the order and catalog
-histories disagree, `mismatch` says why, and only the registration is retried (PROTOCOL 3.4).
+A new leader registers with the catalog (`RegisterOrders`), which then rejects writes from other
+order groups and earlier epochs. A group that is behind first rebuilds itself from the ledger. The
+catalog then streams the ledger's rows (`sales` in the code) as they become visible, even if no
+request waits for them any more, so that the order group records every row (PROTOCOL 3.2). The
+leader renews the subscription periodically, and early when it notices a gap. While the order and
+catalog histories disagree, `mismatch` says why, and only the registration is retried
+(PROTOCOL 3.4).
 
 The registration is also repeated at each new catalog leader, whose ledger may have diverged.
-Purchases do not wait for that check, because each sale is checked against the hash chain anyway.
+Purchases do not wait for that check, because each row is checked against the hash chain anyway.
 """
 
 from __future__ import annotations
@@ -43,14 +45,14 @@ from emporium.order.state_machine import OrderState
 REGISTER_TIMEOUT_MS = 2_000.0
 RETRY_MS = 50.0
 MISMATCH_RETRY_MS = 1_000.0
-RENEW_MS = 500.0  # the renewal interval of the subscription, which the catalog keeps for longer
+RENEW_MS = 500.0  # how often to renew the subscription, well before the catalog expires it
 
 
 class LedgerFollower:
     """The registration and ledger subscription of one leadership.
 
-    It calls `registered_now` when the catalog has registered this leader, and passes the sales to
-    `sales_observed`. If `with_text` is set, each sale is passed as a `ReceivedRow`.
+    It calls `registered_now` when the catalog has registered this leader, and passes ledger rows to
+    `sales_observed`. If `with_text` is set, each row is passed as a (record, text) pair.
     """
 
     def __init__(
@@ -76,7 +78,7 @@ class LedgerFollower:
     def _begin(self, now: float) -> None:
         self.registered = False
         self.mismatch = ""  # why the orders do not match the ledger; empty if they match
-        self._conflict: LedgerRecord | None = None  # the sale that caused the mismatch
+        self._conflict: LedgerRecord | None = None  # the ledger row that caused the mismatch
         self._unchecked = False  # the catalog's leader has changed since the registration
         self._behind = 0  # the number of rows to record before a registration can succeed
         self._group = ""  # the id of the catalog group that registered this leader
@@ -84,7 +86,7 @@ class LedgerFollower:
         self._register_at = self._follow_at = now
         self._asked_at = now  # when the ledger was last asked for
         self._after = 0  # the row after which that request started
-        self._received_bytes = 0  # since then
+        self._received_bytes = 0  # the size of the rows received since that request
 
     def start(self, context: Context) -> None:
         """Begin a leadership."""
@@ -103,11 +105,12 @@ class LedgerFollower:
         return self._running and not self.registered and self._behind > 0
 
     def register_again(self) -> None:
-        """Register again, because the catalog has fenced a write from this order group."""
+        """Register again, because the catalog has rejected a write as coming from an unregistered
+        order group."""
         self.registered = False
 
     def contradicted(self, context: Context, sale: LedgerRecord) -> None:
-        """Report a mismatch for a sale that contradicts the orders' hash chain."""
+        """Report a mismatch, because a row from the catalog contradicts the local hash chain."""
         self._conflict, self._call = sale, None
         reason = f"the catalog's sale {sale.number} contradicts the orders"
         self._refuse(context, f"{reason}: catalog and order histories have diverged")
@@ -151,8 +154,8 @@ class LedgerFollower:
         return needed and self._call is None and self._state.watermark >= self._behind
 
     def _recheck(self, context: Context, conflict: LedgerRecord) -> Background:
-        """Ask whether the catalog still has the contradicting sale. A registration cannot tell,
-        because it compares the ledgers only up to the newest order."""
+        """Ask whether the catalog still has the contradicting row. Registering again would not show
+        that, because a registration compares the ledgers only up to the newest local row."""
         self._call = call = object()
         answer = yield CallReplica("catalog", self._watch.leader, FindOutcome(conflict.request_id))
         if self._call is not call:
@@ -170,7 +173,9 @@ class LedgerFollower:
     def _register(self, context: Context) -> Background:
         sequencer = self._recorder.sequencer
         newest, chain = self._state.watermark, self._state.chain
-        if self._group and sequencer.reach > newest:  # perhaps acknowledged, but not yet recorded
+        # Have the catalog check the buffered rows too. They are not recorded yet, but clients may
+        # already have been told of their orders.
+        if self._group and sequencer.reach > newest:
             newest, chain = sequencer.reach, sequencer.reach_chain
         register = RegisterOrders(context.group, context.epoch, newest, chain)
         self._call = call = object()
@@ -195,13 +200,15 @@ class LedgerFollower:
                 self._fenced(context, answer)
             case NotLeader(leader=leader, epoch=epoch) if self._watch.hint(leader, epoch):
                 pass  # retry at the hinted leader at once
-            case _:  # lost, unknown, overloaded: ask again
+            case _:  # no response, an unknown outcome or an overloaded catalog: retry later
                 self._register_at = context.now + RETRY_MS
 
     def _fenced(self, context: Context, fact: TakeFenced) -> None:
         self._watch.observe_stamp(fact.stamp)
-        if fact.reason == EPOCH:  # this leader is deposed and doesn't know it yet: no alarm
-            if isinstance(context, GroupMember):  # or its group was rolled back to an earlier epoch
+        # The catalog knows a later epoch of this group. Either this leader was deposed without
+        # noticing, or the group's disks were rolled back. Neither is a ledger mismatch.
+        if fact.reason == EPOCH:
+            if isinstance(context, GroupMember):  # the next election raises the group's epoch
                 context.step_down("the catalog knows a later epoch of this group")
             self._register_at = context.now + MISMATCH_RETRY_MS
         else:
@@ -223,17 +230,17 @@ class LedgerFollower:
         self.mismatch = ""
         self._follow_at = context.now
 
-    # --- the feed ---
+    # --- the ledger subscription ---
 
     def _may_follow(self) -> bool:
         return (self.registered or self._behind > 0) and self._recorder.sequencer.has_room
 
     def _fetch_after(self) -> int:
-        """Return the number of the last sale before the first gap."""
+        """Return the number of the last received row before the first gap."""
         return self._recorder.sequencer.reach
 
     def fetch_missing(self, context: Context) -> None:
-        """Request the sales in a gap without waiting for the next renewal."""
+        """Request the missing rows without waiting for the next renewal."""
         self._follow_at = min(self._follow_at, max(self._asked_at + RETRY_MS, context.now))
 
     def observe(self, context: Context, part: LedgerRows | LedgerPart) -> None:

@@ -1,7 +1,7 @@
 """Serves reads of orders, and looks up the outcome of an idempotency key.
 
 Any replica that has an order may return it at once. Lists, counts and "not found" come from the
-leader, once it has every sale that a client may know of (PROTOCOL 3.2). For example, with
+leader, once it has every ledger row that a client may know of (PROTOCOL 3.2). For example, with
 `order.acknowledge: sold`, leader 0 acknowledges order 7 when its group has recorded 6 orders, and
 then dies. If a follower, or a new leader that has not read the ledger yet, reported order 7 as
 missing, an acknowledged order would seem to be lost.
@@ -53,22 +53,23 @@ from emporium.replication.effects import READY, Answer, Request
 
 RECORDED, REFUSED, UNKNOWN = "recorded", "refused", "unknown"
 PAGE_ORDERS = 256
-WAITING_LIMIT = 1_024  # requests that wait for the ledger or for the order of a sale
+WAITING_LIMIT = 1_024  # the maximum number of requests that wait in `OrderLookups.wait`
 RETRY_MS = 50.0  # the pause before retrying a request to the catalog
 
 Waiting = Generator[Need, Any, bool]
 
 
 class Registration(Protocol):
-    """The part of the ledger follower that reads depend on."""
+    """The state of `LedgerFollower` that reads depend on: whether the catalog has accepted
+    (registered) this replica as the order leader, and why their ledgers differ, if they do."""
 
     registered: bool
     mismatch: str
 
 
 class OrderLookups:
-    """Handles ReadOrder, OrdersSince and FindPurchase. `sale_observed` receives each sale that the
-    catalog returns, as a `ReceivedRow` if `with_text` is set."""
+    """Handles ReadOrder, OrdersSince and FindPurchase. `sale_observed` receives each ledger row
+    that the catalog returns, as a (record, text) pair if `with_text` is set."""
 
     def __init__(
         self,
@@ -116,15 +117,19 @@ class OrderLookups:
         return HeldReply(self._found(query))
 
     def _read_all(self, context: Context, request: Request) -> Steps:
-        """Reply once the leader has every sale that a client may know of."""
+        """Reply once the leader has every ledger row that a client may know of."""
         reply = yield from self.catch_up(context, request)
         return reply or HeldReply(self._found(request.payload))
 
     def catch_up(
         self, context: Context, request: Request
     ) -> Generator[Need, Any, HeldReply | None]:
-        """Return None once this replica leads and has the whole ledger. Otherwise return the
-        leader's reply, or a failure."""
+        """Prepare a linearizable read.
+
+        Return None once this replica is the leader and has the whole ledger, so that the caller can
+        read locally. Otherwise return the reply to send: a failure, or the leader's reply to the
+        forwarded request.
+        """
         query = request.payload
         if not context.leading:
             forwarded = yield from self._forwarding.forward(context, query, request.deadline)
@@ -137,8 +142,11 @@ class OrderLookups:
     # --- the ledger ---
 
     def _reach_ledger(self, context: Context, deadline: float) -> Waiting:
-        """Wait for the registration, request the ledger's length, and wait for that many rows.
-        Return whether this leader has caught up."""
+        """Catch up with the catalog's ledger, and return whether that succeeded in time.
+
+        Wait until the catalog has accepted this replica as the order leader, ask it for the
+        ledger's length, and wait until that many rows have arrived.
+        """
         orders, registration = self._orders, self._registration
 
         def registered() -> bool:
@@ -154,7 +162,7 @@ class OrderLookups:
         return context.leading and orders.newest >= length
 
     def _ledger_length(self, context: Context, deadline: float) -> Generator[Need, Any, float]:
-        """Request the ledger's current length. Return infinity without a response in time."""
+        """Request the ledger's current length. Return infinity if no response arrives in time."""
         while context.leading and context.now < deadline:
             answer = yield CallReplica("catalog", self._watch.leader, AskLedgerLength())
             if isinstance(answer, LedgerLength):
@@ -176,7 +184,7 @@ class OrderLookups:
             self._waiting -= 1
 
     def behind(self, context: Context) -> HeldReply:
-        """The failure of a read that could not catch up."""
+        """The error reply for a read when this replica could not catch up with the ledger."""
         if not context.leading:
             return not_leader(context)
         reason = self._registration.mismatch or "the catalog's ledger can't be read now"
@@ -208,11 +216,13 @@ class OrderLookups:
                 return HeldReply(PurchaseFound(UNKNOWN, 0, ""))
             case StockTaken():
                 return (yield from self._order_of(context, rows_in(outcome)[0], request.deadline))
-        # Without the catalog's response, never report "unknown": a client may have seen the order.
+        # If the catalog did not respond, fail instead of reporting the key as unknown. The order
+        # may exist there, and a client may already have seen it.
         return _recorded(sale) if sale else HeldReply(Unavailable("the catalog can't be asked now"))
 
     def _order_of(self, context: Context, row: ReceivedRow, deadline: float) -> Steps:
-        """Reply once a sale that the catalog returned has joined this replica's hash chain."""
+        """Reply with the order in a ledger row from the catalog, once this replica has all earlier
+        rows and has verified the row's chain hash."""
         orders, registration, sale = self._orders, self._registration, row[0]
         self._sale_observed(context, row)
         yield from self.wait(
@@ -226,6 +236,6 @@ class OrderLookups:
 
 
 def _recorded(sale: LedgerRecord) -> HeldReply:
-    if not places_order(sale):  # the key of an item batch
+    if not places_order(sale):  # the key belongs to a batch of item changes, not to an order
         return HeldReply(PurchaseFound(UNKNOWN, 0, ""))
     return HeldReply(PurchaseFound(RECORDED, order_count(sale), ""))

@@ -1,7 +1,8 @@
-"""Proposes the catalog's sales to the order group's log in sequence, and retries failed proposals.
+"""Proposes the catalog's ledger rows to the order group's log in sequence, with retries.
 
-One log entry records a batch of sales. If no client waits for the order group's commit
-(`order.acknowledge: sold`), the recorder pauses briefly to collect a larger batch.
+The code calls every ledger row a `sale`. One log entry records a batch of rows. If no client waits
+for the order group's commit (`order.acknowledge: sold`), the recorder pauses briefly to collect a
+larger batch.
 """
 
 from __future__ import annotations
@@ -20,17 +21,18 @@ from emporium.replication import levels, wire
 from emporium.replication.effects import Answer
 
 AGAIN_MS = 50.0  # pause after a proposal that failed
-BATCH_SALES = 128  # in one entry
+BATCH_SALES = 128  # the maximum number of rows in one log entry
 
 Recorded = Callable[[Context, LedgerRecord, int], None]
-"""Called when a sale's order has been applied, with the log index."""
+"""Called with a ledger row and its log index when the row has been applied."""
 Interrupted = Callable[[Context, LedgerRecord], None]
-"""Called when the leadership ended before a sale's proposal succeeded."""
+"""Called when the leadership ended before a row's proposal succeeded."""
 
 
 class SaleRecorder:
-    """Records the sales of one leadership. It calls `recorded` for each committed sale, even during
-    a leadership transfer, and `interrupted` if the leadership ends before the commit is known."""
+    """Records ledger rows during one leadership. It calls `recorded` for each committed row, even
+    during a leadership transfer, and `interrupted` if the leadership ends before the commit is
+    known."""
 
     def __init__(
         self,
@@ -40,7 +42,7 @@ class SaleRecorder:
         interrupted: Interrupted,
         pause_ms: float = 0.0,
     ) -> None:
-        """`pause_ms`: how long a sale may wait for others before it is proposed."""
+        """`pause_ms` is how long a row may wait for more rows before it is proposed."""
         self.sequencer = SaleSequencer()
         self._state = state
         self._pending = pending_requests
@@ -48,11 +50,12 @@ class SaleRecorder:
         self._interrupted = interrupted
         self._pause_ms = pause_ms
         self._stopped = True
-        self._level = levels.BASE  # a row may have to wait for this group's SetLevel
+        # This group's feature level. A row that needs a higher level waits until the level rises.
+        self._level = levels.BASE
         self._forget()
 
     def start(self) -> None:
-        """Begin a leadership: continue after the newest order in the state."""
+        """Begin a leadership: continue after the last recorded row."""
         self._stopped, self._level = False, self._state.level
         self._forget()
         self.sequencer.restart(self._state.watermark, self._state.chain)
@@ -63,7 +66,7 @@ class SaleRecorder:
         self._again_at = self._propose_at = inf
 
     def flush(self, context: Context) -> None:
-        """Propose the sales that are ready, or start the batching pause."""
+        """Propose the rows that are ready, or start the batching pause."""
         sequencer = self.sequencer
         sequencer.record(self._state.watermark, self._state.chain)
         ready = sequencer.reach - sequencer.proposed
@@ -75,7 +78,7 @@ class SaleRecorder:
             self._propose_at = context.now + self._pause_ms
 
     def hurry(self, context: Context) -> None:
-        """End the pause in this step: a read needs the waiting sales."""
+        """End the batching pause in this step, because a read needs the waiting rows."""
         if self._propose_at < inf:
             self._propose_at = context.now
 
@@ -100,11 +103,15 @@ class SaleRecorder:
     def _forget(self) -> None:
         self._failed = False
         self._again_at = self._propose_at = inf
-        self.proposed: set[str] = set()  # the idempotency keys of the sales in pending proposals
+        self.proposed: set[str] = set()  # the idempotency keys of the rows in pending proposals
 
     def _propose(self, context: Context) -> None:
-        """Propose the ready sales. After a failure, all pending proposals must finish first.
-        Otherwise later sales would keep being rejected, because an earlier sale is missing."""
+        """Propose the rows that are ready.
+
+        After a proposal fails, nothing is proposed until all pending proposals have finished, and
+        the retry starts at the first unrecorded row. The state machine would reject any later row,
+        because an earlier row is missing.
+        """
         self._propose_at = inf
         while not self._failed and (sales := self.sequencer.ready(BATCH_SALES, level=self._level)):
             self.proposed.update([sale.request_id for sale in sales])
@@ -120,7 +127,7 @@ class SaleRecorder:
         self, context: Context, proposed: set[str], sales: Sequence[LedgerRecord]
     ) -> Background:
         answer: Answer = yield CommitCommand(wire.encode(self._command(sales)))
-        if proposed is not self.proposed:  # of an earlier leadership
+        if proposed is not self.proposed:  # the proposal belongs to an earlier leadership
             return
         proposed.difference_update([sale.request_id for sale in sales])
         if isinstance(answer.fact, SalesRecorded):

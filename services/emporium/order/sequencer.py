@@ -1,11 +1,13 @@
-"""A reorder buffer for sales, which arrive in any order from responses and the ledger stream.
+"""A reorder buffer for ledger rows, which arrive out of sequence from the catalog.
 
-Sales up to `recorded` are in the state machine, sales up to `proposed` have been proposed, and
-sales up to `reach` have arrived without a gap. Sales above a gap wait in the buffer. The ledger
-subscription continues after `reach`. If it continued after the highest number received, it would
-never deliver sale 7 when sale 8 arrived first.
+Rows come both in responses and in the ledger stream. The code calls every row a `sale`.
 
-Invariant: recorded <= proposed <= reach. The buffer has all sales from recorded + 1 to reach, and
+Rows up to `recorded` are in the state machine, rows up to `proposed` have been proposed to the
+order group's log, and rows up to `reach` have arrived without a gap. Rows above a gap wait in the
+buffer. The ledger subscription continues after `reach`, not after the highest number received.
+Otherwise it would, for example, never deliver row 7 if row 8 arrived first.
+
+Invariant: recorded <= proposed <= reach. The buffer has all rows from recorded + 1 to reach, and
 never more than BUFFER_LIMIT.
 """
 
@@ -23,28 +25,28 @@ from emporium.ledger.sales import chain_of, check_side, row_of
 from emporium.replication import levels
 
 BUFFER_LIMIT = 1_024
-IN_FLIGHT_LIMIT = 256  # sales proposed and not yet recorded
+IN_FLIGHT_LIMIT = 256  # the maximum number of rows that are proposed but not yet recorded
 BATCH_BYTES = 64 * 1024  # a log entry is full once its rows reach this size
 
 
 class SaleSequencer:
-    """Releases the sales of one leadership in sequence, without gaps or duplicates."""
+    """Hands out the rows received during one leadership in sequence, without gaps or duplicates."""
 
     def __init__(self, watermark: int = 0, chain: str = "") -> None:
         self.restart(watermark, chain)
 
     def restart(self, watermark: int, chain: str) -> None:
-        """Empty the buffer and continue after sale `watermark`, whose chain hash is `chain`."""
+        """Empty the buffer and continue after row `watermark`, whose chain hash is `chain`."""
         self._buffer: dict[int, LedgerRecord] = {}
         self.texts: dict[int, str] = {}
-        self._numbers: dict[str, int] = {}  # the numbers of buffered sales, by idempotency key
+        self._numbers: dict[str, int] = {}  # the numbers of buffered rows, by idempotency key
         self.recorded = self.proposed = self.reach = watermark
         self.reach_chain = chain
         self.clock_shifts: list[tuple[int, int]] = []  # (row, shift) of clock resets, newest first
         self._conflict: LedgerRecord | None = None
 
     def add(self, sale: LedgerRecord, text: str = "") -> bool:
-        """Add a sale, with its row text if available. Return False if the sale is already known,
+        """Add a row, with its encoded text if available. Return False if the row is already known,
         belongs to another ledger, or does not fit in the buffer."""
         is_new = sale.number not in self._buffer
         self.extend([(sale, text or row_of(0, sale))])
@@ -65,27 +67,31 @@ class SaleSequencer:
         self._extend_reach()
 
     def reject(self, sale: LedgerRecord) -> None:
-        """Note a sale that contradicts the chain or another buffered sale."""
+        """Note a row that contradicts the hash chain or another buffered row."""
         self._conflict = self._conflict or sale
 
     def take_conflict(self) -> LedgerRecord | None:
-        """The first sale rejected since the last call. After a conflict, the sales beyond the gap
-        are dropped, because they may come from the same diverged ledger."""
+        """Return the first row rejected since the last call, if any. After a conflict, the rows
+        above `reach` are dropped, because they may come from the same diverged ledger."""
         conflict, self._conflict = self._conflict, None
         if conflict is not None:
             self._drop([number for number in self._buffer if number > self.reach])
         return conflict
 
     def sale(self, number: int) -> LedgerRecord | None:
-        """The buffered sale with this number, unless it is above a gap."""
+        """The buffered row with this number, unless it is above a gap."""
         return self._buffer.get(number) if number <= self.reach else None
 
     def find(self, request_id: str) -> LedgerRecord | None:
-        """The buffered sale with this idempotency key, unless it is above a gap."""
+        """The buffered row with this idempotency key, unless it is above a gap."""
         return self.sale(self._numbers[request_id]) if request_id in self._numbers else None
 
     def placement(self, order: int, after: int) -> LedgerRecord | None:
-        """The row that placed an order which is not in the first `after` rows."""
+        """Find the buffered row that created order number `order`; None if it has not arrived.
+
+        The caller must have checked that the first `after` rows of the ledger do not contain the
+        order.
+        """
         rows = range(max(after, self.recorded) + 1, self.reach + 1)
         at = bisect_left(rows, order, key=lambda row: order_count(self._buffer[row]))
         return self._buffer[rows[at]] if at < len(rows) else None
@@ -93,9 +99,12 @@ class SaleSequencer:
     def ready(
         self, limit: int = IN_FLIGHT_LIMIT, *, events: bool = True, level: int = levels.NEWEST
     ) -> list[LedgerRecord]:
-        """Return the next sales to propose, each once, at most `limit`. Stop at the first that
-        needs a higher feature level, and without `events` at the first event. The two rows of a
-        replacement are given out together, even beyond the limit."""
+        """Return at most `limit` rows to propose next, and mark them as proposed.
+
+        Stop before the first row that needs a feature level above `level`. If `events` is false,
+        also stop before the first `LedgerEvent` row. An order that replaces another order has two
+        rows, which are returned together even if that exceeds `limit`.
+        """
         level = level if events else min(level, EVENTS_LEVEL - 1)
         last = min(self.reach, self.recorded + IN_FLIGHT_LIMIT, self.proposed + limit)
         sales, size = [], 0
@@ -115,7 +124,7 @@ class SaleSequencer:
         return sales
 
     def record(self, number: int, chain: str) -> None:
-        """Note that the state has every order up to `number`, whose chain hash is `chain`."""
+        """Note that the state has every row up to `number`, whose chain hash is `chain`."""
         if number <= self.recorded:
             return
         self._drop(range(self.recorded + 1, number + 1))
@@ -126,12 +135,13 @@ class SaleSequencer:
             self._extend_reach()
 
     def rewind(self) -> None:
-        """Make `ready` return the unrecorded sales again, after their proposal has failed."""
+        """Make `ready` return the unrecorded rows again, after their proposal has failed."""
         self.proposed = self.recorded
 
     @property
     def has_room(self) -> bool:
-        """Whether another page of the ledger fits. Sales above a gap can be evicted for it."""
+        """Whether the buffer has space for another page of the ledger. Rows above a gap do not
+        count, because they can be evicted."""
         return self.reach - self.recorded < BUFFER_LIMIT // 2
 
     def _extend_reach(self) -> None:
@@ -141,7 +151,8 @@ class SaleSequencer:
                 self.reject(sale)
                 return
             if isinstance(sale, Sale):
-                check_side(sale.number, sale.side)  # before it is acknowledged or proposed
+                # Raise on an unknown trade direction before the row is acknowledged or proposed.
+                check_side(sale.number, sale.side)
             elif type(sale.change) is ClockShifted:
                 self.clock_shifts.insert(0, (sale.number, sale.change.shift))
             self.reach, self.reach_chain = sale.number, sale.chain
@@ -153,7 +164,8 @@ class SaleSequencer:
                 self._numbers.pop(sale.request_id, None)
 
     def _fits(self, sale: LedgerRecord) -> bool:
-        """Whether `sale` continues the hash chain at `reach`. Sale 1 may start any chain."""
+        """Whether the row continues the hash chain at `reach`. Any hash is accepted for the
+        ledger's first row, because no previous hash is known."""
         if not self.reach_chain:
             return bool(sale.chain)
         return sale.chain == chain_of(self.reach_chain, self.texts[sale.number])

@@ -1,8 +1,9 @@
 """The order role's service: routes requests, and records the catalog's ledger (PROTOCOL 3).
 
 Writes go to the catalog through `submissions.py`. The ledger arrives through `ledger_follower.py`,
-is checked against the hash chain, and is committed by `recorder.py`. The requests in flight end
-with the leadership; a new leader knows what is in its log and in the ledger.
+is checked against the hash chain, and is committed by `recorder.py`. Requests in flight end with
+the leadership, possibly with an unknown outcome. A new leader does not inherit them, and relies
+only on its log and the catalog's ledger.
 """
 
 from __future__ import annotations
@@ -62,7 +63,8 @@ from emporium.replication.effects import (
     Seen,
 )
 
-OPEN_LIMIT = 4_096  # requests that wait for the log, the state or another replica
+# The maximum number of requests that wait for a commit, a read or another replica.
+OPEN_LIMIT = 4_096
 RECORD_PAUSE_MS = 50.0  # the batching pause when no client waits for the order group's commit
 
 
@@ -86,13 +88,14 @@ class OrderService(Prefetching):
         self._pending = PendingRequests(OPEN_LIMIT, self._shares, writes)
         self._large_keys: Counter[str] = Counter()
         self._watermark = 0  # the number of recorded rows at the last step
-        self._attempts = 0  # by this process
-        self._epoch = 0  # of the newest leadership
+        self._attempts = 0  # the number of write attempts that this process has sent to the catalog
+        self._epoch = 0  # the epoch in which this replica last led
         self._leadership: tuple[str, int] | None = None  # (group, epoch) while leading
         self._recorder = SaleRecorder(
             state,
             self._pending,
-            lambda _context, _sale, _index: None,  # `answered` continues a whole entry's requests
+            # No callback per recorded row: `answered` resumes all requests of a log entry at once.
+            lambda _context, _sale, _index: None,
             self._interrupted,
             pause_ms=RECORD_PAUSE_MS if sold else 0.0,
         )
@@ -102,11 +105,13 @@ class OrderService(Prefetching):
             self._pending,
             self.watch,
             self._recorder,
-            lambda _context: None,  # submissions look at the registration in every step
+            # No callback when the catalog accepts this leader: `Submissions.tick` polls for that.
+            lambda _context: None,
             self._sales_observed,
             with_text=True,
         )
-        self._missed_entries = (1, 0)  # first and last index that were missed while down
+        # The first and last log index that this replica missed while it was down; initially none.
+        self._missed_entries = (1, 0)
         self._forwarding = Forwarding()
         self._lookups = OrderLookups(
             *(self._orders, self.watch, self._follower, self._forwarding, self._sales_observed),
@@ -148,7 +153,7 @@ class OrderService(Prefetching):
         self._pending.serve(context, request, self._handlers.get(released_type(request.payload)))
 
     def answered(self, context: Context, answer: Answer) -> None:
-        """Continue the requests that wait for the log or the state."""
+        """Resume the requests that wait for this result of a proposal or read."""
         self._notice_leadership(context)
         self._pending.resume(context, answer.correlation_id, answer)
         self._submissions.tick(context)
@@ -254,7 +259,8 @@ class OrderService(Prefetching):
     # --- writes ---
 
     def prefetch(self, context: Context, events: Sequence[object]) -> None:
-        """Look up the keys of a step's purchases at once. The node calls it first."""
+        """Look up the idempotency keys of all purchases in a step with one query. The node calls
+        this before it handles the step's events."""
         if context.leading:
             asked = [each.payload for each in events if type(each) is Request]
             keys = [each.request_id for each in asked if type(each) is Purchase]
@@ -280,12 +286,15 @@ class OrderService(Prefetching):
             reply = yield from self._submissions.submit(context, write, request.deadline)
         order = reply.payload
         if isinstance(order, OrderRecorded) and not order.repeated and not write.forwarded:
-            context.log_activity(order)  # at the replica that the client asked
+            context.log_activity(order)  # only the replica that the client asked logs the order
         return reply
 
     def _in_turn(self, context: Context, key: str, lines: int, steps: Callable[[], Steps]) -> Steps:
-        """Queue and run a large write. An overload rejection is reported as an unknown outcome
-        while another request has the same idempotency key."""
+        """Queue a write with many lines, and run it when its turn comes.
+
+        `Overloaded` tells the client that nothing was written. While another request with the same
+        idempotency key may still succeed, the reply is therefore `OutcomeUnknown` instead.
+        """
         self._large_keys[key] += 1
         try:
             reply = yield from self._shares.in_turn(context, lines, steps)
@@ -314,7 +323,8 @@ class OrderService(Prefetching):
     # --- the ledger ---
 
     def _sales_observed(self, context: Context, *rows: ReceivedRow) -> None:
-        """Add rows of the ledger to the sequence, whichever requests they belong to."""
+        """Check and buffer ledger rows from the catalog, and complete the purchases that wait for
+        them."""
         if self._leadership is None:
             return
         self._pending.changed = True
@@ -333,7 +343,7 @@ class OrderService(Prefetching):
             self._follower.fetch_missing(context)
 
     def _consistent_with_orders(self, sales: Sequence[LedgerRecord]) -> int:
-        """Count the sales before the first whose number or key conflicts with a recorded row."""
+        """The number of leading rows whose numbers and keys conflict with no recorded row."""
         orders, recorded = self.state.orders, self.state.watermark
         self.state.rows.prefetch([sale.request_id for sale in sales])
         for count, sale in enumerate(sales):
@@ -343,7 +353,8 @@ class OrderService(Prefetching):
         return len(sales)
 
     def _interrupted(self, context: Context, sale: LedgerRecord) -> None:
-        if sale.number == self._recorder.sequencer.proposed:  # the last proposed sale
+        # This is called for every interrupted row. Act only once, at the last proposed row.
+        if sale.number == self._recorder.sequencer.proposed:
             self._submissions.retry_all(context)
 
     def _committing(self, row: int) -> bool:

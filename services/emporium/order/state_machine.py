@@ -1,4 +1,4 @@
-"""The order group's state machine, which records the catalog's sales in sequence (PROTOCOL 3.2).
+"""The order group's state machine, which records the catalog's ledger rows (PROTOCOL 3.2).
 
 `apply` accepts only the next row (`watermark` + 1), with a matching chain hash and a new
 idempotency key. So order numbers have no gaps or duplicates, whatever is proposed, and the orders
@@ -46,13 +46,13 @@ class OrderState:
     """The replicated state of the order group. Its rows hold all orders, by number and idempotency
     key, and its snapshot (`head`) holds the total units of each item."""
 
-    stamp: int  # of the newest order, in the catalog's time, ms since 1970
+    stamp: int  # the catalog's timestamp of the newest row, in ms since 1970
     level: int  # the feature level
     orders: Ledger
     totals: Totals
 
     def __init__(self, table: RowTable | None = None) -> None:
-        """`table` has the orders that are on the disk; None: all stay in memory."""
+        """`table` has the orders that are on the disk. Without it, all orders stay in memory."""
         self.rows = Rows(NoTable() if table is None else table, keys_of_rows)
         self._clear("")
 
@@ -86,7 +86,7 @@ class OrderState:
         return ()
 
     def apply(self, index: int, command: str) -> Outcome:
-        """Record a batch of sales as orders, or return a rejection. Raises Unsupported."""
+        """Record a batch of ledger rows, or return a rejection. Raises Unsupported."""
         self.checkpoints.before_apply(index)
         try:
             return self._apply(index, unsupported.decode(command))
@@ -109,7 +109,9 @@ class OrderState:
         if isinstance(record, RecordSales) or self.level < levels.NEWEST:
             self._check_known([sale for sale, _ in rows])
         done = 0
-        # The leader has looked up the keys of RecordRows, and the chain ties them to the catalog's.
+        # Rows of a `RecordRows` that continue the hash chain need no check for duplicate keys. The
+        # leader checked the keys before proposing, and the chain shows that these are the catalog's
+        # rows.
         if isinstance(record, RecordRows) and (done := self.orders.following(rows)):
             self._record(index, rows[:done])
         self.rows.prefetch([sale.request_id for sale, _ in rows[done:]])
@@ -134,7 +136,8 @@ class OrderState:
         return head + "".join([text for _, text in sections])
 
     def sections(self, stored: Container[str]) -> tuple[str, Sequence[Section]]:
-        """Return the snapshot in sections. From feature level 3 on, the totals are in pages."""
+        """Return the snapshot in sections. From feature level 3 on, the totals are split into
+        pages, so that only changed pages are rewritten."""
         plain = {
             **levels.key_for(self.level),
             "version": _VERSION,
@@ -204,7 +207,7 @@ class OrderState:
                     self.totals = Totals(rows_of(pieces, COLUMNS))
                 else:
                     self.totals = Totals((item, *totals) for item, totals in pieces.items())
-            case rows:  # of a backup of version 2
+            case rows:  # a backup of version 2 contains the rows themselves
                 self.orders.load(rows)
                 self.count_records(self.orders.after(0, self.orders.length, self.orders.length))
         self.stamp = max(self.stamp, plain["stamp"])

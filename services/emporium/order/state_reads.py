@@ -1,7 +1,8 @@
 """Reads that depend on an order's state: orders, customer lists and the feed (PROTOCOL 6.4).
 
-A state can change, so having the order is not enough. The leader first records every event that a
-client may have been told of, and then reads its own rows.
+An order can later be confirmed, be cancelled or expire, so a replica that has the order may still
+have a stale state. The leader therefore first commits to its group's log every ledger row that a
+client may know of, and then reads its own rows.
 """
 
 from __future__ import annotations
@@ -48,7 +49,7 @@ MAX_WAIT_MS: Final = 60_000
 _COUNT_MS: Final = 400.0  # after this time, a sales report returns a partial count
 _SCAN_MS: Final = 200.0
 _SCAN_STEPS: Final = 256
-"""A selection of orders returns a short page at either limit."""
+"""`select_orders` returns a partial page after `_SCAN_MS` or `_SCAN_STEPS`."""
 
 
 class StateReads:
@@ -71,13 +72,17 @@ class StateReads:
         return HeldReply(self._found(query)) if answer.status == READY else unread(context, answer)
 
     def read_current(self, context: Context, request: Request) -> Steps:
-        """Reply to a list of orders, ReadHistory or ReadFeed linearizably."""
+        """Serve a linearizable read of an order list, an order's history or the feed."""
         reply = yield from self._record_all(context, request)
         return reply or HeldReply(self._found(request.payload))
 
     def select_orders(self, context: Context, request: Request) -> Steps:
-        """Reply to SelectOrders. The search for the rows that created the items is interleaved with
-        the scan, because finishing it first would delay the first page of an old item."""
+        """Reply to SelectOrders by scanning the ledger over several steps.
+
+        The scan can skip orders that are older than the requested items, so this also searches for
+        the rows that created those items. The search alternates with the scan, because finishing it
+        first would delay the first page if an item was created long ago.
+        """
         if reply := (yield from self._record_all(context, request)):
             return reply
         query: SelectOrders = request.payload
@@ -88,7 +93,8 @@ class StateReads:
         until = min(context.now + _SCAN_MS, request.deadline)
         self._creations.include_new_rows()
         for _ in range(_SCAN_STEPS):
-            if self._creations.ledger is not self._state.orders:  # replaced by a snapshot
+            # Installing a snapshot replaces the ledger object, so the search must start again.
+            if self._creations.ledger is not self._state.orders:
                 self._creations = ItemCreations(self._state.orders)
             scan.skip_oldest(self._creations.search(query.wanted.items))
             if scan.step(self._state.orders) or context.now >= until:
@@ -102,11 +108,12 @@ class StateReads:
             return reply
         until = min(context.now + _COUNT_MS, request.deadline)
         while True:
-            if self._tally.ledger is not self._state.orders:  # replaced by a snapshot
+            # Installing a snapshot replaces the ledger object, so the count must start again.
+            if self._tally.ledger is not self._state.orders:
                 self._tally = SalesTally(self._state.orders)
             try:
                 self._tally.count_page()
-            except Exception:  # the page is half counted
+            except Exception:  # discard the tally, which may include only a part of the page
                 self._tally = SalesTally(self._state.orders)
                 raise
             if self._tally.complete or context.now >= until:
@@ -132,7 +139,7 @@ class StateReads:
     def _record_all(
         self, context: Context, request: Request
     ) -> Generator[Need, Any, HeldReply | None]:
-        """Like `OrderLookups.catch_up`, and waits until the events are recorded."""
+        """Like `OrderLookups.catch_up`, but also wait until the received rows are applied."""
         state, lookups = self._state, self._lookups
         if reply := (yield from lookups.catch_up(context, request)):
             return reply
@@ -177,7 +184,8 @@ class StateReads:
         return OrdersAt(*page, ledger.orders, *at)
 
     def _position(self, query: ListOrdersAt | SelectOrders) -> tuple[int, str] | None:
-        """The ledger row and hash at which the query reads; None for another history."""
+        """The ledger position (row number, chain hash) as of which the query reads. None if the
+        query's cursor names a position that this ledger does not have."""
         ledger = self._state.orders
         at = (query.position, query.chain) if query.position else (ledger.length, ledger.chain)
         return at if ledger.holds(*at) else None

@@ -3,11 +3,12 @@
 Purchases, carts, confirmations and cancellations all go this way (PROTOCOL 3.1 and 6.2):
 
 1. A new order waits for earlier requests with its idempotency key.
-2. The request is sent under its own key, again after any loss, rejection by a fence or failover.
+2. The request is sent, and resent with the same key if it is lost or outdated, or after a failover.
 3. The catalog's response ends the attempts. A plain purchase is answered by its ledger row.
-4. An order is reported once the row behind its state has joined this replica's hash chain.
+4. The reply waits until this replica has verified the order's ledger row against its hash chain.
 
-A failure is definite only if no attempt can have had an effect. Otherwise it is OutcomeUnknown.
+A new leader sends nothing until the catalog has accepted (registered) it as the order leader. A
+failure is definite only if no attempt can have had an effect. Otherwise it is OutcomeUnknown.
 """
 
 from __future__ import annotations
@@ -70,7 +71,7 @@ each unanswered attempt at the same leader."""
 MAX_LINES_IN_FLIGHT: Final = 10 * shop_limits.MAX_LINES
 """The limit on the total lines of queued large orders."""
 _MAX_OPEN: Final = 1_024
-_MAX_QUEUED: Final = 64  # behind one request with the same key
+_MAX_QUEUED: Final = 64  # the maximum number of requests that wait for the same idempotency key
 
 _FINAL: Final = (REQUEST_FAILED, ORDERS_MISSING)  # another attempt would fail in the same way
 
@@ -81,14 +82,14 @@ class _Submission(Struct, eq=False):
     request: _Write
     deadline: float
     epoch: int
-    lines: int  # 0 for a small order
-    wait_ms: float  # for a response to the next attempt
+    lines: int  # the number of lines of a large order; 0 for a small order
+    wait_ms: float  # how long to wait for a response to the next attempt
     uncertain: bool = False  # an earlier request with its key has an unknown outcome
-    numbers: list[int] = field(default_factory=list)  # of its attempts
-    sent_at: float = 0.0  # of the first attempt
+    numbers: list[int] = field(default_factory=list)  # the numbers that identify its attempts
+    sent_at: float = 0.0  # when the first attempt was sent
     sent_stamp: float = math.inf  # a lower bound of the log time at the first attempt
     outcome: object = None
-    row: int = 0  # the ledger row behind the outcome, if there is one
+    row: int = 0  # the number of the ledger row that records the outcome; 0 if there is none
     chain: str = ""  # that row's hash
     decided_at: float = 0.0
     waiters: list[CorrelationId] = field(default_factory=list)  # the request's suspended handler
@@ -98,8 +99,9 @@ class _Submission(Struct, eq=False):
 
 class Submissions:
     """The requests in flight. `next_number` numbers the attempts, and `leader_changed` is called
-    when a response names a newer catalog leader. `committing` tells whether a ledger row is in an
-    undecided proposal, and `cluster_time` is a lower bound of the catalog's log time."""
+    when a response names a newer catalog leader. `committing` tells whether a ledger row has been
+    proposed to the order group's log and awaits the result, and `cluster_time` is a lower bound of
+    the catalog's log time."""
 
     def __init__(
         self,
@@ -117,7 +119,7 @@ class Submissions:
         self._next_number, self._leader_changed = next_number, leader_changed
         self._committing, self._cluster_time = committing, cluster_time
         self._open: dict[_Submission, None] = {}
-        self._by_key: dict[str, _Submission] = {}  # new orders
+        self._by_key: dict[str, _Submission] = {}  # requests for new orders, by idempotency key
         self._by_number: dict[int, _Submission] = {}
         self._unregistered: dict[_Submission, None] = {}  # waiting for this leader to register
         self._awaiting_row: dict[_Submission, None] = {}
@@ -128,14 +130,17 @@ class Submissions:
         """Serve a valid request at the leader. `lines` is the size of a large order."""
         submission = _Submission(request, deadline, context.epoch, lines, RESUBMIT_MS + lines)
         key = request.request_id
-        is_new = not isinstance(request, SettleOrder)  # a SettleOrder's key only labels errors
+        # A confirmation or cancellation does not queue by key: its key only appears in errors.
+        is_new = not isinstance(request, SettleOrder)
         while is_new and (earlier := self._by_key.get(key)):
             if len(earlier.queued) >= _MAX_QUEUED:
                 return HeldReply(Overloaded())
             ended = yield JoinWaiters(earlier.queued)
             if ended is None:
                 return HeldReply(OutcomeUnknown(key))
-            if isinstance(ended, OutcomeUnknown):  # its attempts now count for this request
+            # The earlier request may still have placed the order, so this request can no longer
+            # report a definite failure.
+            if isinstance(ended, OutcomeUnknown):
                 submission.uncertain = True
                 submission.sent_stamp = min(submission.sent_stamp, earlier.sent_stamp)
         if isinstance(request, Purchase) and (row := self._orders.find(key)):
@@ -205,7 +210,8 @@ class Submissions:
             self._retry(submission, context.now)
 
     def tick(self, context: Context) -> None:
-        """Continue the requests whose registration or row has arrived, and those that are due."""
+        """Resume the requests that can continue: this leader is now registered, their ledger row
+        has arrived, or their retry is due."""
         if self._unregistered and (self._follower.registered or self._follower.mismatch):
             unsent, self._unregistered = self._unregistered, {}
             for submission in unsent:
@@ -237,8 +243,11 @@ class Submissions:
         return True
 
     def _await_row(self, context: Context, submission: _Submission) -> bool:
-        """Returns whether the row can still join the chain. A leader that transfers its leadership
-        still commits what it has proposed."""
+        """Make the request wait for its ledger row, and return whether the wait can still succeed.
+
+        It can succeed even during a leadership transfer if the row was already proposed, because
+        the leader commits its proposals before it hands over.
+        """
         self._awaiting_row[submission], self._checked_row = None, 0
         return self._alive(context, submission) or self._committing(submission.row)
 
@@ -322,7 +331,8 @@ class Submissions:
         self._resume(context, submission)
 
     def _resume(self, context: Context, submission: _Submission) -> None:
-        """Advance a submission. Its handler is resumed only at the end, to build the reply."""
+        """Advance a submission. Its suspended `submit` call is resumed only when the submission has
+        ended, to build the reply."""
         submission.retry_at = math.inf
         if submission.waiters and not self._proceed(context, submission):
             self._pending.resume(context, submission.waiters.pop(), None)

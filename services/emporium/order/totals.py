@@ -21,7 +21,8 @@ RECENT_ROWS: Final = 4_096
 
 
 class Total(Struct, gc=False):
-    """The units of one item. `bought` is net of releases and includes `held`."""
+    """The units of one item. `bought` includes the units of open holds (`held`), and excludes those
+    of cancelled or expired orders."""
 
     item: str
     place: int
@@ -85,11 +86,12 @@ class Totals:
         return sorted((each.item, each.bought, each.sold_back) for each in self._all)
 
     def remember(self, row: int, chain: str) -> None:
-        """Keep the current digest as that of the next ledger row."""
+        """Store the current digest for ledger row `row`, which must follow the last stored row."""
         self._recent.append((row, chain, self.digest))
 
     def at(self, rows: Sequence[int]) -> list[TotalsAt]:
-        """The digests at those of the rows that are still remembered."""
+        """The digests as of the given ledger rows. Rows outside the last `RECENT_ROWS` are
+        omitted."""
         first = self._recent[0][0] if self._recent else 0
         offsets = (row - first for row in rows[:MAX_SUMMARY_ROWS])
         found = (self._recent[each] for each in offsets if 0 <= each < len(self._recent))
