@@ -31,7 +31,8 @@ def read_parts(path: Path) -> dict[str, tuple[Backup, list[str]]]:
 
 def read_placed(directory: Path, role: str) -> tuple[Backup, list[str]] | None:
     """Read the old-format backup that a restore left in a replica's directory, if any. Raises
-    OSError and JournalError, but never Corrupt, which would quarantine the journal."""
+    OSError and JournalError, but never Corrupt: the caller would take that to mean that the journal
+    is corrupt, and quarantine it."""
     path = directory / RESTORE
     try:
         if not exists(path) or not is_document(next(read_lines(path), "")):

@@ -11,7 +11,8 @@ from emporium.replication import wire
 from emporium.replication.migrated import MigratedCommand
 
 MAX_SETTLED: Final = 50_000
-"""In format 1, rejections and item changes shared one table of this size."""
+"""Format 1 stored the outcomes of rejected purchases and item changes in one table, which held at
+most this many idempotency keys."""
 
 
 def decode(command: MigratedCommand) -> wire.Record:

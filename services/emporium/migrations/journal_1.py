@@ -36,7 +36,8 @@ class OldJournal:
 def read(directory: Path) -> Iterator[OldJournal]:
     """Open the journal, even if it is in use. Raises Corrupt, JournalError and OSError."""
     path = directory / JOURNAL
-    # Read the durability marker first, so that a journal in use cannot appear to be behind it.
+    # Read the durability marker before the journal. Otherwise a running replica could advance the
+    # marker in between, and the journal would appear to have lost transactions.
     slots = list(_slots(directory / FORMAT_1_MARKER))
     with contextlib.ExitStack() as stack:
         with _classified(path):

@@ -57,7 +57,8 @@ class Migration:
     progress: Progress
 
     def open(self, journal: Storage) -> Durable:
-        """Like `journal.open`. Raises Corrupt only if the original is corrupt."""
+        """Like `journal.open`, but migrate old data first. Raises Corrupt only if the existing
+        journal is corrupt, never because the conversion failed."""
         marker = self.directory / FORMAT_1_MARKER
         if exists(marker) and not exists(self.directory / JOURNAL):
             raise Corrupt(f"the journal is missing, but {FORMAT_1_MARKER} exists")
@@ -112,7 +113,8 @@ class Migration:
         _log.info("migrated the journal; the original is kept in %s", self.directory / ORIGINAL)
 
     def _verify(self, draft: Path) -> None:
-        """Read the draft back, check both hash chains, and replay its log."""
+        """Read the new journal back, check the hash chains of its log and ledger, and replay its
+        log."""
         report, contents = read_journal(
             draft, lambda text: self._report(f"{text} verified"), keys_of_rows
         )
@@ -144,7 +146,11 @@ class Migration:
         sync_folder(self.directory)
 
     def _migrate_placed_backup(self, journal: Storage) -> None:
-        """Write the backup's rows to the empty journal, then replace the file with its header."""
+        """Convert an old-format backup that a restore left in the directory, if there is one.
+
+        Its rows are written to the empty journal, and the backup file is then rewritten in the
+        current format with only its header.
+        """
         if (placed := backups.read_placed(self.directory, self.role)) is None:
             return
         backup, texts = placed
@@ -160,10 +166,12 @@ class Migration:
 
 
 def _checkpoint(path: Path) -> None:
-    """Leave the whole database in one file. SQLite would apply a leftover write-ahead log to the
-    next file with this name."""
+    """Merge the write-ahead log into the database file before a rename. SQLite would otherwise
+    apply the leftover write-ahead log to the next database that gets this name."""
     with contextlib.closing(connect(path)) as connection:
         connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchall()
-    if exists(Path(f"{path.resolve()}-wal")):  # the last connection deletes it
+    # SQLite deletes this file with the last connection. If it remains, another program is
+    # connected.
+    if exists(Path(f"{path.resolve()}-wal")):
         raise JournalError("another program has it open; close that program and start again")
     sync_file(path)

@@ -1,4 +1,6 @@
-"""Splits a state that contains its sales (journal 1, backups 1 and 2) into a snapshot and rows.
+"""Splits an old-format state into a snapshot and ledger rows.
+
+Journal format 1 and backup versions 1 and 2 stored all sales inside the snapshot.
 
 The output format is fixed here and does not follow the state machines: replicas that are migrated
 by different releases must get the same state.
@@ -33,7 +35,8 @@ class State:
     sales: list[msgspec.Raw]
 
     def rows(self, *, new_group: bool) -> Iterator[str]:
-        """The row texts. A new group does not keep the log indexes of the old one."""
+        """The texts of the ledger rows. If `new_group` is set, their log indexes are reset, because
+        they refer to the old group's log."""
         texts = (dump(msgspec.json.decode(sale)) for sale in self.sales)
         return map(row_for_new_group, texts) if new_group else texts
 
@@ -78,8 +81,10 @@ def _catalog(old: dict[str, Any]) -> dict[str, Any]:
         }
     if old["version"] != _CATALOG_VERSION:
         raise ValueError(f"unsupported catalog snapshot version {old['version']}")
-    # Replicas that migrate from different snapshots count expired keys from different points. The
-    # counts only name local pages: digests omit them, and a snapshot install rewrites every page.
+    # `deleted` counts the expired keys of the `refusals` and `outcomes` tables. Replicas that
+    # migrate from different snapshots start at 0 at different points, so their counts differ. That
+    # is harmless: the counts only name the tables' pages in the local journal, state digests omit
+    # them, and installing a snapshot rewrites every page.
     return old | {"deleted": [0, 0]}
 
 

@@ -1,4 +1,7 @@
-"""Reads format 1 of the files of `emporium up`. Its store.json is a subset of the current one."""
+"""Converts the format 1 files that `emporium up` keeps in a store's directory.
+
+Only run.json needs conversion, because an old store.json has a subset of the current fields.
+"""
 
 from __future__ import annotations
 

@@ -1,9 +1,10 @@
 """Writes a journal of format 1 as a new file of format 8.
 
-A replica cannot tell which of its last entries are committed. If replicas 0, 1 and 2 stop at
-entries 12, 10 and 9, then entry 10 may have been acknowledged, while a leader elected by 1 and 2
-will overwrite 11 and 12. So the log is translated entry by entry and not folded into the snapshot.
-The incarnation, vote, epochs, indexes and hashes are kept, so the group sees only a restart.
+A replica cannot tell which of its last entries are committed. For example, if replicas 0, 1 and 2
+stop at entries 12, 10 and 9, then entry 10 may have been acknowledged, while a leader elected by 1
+and 2 will overwrite 11 and 12. So the log is translated entry by entry and not folded into the
+snapshot. The incarnation, vote, epochs, indexes and hashes are kept, so the group sees only a
+restart.
 """
 
 from __future__ import annotations
@@ -32,7 +33,8 @@ from emporium.storage.restore import write_rows
 from emporium.storage.row_table import Progress
 
 LEVEL: Final = 2
-"""Releases of feature level 1 would skip a `MigratedCommand`, so they are fenced out."""
+"""The feature level of a migrated journal. It stops releases of level 1 from opening the journal,
+because they would skip each `MigratedCommand`."""
 _PROGRESS_STEP: Final = 10_000
 
 Item = TypeVar("Item")
@@ -72,7 +74,11 @@ def counted(items: Iterable[Item], total: int, unit: str, progress: Progress) ->
 def _convert_state(
     genesis: Entry, snapshot: Snapshot | None, target: Path, progress: Progress
 ) -> tuple[Entry, Snapshot]:
-    """Write the sales. The data set moves from the bootstrap entry to a snapshot at index 1."""
+    """Write the ledger rows to `target`, and return the new bootstrap entry and snapshot.
+
+    The new bootstrap entry omits the initial data set. If the old journal has no snapshot, that
+    data set becomes a snapshot at index 1.
+    """
     group = json.loads(genesis.command)
     data = group.pop("data")
     contents = {
@@ -80,7 +86,8 @@ def _convert_state(
         **group,
         "mode": "primary-backup",  # the only mode and edition of format 1
         "edition": "bookstore",
-        "data_digest": genesis.chain,  # matches no data set, so a new replica fetches the state
+        # This digest matches no data set, so a joining replica fetches the state from a peer.
+        "data_digest": genesis.chain,
     }
     bootstrap = Entry(0, 1, BOOTSTRAP, dump(contents), genesis.chain)
     role = group["role"]
@@ -101,7 +108,8 @@ def _entry(old: Entry) -> Entry:
 def _write_log(
     connection: sqlite3.Connection, bootstrap: Entry, snapshot: Snapshot, entries: Iterable[Entry]
 ) -> None:
-    # The file is discarded after a crash, and a write-ahead log would double the space it needs.
+    # Disable SQLite's journaling. An unfinished file is discarded after a crash anyway, and a
+    # write-ahead log would double the disk space that is needed.
     connection.execute("PRAGMA journal_mode = OFF").fetchall()
     connection.execute("BEGIN")
     rows.write_version(connection, LEVEL)
