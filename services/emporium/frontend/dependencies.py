@@ -52,7 +52,8 @@ class FrontendDependencies:
     response_cache: ResponseCache = field(default_factory=ResponseCache)
     metrics: web.Counted | None = None
     clock: Clock = field(default=SYSTEM)
-    supported_levels: Callable[[], Mapping[str, int]] = dict  # by connected process
+    # Returns the newest feature level that each connected process supports, by process name.
+    supported_levels: Callable[[], Mapping[str, int]] = dict
 
     @property
     def upgrade(self) -> Upgrade:

@@ -58,7 +58,7 @@ from emporium.replication.policies import policy_of
 GROUPS = ("catalog", "order")
 LOOP_PERMITS = 256
 """How many writes on the event loop may wait for replicas concurrently. Reads have a separate limit
-of the same size. This also bounds the size of a batch."""
+of the same size. The limit also bounds how many requests are sent to a replica in one batch."""
 _LIST_PERMITS = 16
 
 Status = Callable[[], dict[str, object]]
@@ -100,8 +100,8 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
     supervisor = None
     if settings.supervisor:
         (address,) = settings.supervisor
-        # The supervisor accepts the tokens that are currently in the token file. Use the newest
-        # token, which stays there longest.
+        # The supervisor accepts only the tokens that are currently in the token file. Use the
+        # newest token, because a rotation removes the older token first.
         token = "".join(settings.operator_tokens[:1])
         supervisor = SupervisorClient(address, token, faults, observer.observe, observer.show_steps)
         supervisor.ticker.start()

@@ -11,8 +11,8 @@ _REREAD: Final = "discard the state built from the feed and read it again withou
 
 
 class Cursor(NamedTuple):
-    """The number of entries read, and the ledger's hash there. A restore reuses positions, and
-    the hash tells the two histories apart."""
+    """The number of ledger entries read, and the ledger's hash at that position. A restored store
+    reuses positions for different entries, so the hash is needed to detect an outdated cursor."""
 
     position: int = 0
     chain: str = ""

@@ -14,10 +14,12 @@ CONCURRENT_READS = 2
 
 
 class EventFeed:
-    """A frontend's feed. Its reads have their own permits, so they never queue with purchases."""
+    """A frontend's event feed. Its reads have their own concurrency limit and queue, so they never
+    wait behind purchases."""
 
     def __init__(self, source: FeedSource, max_polls: int, queue_timeout_ms: float) -> None:
-        """Up to `max_polls` requests may wait for events, and as many again for a read permit."""
+        """Up to `max_polls` requests may wait for events, and another `max_polls` may queue to read
+        a page."""
         self._source = source
         self._permit = RequestPermits(CONCURRENT_READS, queue_timeout_ms, max_polls).line()
         self.watcher = FeedWatcher(source, max_polls)

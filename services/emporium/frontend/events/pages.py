@@ -86,7 +86,8 @@ class EventPage(Struct):
 
 
 def has_events(page: FeedPage) -> bool:
-    """Whether the response would contain events. An empty store's initial item list has none."""
+    """Whether the response would contain events. A page can have an entry but no events: the entry
+    that lists the initial items, in a store that started without any."""
     return any(isinstance(each.change, OrderChange) or each.change.items for each in page.entries)
 
 

@@ -15,7 +15,7 @@ from emporium.ops import errors
 
 
 class FeedSource:
-    """The feed's calls to order replicas. They take no request permit."""
+    """Makes the feed's calls to order replicas, outside the frontend's concurrency limits."""
 
     def __init__(
         self, cluster: ClusterClient, timeout_ms: float, failure_timeout_ms: float
@@ -41,9 +41,10 @@ class FeedSource:
             cursor = pages.cursor_after(page)
 
     def await_growth(self, length: int, wait_ms: int) -> None:
-        """Wait up to `wait_ms` for entries beyond `length`. Returns early if the replica lags or
-        fails, and late if it is stale."""
-        leader = self._cluster.leader("order")  # learns of new entries first
+        """Wait up to `wait_ms` for the feed to grow beyond `length` entries. This is only a hint.
+        It returns early if the replica fails or has fewer entries, and waits the full time if the
+        replica has not learned of the new entries."""
+        leader = self._cluster.leader("order")  # the leader learns of new entries first
         if leader is None:
             return
         request = AwaitFeed(length, wait_ms)

@@ -1,6 +1,7 @@
 """Watches the feed for all of a frontend's long polls, from one thread.
 
-AwaitFeed is only a hint, because a replica may be stale. Each round therefore ends with a
+In each round, the thread sends `AwaitFeed` to an order replica, which responds when its feed grows.
+That response is only a hint, because the replica may be stale. The round therefore ends with a
 linearizable read, which all polls at the same cursor share. Without polls, nothing is sent.
 """
 
@@ -20,7 +21,7 @@ from emporium.ops.coroutines import run_blocking
 from emporium.ops.ticker import Ticker
 
 AWAIT_MS: Final = 500
-"""How long a stale replica can delay an event."""
+"""The longest wait of one `AwaitFeed`, and so the longest that a stale replica delays an event."""
 MIN_ROUND_MS: Final = 50.0
 """The minimum duration of a round without events. It prevents a busy loop when a lagging or failed
 replica ends AwaitFeed immediately."""
@@ -87,7 +88,9 @@ class FeedWatcher:
         except errors.ServiceError:
             return False
         except errors.EmporiumError:
-            body, done = None, True  # each request repeats the read and reports the error
+            # End the polls without a body. Each request then reads the page itself, and reports the
+            # error to its client.
+            body, done = None, True
         else:
             body, done = pages.encode(page), bool(page.entries)
         for poll in polls:

@@ -1,4 +1,5 @@
-"""Finds groups whose voters differ from their replicas, and files that cannot be reloaded."""
+"""Detects configuration problems: a voter set that does not match a group's running replicas, and
+token or certificate files that a process cannot reload."""
 
 from __future__ import annotations
 
@@ -12,10 +13,12 @@ from emporium.ops.clock import Clock
 
 VALID_MS: Final = 5_000
 UNLISTED_MS: Final = 10_000
-"""How long a voter without an address may be absent. A frontend that awaits its own restart does
-not have the addresses of new voters."""
+"""How long a voter may be absent before it is reported, if this frontend has no address for it. The
+missing address alone is no fault: after a resize, a frontend learns the new addresses only when it
+restarts."""
 SETTLE_MS: Final = 120_000
-"""How long a restart may take, and how long after the last restart a resize must be complete."""
+"""How long a voter may be absent, or a caught-up replica may remain a learner, before it is
+reported. This allows for a restart, and for a resize to complete after its last restart."""
 
 
 class GroupWatch:
@@ -34,7 +37,9 @@ class GroupWatch:
         now = self._clock.now_ms()
         with self._lock:
             reports = self._recent(now)
-            # A rollout is in progress, so allow more time for promotions.
+            # A replica without a recent report has just started, so a rollout may be in progress.
+            # Give the learners more time to be promoted: restart their timers, unless they have run
+            # out.
             if replica not in reports:
                 self._outside_since = {
                     each: at for each, at in self._outside_since.items() if now - at >= SETTLE_MS
@@ -42,7 +47,8 @@ class GroupWatch:
             reports[replica], self._reports[replica] = report, (report, now)
             voters = set(max(reports.values(), key=lambda each: each.commit).voters)
             absent = voters.difference(reports, *(each.connected for each in reports.values()))
-            # A replica that is being rebuilt keeps its id among the voters.
+            # Find the caught-up replicas that are not voters. A replica that is being rebuilt is
+            # not among them, because its id stays in the voter set.
             outside = {each for each in reports if reports[each].caught_up} - voters
             self._absent_since = {each: self._absent_since.get(each, now) for each in absent}
             self._outside_since = {each: self._outside_since.get(each, now) for each in outside}
@@ -73,8 +79,8 @@ class GroupWatch:
 
 
 def reload_problems(process: str, files: Iterable[str]) -> Iterator[HealthProblem]:
-    """Report the files that a process failed to reload. The causes appear only in the log, because
-    they may quote a file and the health report is public."""
+    """Report the files that a process failed to reload. The causes appear only in that process's
+    log output, because they may quote a file and the health report is public."""
     if names := ", ".join(sorted(files)):
         text = f"cannot reload a file ({names}), so some changes may not apply"
         yield _problem("reload_failed", process, text)

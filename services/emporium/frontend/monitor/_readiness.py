@@ -21,7 +21,8 @@ DEGRADED_VERSION: Final = 11
 
 
 class DegradedReport(FrontendReport, frozen=True):
-    """Replaces FrontendReport while the sender lacks a leader or is shutting down."""
+    """Sent to the other frontends instead of FrontendReport while this frontend knows no leader of
+    some group, or is shutting down."""
 
 
 def why_degraded(cluster: ClusterClient) -> str:
@@ -42,7 +43,8 @@ class Readiness:
         self._has_served = False
 
     def observe(self) -> None:
-        """Remember that both leaders were known, which shows that the settings are right."""
+        """Record whether this frontend has ever known both groups' leaders. If it has, a later
+        outage is not caused by its own configuration."""
         if not self._has_served and not why_degraded(self._cluster):
             self._has_served = True
 
@@ -66,7 +68,9 @@ class Readiness:
         silent = permanent - {peers.own, *reports}
         if silent and 2 * len(silent) >= len(permanent) and not any(map(cluster.leader, GROUPS)):
             return "this frontend may be on the minority side of a partition"
-        # A new frontend that reaches a replica of each group can sell as soon as the outage ends.
+        # Stay ready if this frontend has worked before. A new frontend is also ready if it reaches
+        # a replica of each group and a leader confirms the outage: it can sell once the outage
+        # ends.
         if self._has_served or (all(reached) and cluster.leader_reports_outage()):
             return ""
         return "this frontend has never known both leaders"

@@ -121,15 +121,19 @@ class Auditor:
 
     @property
     def uses_summaries(self) -> bool:
-        """False while a replica of an older release is connected, which can only send all its items
-        at once."""
+        """Whether replicas are compared by constant-size summaries. False while a replica of an
+        older release is connected, because it can only send all its items at once."""
         versions = [v for name, v in self._versions().items() if name.startswith(tuple(QUESTIONS))]
         return min(filter(None, versions), default=0) >= MESSAGE_VERSION
 
     def audit(self, after: str = "", limit: int = 0, continued: Audit | None = None) -> Audit:
-        """A comparison that is at most a second old, with up to `limit` items after the item
-        `after`; 0 means all. Raises BadRequest for an unknown item, and NotServing when no catalog
-        replica responds. `continued` is an earlier page, whose comparison is then kept."""
+        """Return the audit result with one page of items: up to `limit` items (0 means all) that
+        follow the item `after`.
+
+        The comparison of the replicas is at most a second old. If `continued`, the result for an
+        earlier page, is given, its comparison is reused. Raises BadRequest for an unknown item, and
+        NotServing if no catalog replica responds.
+        """
         if continued is not None:
             return self._with_items(continued, after, limit)
         with self._lock:
@@ -179,7 +183,8 @@ class Auditor:
         raise NotServing("no catalog replica returned its items")
 
     def _call(self, role: str, replica: int, query: object) -> object:
-        """The response, or None. Raises BadRequest."""
+        """The replica's response, or None if it fails or its release lacks the query. Raises
+        BadRequest."""
         if self._versions().get(f"{role}-{replica}", 0) < MESSAGE_VERSION:
             return None
         try:
@@ -199,7 +204,7 @@ class Auditor:
         for _ in range(ROUNDS):
             asked = [each for each in asked if self._ask(*each, states)]
             if states.common() and not states.alone():
-                break  # another round could add nothing
+                break  # both groups and all replicas have been compared
             self._clock.sleep_ms(PAUSE_MS)
         items, agree = _compare_items(states)
         return Audit(items, self._replicas(states), agree, len(items))
@@ -241,7 +246,8 @@ def _compare_items(states: ComparedStates[str]) -> tuple[tuple[ItemAudit, ...], 
     if not known:
         raise NotServing("no catalog replica returned its state digest")
     stocks, sums = (
-        [json.loads(text or "{}") for text in dict.fromkeys(texts.values())]  # usually all equal
+        # The replicas usually send identical JSON, so parse each distinct text once.
+        [json.loads(text or "{}") for text in dict.fromkeys(texts.values())]
         for texts in states.inventories[max(known)].values()
     )
     wrong = states.differences or any(any(item_errors(a, b)) for a in stocks for b in sums)

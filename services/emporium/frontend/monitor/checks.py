@@ -32,7 +32,8 @@ AUDIT_MS: Final = 5_000.0
 AUDIT_SHARE: Final = 50
 """The interval between audits is at least this many times the duration of the last audit."""
 AUDIT_ITEMS: Final = 500
-"""Each audit compares the totals of all items, and reads the stock of this many in rotation."""
+"""Each audit compares the totals of all items, but checks the stock of only this many. The next
+audit continues with the following items."""
 MOST_PAGES: Final = 20
 KEPT: Final = 20_000
 LATE_MS: Final = 30_000.0
@@ -116,14 +117,17 @@ class Checks:
             if self._monitor.items is None:
                 raise NotServing("no catalog replica has reported its size")
             if self._monitor.items > MAX_AUDITED_ITEMS and not self.auditor.uses_summaries:
-                return (
-                    Audit()
-                )  # a replica that oversells stops by itself (`catalog/_items/inventory.py`)
+                # Skip the audit, because sending all items would stall a replica of an older
+                # release. Overselling is still caught: a replica stops when its stock invariant
+                # breaks (`catalog/_items/inventory.py`).
+                return Audit()
             states = self._monitor.states()
         now, audit = self._clock.now_ms(), self.auditor.last
         due = now - self._audited_at >= max(AUDIT_MS, AUDIT_SHARE * self._audit_ms)
         if due and (states != self._audited_states or audit.good is None):
-            after, self._next_item = self._next_item, ""  # a restore may have removed that item
+            # Reset the cursor first. If a restore has removed the item `after`, this audit fails,
+            # and the next audit must start from the first item.
+            after, self._next_item = self._next_item, ""
             audit = self.auditor.audit(after, AUDIT_ITEMS)
             self._next_item = audit.next
             self._oversold -= {item.item for item in audit.items}
@@ -150,7 +154,8 @@ class Checks:
                 continue
             new = page.orders if last is None else page.orders[1:]
             if last is not None and not new and page.watermark > last.number:
-                new = self._reader.orders_since(last.number, LOCAL).orders  # `last` filled the page
+                # The order `last` was so large that it filled the page alone, so read past it.
+                new = self._reader.orders_since(last.number, LOCAL).orders
             for sale in new:
                 self._take(sale)
             if not new:

@@ -37,7 +37,8 @@ OF_REPLICAS: Final = (*OF_STREAMS, "slow-disk")
 GROUPS: Final = ("catalog", "order")
 FAULT_MS: Final = 1_000.0
 BLOCKING_WRITES: Final = 4
-"""The writes that a replica may finish before it reads a request (`node.driver.READER_STEPS`)."""
+"""How many disk writes can delay a request to a replica. The thread that reads the request may
+first run this many steps of the replica (`node.driver.READER_STEPS`)."""
 SWITCHOVER_MS: Final = 5_000.0
 _POD: Final = re.compile(r"(?P<pod>[a-z0-9-]+)-0\.[a-z0-9-]+\.(?P<namespace>[a-z0-9-]+)\.svc\.")
 
@@ -101,14 +102,15 @@ class Controls:
             self._disturb(target, other, timeout_ms, cut=action == "cut", delay_ms=delay_ms)
 
     def stop_self(self, action: str, name: str) -> Callable[[], None]:
-        """Prepare a kill or pause of this frontend, which could not respond afterwards. It stops
-        selling at once. Returns the function to call after the response has been sent. Raises
-        FaultRefused, NotServing."""
+        """Prepare to kill or pause this frontend. The action is deferred, because the frontend must
+        first respond to the operator, but new requests are rejected from now on. Returns the
+        function that performs the action. Raises FaultRefused, NotServing."""
         self._supervised().act("/processes", {"action": action, "target": name, "when": "never"})
         self.stopping = True
 
         def finish() -> None:
-            with suppress(EmporiumError):  # a long pause outlasts the call's timeout
+            # If this process stays paused for long, the call has timed out when it resumes.
+            with suppress(EmporiumError):
                 self.act(action, name, "", 0)
             self.stopping = False
 
@@ -168,8 +170,9 @@ class Controls:
             raise BadRequest("from", "from applies only to cut and delay")
         if delay_ms > MAX_DISK_DELAY_MS:
             raise BadRequest("ms", f"ms must be from 1 to {MAX_DISK_DELAY_MS} for slow-disk")
-        # An older replica would close the stream on SlowDisk. Its response to a rule without
-        # effect shows whether it knows that record.
+        # A replica of an older release would close the stream on receiving `SlowDisk`. So first
+        # send a fault rule that has no effect: only a replica that supports `SlowDisk` responds
+        # with `DiskAndLinkFaults`.
         no_change = ChangeFaults((StreamFault(target, cut=False, delay_ms=0.0),))
         current = self._change({target: no_change}, target, timeout_ms)[target]
         if not isinstance(current, DiskAndLinkFaults):
@@ -181,7 +184,8 @@ class Controls:
         replicas = self._replicas()
         if target and target not in replicas:
             raise BadRequest("target", f"target must be one of {', '.join(replicas)}")
-        none = StreamFault(target, cut=False, delay_ms=0.0)  # replaces the rule for `target`
+        # At each other replica, this empty rule overwrites the fault on its link to `target`.
+        none = StreamFault(target, cut=False, delay_ms=0.0)
         wanted = dict.fromkeys(replicas, ChangeFaults((none,) if target else ()))
         if target:
             wanted[target] = ChangeFaults(())
@@ -190,8 +194,8 @@ class Controls:
     def _change(
         self, wanted: Mapping[str, ChangeFaults | SlowDisk], needed: str, timeout_ms: float
     ) -> dict[str, FaultsInForce]:
-        """Send each replica its request and return the responses. Only `needed` must respond,
-        because a dead replica has no faults."""
+        """Send each replica its request and return the responses. Only the replica named `needed`
+        must respond. The others may be dead, and then have no faults to change."""
         replicas, responses = self._replicas(), {}
         for name, change in wanted.items():
             try:
@@ -208,8 +212,9 @@ class Controls:
         return responses
 
     def _call(self, role: str, replica: int, change: object, timeout_ms: float) -> object:
-        """A slow write can make a replica appear silent, which abandons the call. Fault requests
-        are idempotent, so they are retried."""
+        """Send a fault request, with retries. A slow disk write can delay the replica's heartbeats,
+        and `ClusterClient` then abandons the call. Retrying is safe, because fault requests are
+        idempotent."""
         deadline = self._cluster.now_ms() + timeout_ms
         for _ in range(BLOCKING_WRITES):
             with suppress(Abandoned):

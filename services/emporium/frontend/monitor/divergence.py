@@ -1,6 +1,7 @@
-"""Polls the replicas' checkpoints to find those that have diverged.
+"""Finds replicas whose state has diverged from their group's, by polling their checkpoints.
 
-Unlike the audit, this check transfers no items, works under any load, and needs no leader.
+A checkpoint is a digest of a replica's state at a log index. Unlike the audit (`audit.py`), this
+check transfers no items, works under any load, and needs no leader.
 """
 
 from __future__ import annotations
@@ -33,7 +34,8 @@ from emporium.ops.ticker import Ticker
 PERIOD_MS: Final = 2_000.0
 STARTUP_PERIOD_MS: Final = 500.0
 MAX_AUDITED_ITEMS: Final = 10_000
-"""Replicas of older releases send all items at once, so a larger catalog would stall them."""
+"""The largest catalog for which replicas of older releases are checked. They send all items at
+once, so a larger catalog would stall them."""
 FULL_DIGEST_BACKOFF: Final = 100
 """After a query that transfers all items, the next one waits this many times its duration."""
 
@@ -44,7 +46,7 @@ _log = logs.logger("cluster")
 @dataclass(frozen=True, slots=True)
 class Divergence:
     """The names of the running replicas whose state differs from their group's, and of the order
-    leaders that report a ledger mismatch."""
+    leaders that report that their orders contradict the catalog's ledger."""
 
     diverged: tuple[str, ...] = ()
     ledger_mismatch: tuple[str, ...] = ()
@@ -83,7 +85,7 @@ class DivergenceMonitor:
         self._votes: defaultdict[tuple[str, str], DigestVotes] = defaultdict(DigestVotes)
 
     def export(self, metrics: FrontendMetrics) -> None:
-        """Register one series for each replica."""
+        """Register a divergence metric for each replica."""
         names = map(_name, self._cluster.rows())
         metrics.watch_replicas({name: partial(self._diverged, name) for name in names})
 
@@ -99,7 +101,9 @@ class DivergenceMonitor:
                 key = f"{_name(row)} {row['incarnation']}"
                 new = _Replica(_name(row), str(row["role"]), CheckpointReport("", ()))
                 replicas[key] = self._replicas.get(key, new)
-                with contextlib.suppress(EmporiumError):  # its previous report is still true
+                # If the query fails, keep the previous report. The digest at a given log index
+                # never changes.
+                with contextlib.suppress(EmporiumError):
                     self._query(replicas[key], row)
         self._replicas = replicas
         catalogs = [each.report for each in replicas.values() if each.role == "catalog"]
@@ -148,7 +152,8 @@ class DivergenceMonitor:
         return self._cluster.call(row["role"], row["id"], query, deadline)[0]
 
     def _compare(self) -> tuple[str, ...]:
-        """Compare by group ID, because a restored group reuses the log indexes."""
+        """The names of the diverged replicas. Only replicas with the same group id are compared,
+        because a restored group has a new id and reuses log indexes for other entries."""
         groups: defaultdict[tuple[str, str], dict[str, _Replica]] = defaultdict(dict)
         for key, replica in self._replicas.items():
             if replica.report.group:

@@ -160,7 +160,8 @@ class FaultWatch:
         return bool(self._states)
 
     def awaits_ledger_copy(self, role: str, replica: int) -> bool:
-        """Whether a replica has recently reported an unfinished `LedgerCopy`."""
+        """Whether a replica has recently reported that sales are waiting for the order group to
+        copy the catalog's ledger, as happens after a restore."""
         return self._copying_until.get((role, replica), 0.0) > self._clock.now_ms()
 
     def of(self, role: str, replica: int) -> list[dict[str, object]]:

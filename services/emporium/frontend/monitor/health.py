@@ -26,9 +26,9 @@ def assess(
     frontend: int = 0,
     rows: Sequence[Mapping[str, Any]] = (),
 ) -> FrontendHealth:
-    """Combine the cluster view with the divergence check and the gauges. Makes no network calls.
-    `frontend` is the id of this process. `rows` are those of `/v1/cluster`, by default only the
-    replicas'."""
+    """Combine the cluster view with the divergence check and the replicas' status reports. Makes no
+    network calls. `frontend` is the id of this process. `rows` describe the processes to assess, in
+    the format of `/v1/cluster`. By default, only the replicas are assessed."""
     leaders, reason = cluster.leaders(), cluster.why_not_selling()
     for role, leader in leaders.items():
         if faults and leader and faults.awaits_ledger_copy(role, leader.route):
@@ -55,8 +55,9 @@ def assess(
 
 
 def _with_data_option(problem: HealthProblem) -> HealthProblem:
-    """Add a reminder about `--data` to a remedy that has a command. A frontend cannot name the data
-    directory, and the default directory may hold another store."""
+    """If the problem's remedy suggests an `emporium` command, remind the operator to pass `--data`.
+    Without it, the command could act on another store in the default directory. A frontend does not
+    know the data directory, so it cannot fill in the option itself."""
     if "`emporium " not in problem.remedy:
         return problem
     return replace(problem, remedy=f"{problem.remedy} Add this store's --data option, if any.")

@@ -36,13 +36,15 @@ FETCH_MS: Final = 300.0
 REPORT_MS: Final = 250.0
 BACKLOG: Final = 256
 BACKLOG_MS: Final = 10_000
-"""How long a frontend keeps its own observations, in case it becomes the historian."""
+"""How long a frontend keeps its own observations, in case it becomes the historian: the
+longest-running frontend, which maintains the shared history (`history.py`)."""
 _STEP_MS: Final = 1_000
 """If the wall clock moves by more than this against the monotonic clock in one tick, it has
-stepped."""
+stepped, which means that it was set to a different time."""
 STOPPED_MS: Final = 450
-"""The write downtime after which the store counts as stopped: `SHORTEST_GAP_MS` plus `REPORT_MS`,
-the age that another frontend's report can have."""
+"""The write downtime after which the store counts as stopped. It is the shortest downtime that is
+recorded (`sales_record.SHORTEST_GAP_MS`) plus `REPORT_MS`, because this frontend can learn of
+another frontend's purchases that much later."""
 
 
 class PeerLink(Protocol):
@@ -139,8 +141,8 @@ class ClusterObserver:
 
     def stopped_since(self) -> int | None:
         """The start of the current write downtime as Unix time in ms, or None if there is none.
-        Downtime means that purchases are waiting and none is decided, or that a group has no
-        leader."""
+        Downtime means that purchases are waiting and none is accepted or rejected, or that a group
+        has no leader."""
         stamp = self._clock.stamp_ms()
         reports = self.peers.reports(self._clock.now_ms()).values()
         waits = [self.meter.waiting_since(), *(each.waiting_since for each in reports)]
@@ -173,7 +175,9 @@ class ClusterObserver:
             self.sales.clock_stepped(stamp)
             self.history.clock_stepped(stamp)
         self._no_leader_since = 0
-        self._started += min(step_ms, 0)  # a frontend that starts now must not seem the oldest
+        # Move this frontend's start time back with the clock. Otherwise a frontend that starts
+        # after the step would appear older, and become the historian.
+        self._started += min(step_ms, 0)
 
     def _view_changes(self, stamp: int) -> list[ObservedChange]:
         changes = self.cluster.changes(self._seen)
@@ -181,7 +185,8 @@ class ClusterObserver:
             self._seen = changes[-1].number
         led = all(self.cluster.leaders().values())
         self._no_leader_since = 0 if led else self._no_leader_since or stamp
-        # The history is shared, but a route belongs to the frontend that chose it.
+        # Each frontend chooses its own route to a leader, but all share the history. A `route`
+        # change therefore names its frontend.
         details = {"route": f"from {FRONTEND}-{self.peers.own}"}
         return [
             ObservedChange(
@@ -277,7 +282,8 @@ class ClusterObserver:
             return list(self.history.after(last))
 
     def part(self, after: int) -> HistoryPart:
-        """The changes after number `after`. For 0, the baseline and the sales are included."""
+        """The changes after number `after`. If `after` is 0, the result also has the state before
+        the first change, and the sales statistics."""
         with self._lock:
             whole = after == 0
             return HistoryPart(

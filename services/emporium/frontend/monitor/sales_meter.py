@@ -24,9 +24,10 @@ from emporium.ops.telemetry.metrics import FAILED, RECORDED, REFUSED, REPEATED, 
 
 SECOND_MS: Final = 1_000
 KEPT_SECONDS: Final = 5
-"""Each report repeats this many completed seconds."""
+"""The number of recent, completed seconds in each report to the other frontends."""
 DENSE_MS: Final = 50
-"""A decision within this time of the last kept decision is omitted, unless it borders a pause."""
+"""A decision's time is omitted if it is within this interval of the last recorded time, unless the
+decision is the last before a pause or the first after it."""
 PAUSE_MS: Final = 100
 """The shortest interval between decisions that counts as a pause."""
 
@@ -171,7 +172,8 @@ class SalesMeter:
         at = now - now % SECOND_MS
         if at not in self._seconds:
             self._seconds[at] = _Second()
-            for old in list(self._seconds)[: -KEPT_SECONDS - 1]:  # the clock may have gone back
+            # Evict in insertion order rather than by time, because the clock may have gone back.
+            for old in list(self._seconds)[: -KEPT_SECONDS - 1]:
                 del self._seconds[old]
         return self._seconds[at]
 

@@ -2,8 +2,8 @@
 
 A second is *closed* shortly after its end, when every frontend has had time to report it. Its
 figures are then final, as are the *gaps* that end in it. A gap is a period of write downtime:
-clients were waiting, and no frontend decided a purchase. All frontends sum the same reports, so
-they show the same figures. This module does no I/O.
+clients were waiting, and no frontend accepted or rejected a purchase. All frontends sum the same
+reports, so they show the same figures. This module does no I/O.
 """
 
 from __future__ import annotations
@@ -42,7 +42,8 @@ class SalesRecord:
     """Sums the per-second statistics of all frontends. Callers hold a lock."""
 
     def __init__(self, store_delay_ms: Callable[[], int] = lambda: 0) -> None:
-        """`store_delay_ms` returns the simulated delay of every purchase, which is not a gap."""
+        """`store_delay_ms` returns the simulated storage latency that every purchase incurs. It is
+        added to the minimum length of a gap."""
         self._store_delay_ms = store_delay_ms
         self.seconds: deque[SalesSecond] = deque(maxlen=WINDOW_MS // SECOND_MS)
         self.gaps: deque[Gap] = deque(maxlen=MOST_GAPS)
@@ -58,8 +59,8 @@ class SalesRecord:
             self._close(second)
 
     def clock_stepped(self, now: int) -> None:
-        """After a clock step, drop the seconds that now lie in the future. No gap spans the
-        step."""
+        """After a jump of the wall clock, drop the seconds and gaps that now lie in the future.
+        Also forget the time of the last purchase, so that the jump does not count as a gap."""
         while self.seconds and self.seconds[-1].at > now - SECOND_MS:
             self.seconds.pop()
         while self.gaps and self.gaps[-1].end > now:

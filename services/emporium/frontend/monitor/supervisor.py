@@ -42,7 +42,9 @@ class SupervisorClient:
         self._faults, self._observe = faults, observe
         self._on_steps, self._last_step = on_steps, 0
         self._number = 0
-        self._last_event = -1  # until the first poll, whose events are old and are skipped
+        # The value is -1 until the first poll. That poll's events predate this frontend, and are
+        # skipped.
+        self._last_event = -1
 
     @property
     def connected(self) -> bool:

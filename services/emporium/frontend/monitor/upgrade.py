@@ -1,5 +1,9 @@
-"""Finalizes an upgrade: checks every process, has the catalog count its earlier orders, and then
-raises the feature level."""
+"""Finalizes an upgrade: checks that every process supports the newest feature level, and raises the
+store to that level.
+
+Applying some levels requires totals over all existing orders. The catalog replicas are asked to
+count those orders in advance, one page at a time.
+"""
 
 from __future__ import annotations
 
@@ -30,12 +34,14 @@ from emporium.replication.messages import LevelChecked, RaiseLevel
 
 TIMEOUT_MS: Final = 4_000.0
 POLL_MS: Final = 20.0
-_RESERVED_MS: Final = 1_000.0  # for the last round of the count, and for raising the level
+# The part of `TIMEOUT_MS` that is kept for the last round of counting and for raising the level.
+_RESERVED_MS: Final = 1_000.0
 
 
 @dataclass(frozen=True, slots=True)
 class Upgrade:
-    """`supported` returns the newest feature level of each process that this frontend reaches."""
+    """Reads and raises the store's feature level. `supported` returns the newest level that each
+    connected process supports, by process name."""
 
     cluster: ClusterClient
     supported: Callable[[], Mapping[str, int]]
@@ -57,7 +63,9 @@ class Upgrade:
             silent = set(range(len(self.cluster.addresses(role)))) - set(self.cluster.healthy(role))
             if silent if leader is None else f"{role}-{leader.replica}" in outdated:
                 unreachable.update(f"{role}-{replica}" for replica in silent)
-            else:  # the leader knows the voters, and processes that are not configured here
+            else:
+                # Ask the leader. It knows the voter set, and any processes that are missing from
+                # this frontend's settings.
                 check = self._ask(role, deadline, dry_run=True)
                 outdated.update(check.outdated)
                 unreachable.update(check.unreachable)
@@ -75,7 +83,9 @@ class Upgrade:
             if counting_levels(self.level() or levels.BASE, levels.NEWEST):
                 self._count_orders(deadline)
                 _require_none(self.blockers())
-            with suppress(TimedOut, Abandoned):  # a sole voter applies the level before it responds
+            # A group's only voter applies the level before it responds, so the call can time out
+            # although it succeeds. The loop below checks the result.
+            with suppress(TimedOut, Abandoned):
                 _require_none(self._ask("catalog", deadline, dry_run=False))
         while any(self._applied_levels(role) != {levels.NEWEST} for role in GROUPS):
             if self.cluster.now_ms() >= deadline or self.cluster.closed:
@@ -83,7 +93,7 @@ class Upgrade:
             self.cluster.wait_for_change(self.cluster.last_change, POLL_MS)
 
     def _count_orders(self, deadline: float) -> None:
-        """Have the catalog replicas count their earlier orders. They take turns, so that only one
+        """Have the catalog replicas count their existing orders. They take turns, so that only one
         is busy. A replica that has finished is asked again, because the ledger keeps growing."""
         count, replicas = partial(self._count_more, deadline), self.cluster.healthy("catalog")
         while (percent := min(map(count, replicas), default=COMPLETE)) < COMPLETE:
@@ -93,7 +103,9 @@ class Upgrade:
     def _count_more(self, deadline: float, replica: int) -> int:
         try:
             response, _ = self.cluster.call("catalog", replica, PrepareCount(), deadline)
-        except Unreachable:  # down or on 0.5.0, so it counts when it applies the level
+        except Unreachable:
+            # The replica is down, or runs release 0.5.0, which lacks `PrepareCount`. Skip it: it
+            # will count its orders when it applies the new level.
             return COMPLETE
         except (TimedOut, Abandoned, Overloaded):
             response = None

@@ -1,7 +1,9 @@
 """Decides whether sale windows can be evaluated from cached items (PROTOCOL 6.13).
 
-A window opens when the catalog leader's clock reaches its start, without any write. A recent
-reading of that clock suffices, unless a window starts or ends close to the reading.
+A window opens when the catalog leader's clock reaches its start, without any write that would
+invalidate the cache. A frontend therefore compares the window with the last time that it received
+from the leader. It asks the leader again if that reading is old, or close to the window's start or
+end.
 """
 
 from __future__ import annotations
@@ -15,7 +17,9 @@ from emporium.contracts._messages.offers import Offers
 from emporium.contracts._rules.extended import attributes_of
 
 MAX_AGE_MS: Final = 1_000
-MARGIN_MS: Final = 5_000  # covers `MAX_AGE_MS` and small jumps of cluster time
+# The minimum distance between the reading and a window's start or end. It allows for the reading's
+# age (`MAX_AGE_MS`) and for small jumps of cluster time.
+MARGIN_MS: Final = 5_000
 
 
 class SaleClock:
@@ -30,8 +34,8 @@ class SaleClock:
         self._reading = (stamp, sent_ms, view)
 
     def stamped(self, offers: Offers, now_ms: float, view: int) -> Offers | None:
-        """The cached offers with a cluster time that is accurate enough to evaluate their sale
-        windows, or None if the leader must be asked."""
+        """The cached items (`offers`), stamped with a cluster time that is accurate enough to
+        evaluate their sale windows, or None if the leader must be asked."""
         windows = [attributes_of(each) for each in offers.items]
         times = [at for each in windows for at in (each.sale_starts_at, each.sale_ends_at) if at]
         if not times:

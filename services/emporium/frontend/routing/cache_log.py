@@ -34,7 +34,8 @@ class LoggingCacheClient(CacheClient):
         return entry
 
     def get_quietly(self, key: str) -> object | None:
-        """Return the entry, and log a hit. After a miss the caller calls `get`."""
+        """Return the entry, and log only a hit. After a miss, the caller calls `get`, which logs
+        the miss."""
         entry = super().get_quietly(key)
         if entry is not None:
             self._read(key, hit=True)

@@ -1,8 +1,9 @@
 """Sends a frontend's calls to replicas, and gives thread-safe access to its cluster view.
 
-A call is abandoned as soon as the view shows that no response will come: the replica is silent or,
-for a write, the leader has changed (PROTOCOL 3.5). A paused process keeps its connections open, so
-calls to it would otherwise occupy every frontend until their deadlines.
+A call is abandoned as soon as the view shows that no response will come: the replica's heartbeats
+have stopped (it is *silent*) or, for a write, the leader has changed (PROTOCOL 3.5). A paused
+process keeps its connections open, so calls to it would otherwise occupy every frontend until their
+deadlines.
 """
 
 from __future__ import annotations
@@ -175,7 +176,9 @@ class ClusterClient:
         self._in_flight[pending] = _InFlightCall(role, replica, leader)
         try:
             if leader is not None and self._rerouted(role, replica, leader):
-                pending.abandon()  # the route changed before this call was registered
+                # The route changed before the call was added to `_in_flight`, so `_react_to` may
+                # have missed it.
+                pending.abandon()
             if ended is not None and not await ended.wait(timeout_ms):
                 pending.abandon()
                 raise errors.TimedOut(f"No response within {timeout_ms:.0f} ms.")
@@ -308,14 +311,16 @@ class ClusterClient:
         return leader.route != leader.replica and replica not in self.healthy(role)
 
     def _rerouted(self, role: str, replica: int, leader: ObservedLeader) -> bool:
-        """Whether `leader` has been replaced, or `replica` is bypassed by now."""
+        """Whether a call to `replica` that was sent under `leader` is now pointless: there is a
+        newer leader, or `_bypassed` has become true."""
         now = self._view.leader(role)
         return now is not None and (now.after(leader) or self._bypassed(role, replica, now))
 
     # --- heartbeats and time ---
 
     def received(self, role: str, replica: int, message: object) -> None:
-        """Record a replica's vitals or its report of a failed log entry. Ignore other messages."""
+        """Record a replica's vitals or its report that applying a log entry failed. Ignore other
+        messages."""
         self.stopped.observe(role, message)
         if isinstance(message, Vitals) and message.name == (role, replica):
             now = self._clock.now_ms()

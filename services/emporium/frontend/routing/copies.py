@@ -67,8 +67,9 @@ class CachedAnswer:
 
 @dataclass(frozen=True, slots=True)
 class FoundCopy:
-    """The result of a cache lookup. For a miss, `answer` is None, and `session` is the lease
-    session to pass to `fill`. If `session` is empty, the cache must not be filled."""
+    """The result of a cache lookup. For a miss, `answer` is None, and `session` identifies the
+    cache's current lease, and must be passed to `fill`. If `session` is empty, the cache must not
+    be filled."""
 
     answer: CachedAnswer | None
     session: str = ""
@@ -164,7 +165,8 @@ class CacheServer:
     async def find_async(
         self, key: str, question: LookupCache | SearchCache | ReadOffers
     ) -> FoundCopy:
-        """Query the cache process. An error counts as a miss that must not be filled."""
+        """Query the cache process. An error counts as a miss without a session, so that the caller
+        does not fill the cache."""
         answer = await self._ask(key, question)
         if isinstance(answer, CacheHit) and isinstance(answer.value, ItemFound | ItemList):
             return FoundCopy(CachedAnswer(answer.value))
@@ -195,7 +197,9 @@ class CacheServer:
         try:
             answer, _ = await self._cluster.call_async(CACHE, cache, question, now + ASK_MS)
         except (errors.Unreachable, errors.FeatureNotEnabled):
-            return None  # nothing was sent, so the next attempt costs nothing
+            # The call failed without being sent. Such failures cause no delay, so there is no need
+            # to avoid this cache.
+            return None
         except errors.EmporiumError:
             self._avoid_until[cache] = self._cluster.now_ms() + AVOID_MS
             return None

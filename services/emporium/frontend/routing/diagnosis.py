@@ -16,8 +16,9 @@ from emporium.replication.vital_signs import SLOW_TIMEOUTS, UNREACHABLE, Name, V
 LINK_DOWN, SLOW_LINK, SLOW_DISK = "link_down", "slow_link", "slow_disk"
 FRONTEND, CATALOG, ORDER = "frontend", "catalog", "order"
 COMMITS_PER_GROUP: Final = 3
-"""The commit latencies that an order can incur in each group: it can wait for a write in progress
-at the leader, for another at a follower, and for its own write."""
+"""How many commit latencies an order can incur in each group. It can wait for a disk write in
+progress at the leader, then for a write in progress at a follower, and finally for its own
+write."""
 LASTING_TIMEOUTS: Final = 1.5
 """A fault is reported after this many failure timeouts, because vitals disagree for up to one
 timeout when a process starts or stops."""
@@ -61,8 +62,8 @@ class Diagnosis:
         self.problems = tuple(each for each, at in self._since.items() if now - at >= lasting_ms)
 
     def only_order_reaches_catalog(self, order: int) -> bool:
-        """Whether this frontend has no vitals from any catalog replica, while an order replica
-        reports a working link to the catalog's leader."""
+        """Whether this frontend has no vitals from any catalog replica, while the order replica
+        with the id `order` reports a working link to the catalog's leader."""
         if any(role == CATALOG for role, _ in self._reports):
             return False
         report = self._reports.get((ORDER, order))
@@ -75,7 +76,7 @@ class Diagnosis:
 
     def obstacle(self, path: Sequence[Name], request_timeout_ms: float) -> str:
         """Why no order succeeds along `path`, from this frontend to the catalog's leader; empty if
-        orders can. Only lasting problems count."""
+        orders can succeed. Only lasting problems count."""
         names = [_text(name) for name in path]
         links = [sorted(ends) for ends in pairwise(names)]
         on_path = [each for each in self.problems if sorted(each.processes) in links]

@@ -1,8 +1,9 @@
-"""Determines whether the store has reached a feature level, by default that of carts and events.
+"""Determines whether the store has reached a feature level, by default `EVENTS_LEVEL`, which
+introduced carts and the event feed.
 
-A heartbeat at that level proves that it has. Neither heartbeats nor a replica's LevelTooLow prove
-the opposite: the order group follows the catalog with a delay, and a restarted replica passes
-through old levels while it replays its log.
+A heartbeat that announces the level proves that the store has reached it. A lower level in a
+heartbeat, or a replica's LevelTooLow response, proves nothing: the order group adopts a level later
+than the catalog, and a restarted replica passes through old levels while it replays its log.
 """
 
 from __future__ import annotations
@@ -36,7 +37,8 @@ async def confirmed_disabled(
         return False
     probe = LevelProbe(level) if level > EVENTS_LEVEL else SearchItems("", "", LOCAL, limit=1)
     try:
-        # After a linearizable read, the replica has applied every earlier change of the level.
+        # The first call is a linearizable read, after which the replica has applied every earlier
+        # change of the level. The probe then raises FeatureNotEnabled if the level is too low.
         await cluster.call_async("catalog", leader.route, AskLedgerLength(), deadline)
         await cluster.call_async("catalog", leader.route, probe, deadline)
     except errors.EmporiumError as error:
@@ -47,7 +49,9 @@ async def confirmed_disabled(
 async def verified(
     error: errors.EmporiumError, cluster: ClusterClient, deadline: float, request: object = None
 ) -> errors.EmporiumError:
-    """`error`, except that an unconfirmed FeatureNotEnabled becomes a reason to retry `request`."""
+    """Return `error`, unless it is a FeatureNotEnabled that the catalog does not confirm. The
+    replica may then merely be lagging, so return NotServing, which makes the caller retry
+    `request`."""
     if isinstance(error, errors.FeatureNotEnabled):
         level = max(levels.required_by(request), EVENTS_LEVEL)
         if not await confirmed_disabled(cluster, deadline, level):

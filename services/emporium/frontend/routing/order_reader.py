@@ -1,7 +1,8 @@
 """Reads orders with their current states, at any feature level.
 
-In the results, an `Order` has a current state and a plain `Sale` has an unknown state. A `Sale`
-stays readable without a catalog majority, because all its fields are immutable.
+A result is either an `Order`, which has a state such as held or cancelled, or its base class
+`Sale`, which records a plain purchase without a state. A `Sale` is returned when the state is
+unknown. All its fields are immutable, so it stays readable while the catalog has no majority.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ class Page:
 
 
 confirmed: Final = as_order
-"""Converts a sale that is known not to be cancelled to a confirmed order."""
+"""Converts a `Sale` to a confirmed `Order`. The caller must know that it was not cancelled."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,8 +50,9 @@ class OrderReader:
     async def find(
         self, number: int, level: str = LINEARIZABLE, *, recent: bool = False
     ) -> Sale | None:
-        """An order, to check access to it. Its state may be stale: pass it to `current`. A
-        `recent` order is requested from the leader first, because followers may lack it."""
+        """Look up an order, so that the caller can check access to it. Its state may be stale, and
+        `current` refreshes it. A `recent` order is requested from the leader first, because
+        followers may lack it."""
         where = LEADER_FIRST if recent else level
         found = await self.reader.ask_async("order", ReadOrder(number, level), where)
         if not isinstance(found, OrderFound | OrderMissing):
@@ -58,8 +60,8 @@ class OrderReader:
         return found.sale if isinstance(found, OrderFound) else None
 
     async def current(self, sale: Sale, level: str = LINEARIZABLE) -> Sale:
-        """The order in its current state. If that is unavailable, a cart raises an error and a
-        plain sale is returned unchanged."""
+        """The order in its current state. If the state cannot be read, this raises an error for an
+        `Order`, and returns a bare `Sale` unchanged."""
         if isinstance(sale, Order):
             return sale if level == LOCAL else await self._reread(sale, level, inf)
         deadline = self.cluster.now_ms() + STATE_TIMEOUT_MS
@@ -106,12 +108,14 @@ class OrderReader:
             page = await self.page(first - 1, before - first, LINEARIZABLE)
             if not page.more or page.orders[-1].number >= before - 1:
                 return page.orders[::-1], first if first > 1 else None
-            # A short page lacks the newest orders of the range, so at least halve the range.
+            # Large orders cut the page short. Pages are in ascending order, so the newest orders
+            # are the ones missing. Retry with at most the upper half of the range.
             first = max(page.orders[-1].number + 1, (first + before) // 2)
         return (), None
 
     async def _none_cancelled(self, level: str, deadline: float) -> bool:
-        """Whether the store is confirmed to be below the feature level that can cancel orders."""
+        """Whether no order can have been cancelled, because the store is below the feature level
+        that introduced cancellation. Except for a local read, the catalog must confirm that."""
         cluster = self.cluster
         while not feature_level.known_enabled(cluster):
             if level == LOCAL or await feature_level.confirmed_disabled(cluster, deadline):

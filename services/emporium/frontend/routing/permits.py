@@ -1,6 +1,8 @@
 """Lets a request that makes several calls keep one permit, and one timeout, for all of them.
 
-In a thread, a request can be queued only before its first call (`request_queue.py`). If it
+A permit is a slot under the limit on concurrent calls to replicas, and a *gate* is a context
+manager that acquires a permit (`http/_overload/request_queue.py`). A request that runs in a thread
+can queue for a permit only before its first call, because queueing restarts its handler. If it
 released its permit between calls, a busy frontend would reject the second call every time.
 """
 
@@ -51,7 +53,9 @@ class SharedGate:
         self._gate, self._loop_gate, self._now_ms = gate, loop_gate, now_ms
 
     async def __aenter__(self) -> float:
-        """Return the ms of the request's timeout that are used up. Raises as the gate does."""
+        """Acquire a permit unless the request holds one. Returns the ms since the request began to
+        wait for it, which count against its timeout. Raises the gate's errors, such as
+        Overloaded."""
         held = HELD_PERMIT.get()
         if held is not None and held.since is not None:
             return self._now_ms() - held.since

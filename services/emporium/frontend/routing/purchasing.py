@@ -54,8 +54,8 @@ class Writer:
         loop_gate: AbstractAsyncContextManager[float] | None = None,
     ) -> None:
         """`on_order` is called with each order that is acknowledged to a client. `loop_gate`
-        replaces `gate` on the event loop. If it is a `Line`, the order routes use it for
-        admission."""
+        replaces `gate` on the event loop. If it is a request queue (`Line`), requests to the order
+        routes wait in it before their handlers run."""
         self.line = loop_gate if isinstance(loop_gate, Line) else None
         self._cluster = cluster
         self._gate = SharedGate(gate, cluster.now_ms, loop_gate)

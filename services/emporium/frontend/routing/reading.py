@@ -101,12 +101,15 @@ class Reader:
         return await self._read(item_key(item), LookupCache(item), QueryItem(item, level), level)
 
     async def offers_async(self, items: tuple[str, ...]) -> ReadResult:
-        """Read items, the items that they use and the cluster time, as of one instant. Raises as
-        `item`, and FeatureNotEnabled."""
+        """Read items, the items that they use and the cluster time, as of one instant. Raises the
+        errors of `item_async`, and FeatureNotEnabled."""
         query = ReadOffers(items)
-        # Without a key the cache is bypassed, and the catalog checks the feature level.
+        # If the store may lack the required feature level, use an empty key. That bypasses the
+        # cache, so the catalog gets the query and checks the level.
         is_enabled = feature_level.known_enabled(self._cluster, query.min_level)
-        key = f"offers:{items[0]}" if is_enabled else ""  # it only selects a cache process
+        # Nothing is stored under this key, because each item is cached separately. The key only
+        # selects a cache process.
+        key = f"offers:{items[0]}" if is_enabled else ""
         return await self._read(key, query, query, LEADER_FIRST)
 
     async def topic_async(
@@ -125,7 +128,8 @@ class Reader:
         return await self._read(key, SearchCache(topic), query, level)
 
     async def search(self, query: SearchItems) -> ReadResult:
-        """Read a page of search results, which are never cached. Raises as `item`."""
+        """Read a page of search results, which are never cached. Raises the same errors as
+        `item`."""
         return await self._read("", SearchCache(query.topic), query, query.read)
 
     def drop_copies(self, item: str) -> bool:
@@ -136,8 +140,9 @@ class Reader:
     def _read(
         self, key: str, question: _Lookup, query: _Query, level: str
     ) -> Coroutine[object, object, ReadResult]:
-        """Start a read, which equal concurrent reads on the event loop share. A request that holds
-        a permit does not share, because it has its own queue and timeout."""
+        """Start a read. On the event loop, identical concurrent reads share one call to a replica.
+        A request that already holds a concurrency permit (`permits.py`) reads separately, because
+        it has its own queue and timeout."""
         fetch = partial(self._fetch, key, question, query, level)
         is_shared = on_loop() and HELD_PERMIT.get() is None
         return self._shared.read(query, fetch) if is_shared else fetch()
@@ -169,7 +174,8 @@ class Reader:
         return read
 
     async def _from_copy(self, key: str, question: _Lookup, read: ReadResult) -> str:
-        """Look up the cache, and put a hit into `read`. Returns the session for filling a miss."""
+        """Look up the cache, and put a hit into `read`. After a miss, returns the lease session
+        that `Copies.fill` needs, or "" if the cache must not be filled."""
         started = self._cluster.now_ms() if self._copies.tier else 0.0
         if isinstance(self._copies, CacheServer):
             found = await self._copies.find_async(key, question)
@@ -242,7 +248,8 @@ class Reader:
             pause_ms = min(2 * pause_ms, LONGEST_PAUSE_MS)
             tried = frozenset()
         if role == "order" and level != LOCAL and self._cluster.leader("catalog") is None:
-            role, reason = "catalog", "no leader is known"  # order reads consult the catalog
+            # An order replica consults the catalog for this read, so name the catalog as the cause.
+            role, reason = "catalog", "no leader is known"
         raise errors.NotServing(f"the {role} group is unavailable: {reason}")
 
     def _target(self, role: str, level: str, tried: frozenset[int]) -> int:

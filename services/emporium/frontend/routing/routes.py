@@ -27,7 +27,7 @@ class Routes:
         self._reported = -math.inf
 
     def report(self, now: float) -> Vitals | None:
-        """This frontend's vitals, if they are due. The routes are compared at the same time."""
+        """This frontend's vitals, if they are due. Also updates which replicas count as slow."""
         if now - self._reported < INTERVAL_TIMEOUTS * self._timeout_ms:
             return None
         self._reported = now
@@ -65,7 +65,8 @@ class Routes:
 
 
 def _cost_ms(own: Vitals, replica: Vitals) -> float:
-    """The latency that going through a replica adds to the leader's work."""
+    """The extra latency of sending a request through `replica`: the round trip to it and, for a
+    follower, also its disk sync and its round trip to the leader."""
     direct_ms = own.round_trip_ms(replica.name)
     if replica.leader == replica.replica:
         return direct_ms

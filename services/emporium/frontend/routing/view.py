@@ -75,7 +75,8 @@ class _Replica:
     heartbeat: Heartbeat
     observed_at: float
     healthy: bool = True
-    connected: bool = True  # no stream to it has ended since its last heartbeat
+    # False if a stream to it has closed since its last heartbeat.
+    connected: bool = True
 
 
 class ClusterView:
@@ -135,7 +136,8 @@ class ClusterView:
                 self._one_way.discard(vitals.name)
 
     def report(self, now: float) -> list[tuple[Name, Vitals]]:
-        """This frontend's vitals if they are due, for each replica that has sent its own."""
+        """If this frontend's vitals are due, return them as (recipient, vitals) pairs. Only
+        replicas that have sent vitals themselves are recipients."""
         own, links = self._routes.report(now), self._routes.links
         if own is None:
             return []
@@ -159,7 +161,8 @@ class ClusterView:
         return changes
 
     def _direct(self, role: str) -> bool:
-        """Whether the role's leader needs no relay, so that heartbeats alone decide the view."""
+        """Whether the role's leader is reached directly, rather than through a follower, and is not
+        slow. The route then need not be recomputed until a heartbeat changes."""
         leader = self._leaders[role]
         if leader is None:
             return False
@@ -235,7 +238,9 @@ class ClusterView:
         now = self.leader(change.role)
         if now is None or change.what not in ("leader", "route"):
             return False
-        if leader is None:  # a hint may have named a leader that is unreachable from here
+        # The call may have followed a redirect to the leader, which this frontend now turns out to
+        # reach only through a follower.
+        if leader is None:
             return replica == now.replica != now.route
         return now.after(leader) or replica == leader.route != now.route
 
@@ -398,7 +403,8 @@ class ClusterView:
 
     def _missed(self, role: str, leader: ObservedLeader, heard: float) -> bool:
         """Whether a follower heard from the leader more than a failure timeout after this frontend
-        last did. This margin excludes the last reports about a leader that has crashed."""
+        last did. If so, the leader is alive and only this frontend's link to it is down. Without
+        the margin, a follower's last report about a crashed leader would look the same."""
         seen = self._replicas.get((role, leader.replica))
         if seen is None:
             return 0 <= leader.replica < len(self.addresses[role])

@@ -33,7 +33,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
     @routes.get("/")
     def show_page() -> Response:
-        # Other parameters are for the page's scripts, or were added to a link by a mail service.
+        # Ignore all parameters except `view`, instead of rejecting them. The page's scripts have
+        # their own parameters, and mail services add others to links.
         own = (each for each in request.query_string.split(b"&") if each.startswith(b"view="))
         view = VIEW.read(web.form_fields(b"&".join(own), VIEW.name)) or first_view
         return answer(page_files.FIRST if view == "cluster" else "staff.html")

@@ -1,4 +1,7 @@
-"""Adds a field for each declared item or order attribute to request and response bodies."""
+"""Adds a field for each declared item or order attribute to request and response bodies.
+
+Attributes are the optional properties in `contracts/_rules/attributes.py`, such as `capacity`.
+"""
 
 from __future__ import annotations
 
@@ -20,8 +23,10 @@ def with_fields(
 ) -> Callable[[type[S]], type[S]]:
     """A class decorator that appends an optional field for each attribute.
 
-    `absent` selects the value of an omitted field: the attribute's default, UNSET, or for
-    "response", UNSET only if the attribute's kind is sparse. `options` are passed to `defstruct`.
+    `absent` selects the value of an omitted field. With "default" it is the attribute's default,
+    and with "unset" it is UNSET. "response" is like "default", but uses UNSET for the attributes
+    that responses omit instead of sending null (`kind.sparse`). `options` are passed to
+    `defstruct`.
     """
 
     def field(each: Attribute) -> tuple[str, Any, Any]:
@@ -49,8 +54,8 @@ def _type(attribute: Attribute) -> Any:
 
 
 def filled(body: S, record: object) -> S:
-    """Copy the visible extended attributes (feature level 5 and up) of `record` into `body`, and
-    return `body`. Most records have none."""
+    """Copy the attributes that were added in feature level 5 or later from `record` into `body`,
+    and return `body`. Only attributes that responses show are copied. Most records have none."""
     if (values := shown_attributes(record)) is not None:
         for each in declared(type(values)):
             if each.level >= EXTENDED_LEVEL and each.shown:

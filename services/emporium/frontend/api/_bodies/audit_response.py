@@ -53,7 +53,8 @@ class AuditResponses:
 
 
 def _split(audit: Audit) -> tuple[bytes, Audit]:
-    """The items as comma-separated JSON, and the audit without them but with the same verdict."""
+    """Return the audit's items as comma-separated JSON, and the audit without its items. An item
+    that failed its check sets `books_agree` to False, so that the overall result stays the same."""
     items = [
         responses.AuditedItem(
             *(i.item, i.first, i.restocked, i.bought, i.sold, i.stock, i.good, i.held),
@@ -66,7 +67,7 @@ def _split(audit: Audit) -> tuple[bytes, Audit]:
 
 
 def _end(audit: Audit) -> bytes:
-    """The document after its last item."""
+    """The end of the JSON document: everything that follows the last item."""
     replicas = [responses.AuditedReplica(**asdict(each)) for each in audit.replicas]
     document = responses.Audit(
         [], replicas, audit.replicas_equal, audit.good, audit.item_count, audit.next or None

@@ -126,8 +126,8 @@ class Frontend(Struct):
 
 
 class Sales(Struct):
-    """The store's throughput over 3 s and purchase latency over 10 s. `stopped_since` is the start
-    of the current write downtime, or null."""
+    """The store's throughput over the last 3 s, and its purchase latency over the last 10 s.
+    `stopped_since` is the start of the current write downtime, or null."""
 
     purchases_per_second: float
     reads_per_second: float
@@ -137,9 +137,10 @@ class Sales(Struct):
 
 
 class CheckResults(Struct):
-    """The results of the continuous checks. All fields are null before the first check.
-    Each frontend checks the purchases that it acknowledged, so `lost` is their sum and `at` is
-    their oldest check time. An old `at` means that the checks cannot run."""
+    """The results of the continuous checks. All fields are null before the first check. Each
+    frontend checks the purchases that it acknowledged, so `lost` is the sum over all frontends, and
+    `at` comes from the frontend that checked least recently. An old `at` means that the checks
+    cannot run."""
 
     lost: Annotated[int | None, Meta(description="Acknowledged purchases without an order")]
     double: Annotated[int | None, Meta(description="Idempotency keys with two orders")]
@@ -181,8 +182,9 @@ class LastingFault(Struct):
 
 class ClusterHealth(Struct):
     """Whether orders can succeed through this frontend. A store that sells despite `problems` is
-    degraded. A leader that is reached `via` a follower may appear as unhealthy, and its ledger
-    mismatch is reported only as `cannot_sell`."""
+    degraded. If this frontend reaches a leader only `via` a follower, that leader may appear as
+    unhealthy. If its orders contradict the catalog's ledger, the only problem reported is
+    `cannot_sell`."""
 
     selling: bool
     reason: Annotated[str, Meta(description="Why no order can succeed; empty while selling")]
@@ -219,11 +221,11 @@ class Cluster(Struct):
 
 
 class Change(Struct):
-    """A cluster event. `id` is -1 if it concerns a whole role, or if there is no leader.
-    `what` is `leader`, `silent`, `healthy`, `voter`, `learner`, `caught_up`, `behind`,
-    `transferring`, `shutting_down`, `chosen`, `nominated`, `route`, `upgrade` or a fault action.
-    After `route`, the replica receives the requests for an unchanged leader from the frontend in
-    `detail`. `upgrade` reports a different `EMPORIUM_REVISION`."""
+    """A cluster event. `id` is -1 if it concerns a whole role, or if there is no leader. `what` is
+    `leader`, `silent`, `healthy`, `voter`, `learner`, `caught_up`, `behind`, `transferring`,
+    `shutting_down`, `chosen`, `nominated`, `route`, `upgrade` or a fault action. `route` means that
+    the leader is unchanged, but the frontend named in `detail` now sends the leader's requests to
+    replica `id`. `upgrade` reports a different `EMPORIUM_REVISION`."""
 
     number: int
     at: Timestamp
@@ -247,8 +249,9 @@ class Second(Struct):
 
 
 class Downtime(Struct):
-    """A period of write downtime: purchases were waiting and none was decided. The threshold is
-    three typical purchase latencies, but at least 200 ms and at most 1 s."""
+    """A period of write downtime: purchases were waiting and none was accepted or rejected. The
+    shortest period that counts is three typical purchase latencies, but at least 200 ms and at most
+    1 s."""
 
     start: Timestamp = field(name="from")
     to: Timestamp

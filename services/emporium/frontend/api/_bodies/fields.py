@@ -128,7 +128,8 @@ class SingleItemCart(_CartOptions):
 
 
 class Cancellation(Struct, forbid_unknown_fields=True):
-    """With `if_state`, an order in the other of these states stays as it is, and gets 409."""
+    """Options for cancelling an order. With `if_state`, the order is cancelled only in that state.
+    For example, with `held`, a confirmed order stays confirmed and the response is 409."""
 
     if_state: Literal["held", "confirmed"] | UnsetType = UNSET
 
@@ -154,8 +155,8 @@ class NewItems(Struct, forbid_unknown_fields=True):
 @with_fields(EDIT_ATTRIBUTES, "unset")
 class ItemChange(Struct, forbid_unknown_fields=True):
     """New values for an item, with the price in cents. Either `restock` adds to the available stock
-    (negative to reduce it) or `stock` replaces it. A null `limit_per_customer` removes the
-    limit. If the item has a capacity, `restock` changes that, and `stock` is rejected."""
+    (negative to reduce it) or `stock` replaces it. A null `limit_per_customer` removes the limit.
+    If the item has a capacity, `restock` changes the capacity, and `stock` is rejected."""
 
     price: Price | UnsetType = UNSET
     restock: Annotated[int, Meta(ge=-QUANTITY_LIMIT, le=QUANTITY_LIMIT)] | UnsetType = UNSET
@@ -250,5 +251,5 @@ STEP_DURATION: Final = Parameter[int](
 
 
 def item(value: object, field: str = "item") -> str:
-    """An item id under any field name, for the routes of editions. Raises BadRequest."""
+    """Validate an item id for an edition's route. Raises BadRequest, which names `field`."""
     return web.formed(field, value, ITEM_ID, _ITEM_RULE)

@@ -15,7 +15,7 @@ from emporium.frontend.api._bodies import responses
 from emporium.frontend.api._bodies.attribute_fields import filled
 
 
-@lru_cache(64)  # the orders of a batch share their time
+@lru_cache(64)  # orders that were committed in one batch have the same timestamp
 def timestamp(stamp_ms: int) -> str:
     """A cluster time in RFC 3339 format."""
     return time_text(stamp_ms)
@@ -46,11 +46,12 @@ def item_of(view: ItemView) -> responses.Item:
 
 
 def order_of(sale: Sale) -> responses.Order:
-    """The response body for an order, including its secrets (see `order_access.Viewer`). A plain
-    `Sale` has no `state`."""
+    """The response body for an order, including the secret fields that `order_access.Viewer` hides.
+    `state` is omitted if `sale` is a bare `Sale` record, which does not store a state."""
     order = as_order(sale)
     lines = order.lines
-    # Released clients read `item`, `quantity` and `price` from every order in a list.
+    # Clients of earlier releases expect `item`, `quantity` and `price` in every order of a list, so
+    # an order with several lines gets summary values.
     summary = lines[0] if len(lines) == 1 else Line("", sum(line.quantity for line in lines), 0)
     body = responses.Order(
         number=sale.number,

@@ -15,8 +15,8 @@ NO_STORE: Final = {"Cache-Control": "no-store"}
 
 
 def write_headers(timings: Mapping[str, float], took_ms: float) -> dict[str, str]:
-    """The response headers of a write, with the ms spent in this frontend and in each later
-    tier."""
+    """The response headers of a write. `took_ms` is the time spent in this frontend, and `timings`
+    has the ms spent in each service behind it, such as the catalog."""
     tiers = [f"{tier};dur={took:.3f}" for tier, took in timings.items()]
     return {"Server-Timing": ", ".join([f"frontend;dur={took_ms:.3f}", *tiers]), **NO_STORE}
 

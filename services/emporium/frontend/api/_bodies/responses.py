@@ -63,8 +63,8 @@ class OrderLine(Struct):
 class Order(Struct):
     """An order. `item`, `quantity` and `price` repeat its only line; with several lines they are
     "", the sum of the quantities, and 0. `request_id` is its idempotency key. A caller who may not
-    see them gets "" as `request_id` and null as `customer`. `state` is absent if the order was
-    placed as a Purchase and the catalog is unavailable."""
+    see the key or the customer gets "" as `request_id` and null as `customer`. `state` is absent if
+    the order was placed as a Purchase and the catalog is unavailable."""
 
     number: int
     item: str
@@ -107,8 +107,9 @@ class PurchaseState(Struct):
 
 class AuditedItem(Struct, gc=False):
     """An item's stock movements. `good` means that first + restocked + sold - bought = stock.
-    `bought` includes the `held` units. With a capacity, it also means that
-    stock = max(0, capacity - occupied), and `restocked` includes the units of moved orders."""
+    `bought` includes the `held` units. With a capacity, it also means that stock = max(0, capacity
+    - occupied), and `restocked` includes the stock corrections made when a change of `uses` moved
+    existing orders to or from this item."""
 
     item: str
     first: int
@@ -161,8 +162,8 @@ class LeaderOfGroup(Struct):
 
 
 class UpgradeStatus(Struct):
-    """The store's feature level, the newest level of this release, and the processes that block
-    it. `feature_level` is null if no catalog replica is reachable."""
+    """The store's feature level, the newest level of this release, and the processes that prevent
+    an upgrade to that level. `feature_level` is null if no catalog replica is reachable."""
 
     feature_level: int | None
     supported_feature_level: int

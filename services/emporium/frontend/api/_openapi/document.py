@@ -82,7 +82,8 @@ def document(edition: Edition) -> Document:
 
 
 def with_required_tokens(description: Document) -> Document:
-    """The document of a private store. Generated clients send a token only where it is declared."""
+    """The document of a private store, where nearly every route requires a token. Each operation
+    must declare that, because generated clients otherwise send no token."""
     reading = description["paths"]["/v1/orders"]["get"]
 
     def restricted(each: Document, default: object) -> Document:
@@ -359,8 +360,9 @@ def _schemas(sides: Sequence[str]) -> Document:
         ("CreatedItems", ("Item", "WrittenItems")),
     ):
         found[name] = {"oneOf": [ref("schemas", option) for option in options]}
-    # TypeScript can then read a single item's fields directly. Declaring `items` here too would
-    # stop `"items" in data` from narrowing the union.
+    # Repeat the fields of `Item` on the union, so that a TypeScript client can read them without
+    # first narrowing the type. The batch's `items` field is not repeated, because the test `"items"
+    # in data` would then no longer narrow the union.
     found["CreatedItems"] |= {"type": "object", "properties": found["Item"]["properties"]}
     found["Problem"]["properties"]["type"]["enum"] = _problem_types()
     # Rules that a struct cannot express; the routes check them.
@@ -369,7 +371,8 @@ def _schemas(sides: Sequence[str]) -> Document:
         found[name] |= {"minProperties": count, "not": {"anyOf": pairs}}
     neither = {"properties": {name: {"type": "null"} for name in ("stock", "capacity")}}
     found["NewItem"]["not"] = {"anyOf": [neither, _having("stock", "capacity")]}
-    # Outside `allOf`, openapi-typescript would read these options as "anything".
+    # Wrap the `anyOf` in `allOf`. Otherwise openapi-typescript generates a type that allows any
+    # value.
     present = [{"required": [name]} for name in CART_FIELDS if name != "lines"]
     found["SingleItemCart"]["allOf"] = [{"anyOf": present}]
     found["Purchase"]["properties"]["side"]["enum"] = list(sides)
@@ -396,7 +399,8 @@ def _problem_types() -> list[str]:
 
 
 def _describe_defaults(schema: Document) -> None:
-    """Move `default` to the description, because openapi-typescript makes such a field required."""
+    """Move each field's `default` into its description, because openapi-typescript treats a field
+    with a default as required."""
     for field in schema.get("properties", {}).values():
         if "default" in field and (default := field.pop("default")) is not None:
             text = f"{field.get('description', 'Optional')} (default: {json.dumps(default)})"

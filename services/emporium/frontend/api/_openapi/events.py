@@ -52,7 +52,8 @@ def schemas() -> Document:
 
 
 def _variant(event: Document, subject: str, *others: str) -> Document:
-    """The events whose `type` starts with `subject`. They always have that field and `others`."""
+    """The schema of the events about `subject`, which is "order" or "item". They require the field
+    of that name, and the fields in `others`."""
     required = [*event["required"], subject, *others]
     properties = {name: event["properties"][name] for name in required}
     types = [each for each in pages.TYPES if each.startswith(f"{subject}.")]

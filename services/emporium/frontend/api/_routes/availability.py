@@ -82,7 +82,8 @@ def _of_item(item: ItemDetails, items: Mapping[str, ItemDetails], stamp: int) ->
     rules = attributes_of(item)
     available, may_return = 0, False
     reason: Reason | None = None
-    # A recovered ledger can end inside an item batch, and so leave `uses` invalid.
+    # After disaster recovery, the ledger can end in the middle of a batch of item changes. `uses`
+    # may then name an item that is missing, or that uses other items itself, which is not allowed.
     invalid = any(used not in items or attributes_of(items[used]).uses for used, _ in rules.uses)
     if invalid or not item.on_sale:
         reason = "not_on_sale"
@@ -105,8 +106,9 @@ def _of_item(item: ItemDetails, items: Mapping[str, ItemDetails], stamp: int) ->
 def _unsold(item: ItemDetails, wanted_held: int) -> int:
     """The stock that `item` would have if all holds were released.
 
-    For an item with a capacity, `held` omits the holds that were moved into it. `wanted_held`, the
-    units held through the requested item, is therefore used as a lower bound.
+    If `item` has a capacity, `item.held` can be too low: it omits holds that were placed before a
+    change of `uses` assigned them to this item. `wanted_held` is therefore used as a lower bound.
+    It is the number of units of `item` that the holds on the requested item need.
     """
     rules = attributes_of(item)
     if rules.capacity is None:

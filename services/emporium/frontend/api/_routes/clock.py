@@ -22,7 +22,7 @@ from emporium.replication.settings import DRIFT
 
 
 class AffectedSales(Struct):
-    """The number of items, and the ids of the first 20."""
+    """The items whose sale windows a reset opens or closes: their number, and the first 20 ids."""
 
     count: int
     items: tuple[str, ...]

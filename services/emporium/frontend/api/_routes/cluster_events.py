@@ -50,7 +50,8 @@ class Live:
         return _event("cluster", cluster_with_aliases(cluster_document.cluster(self._parts)))
 
     def _facts(self, news: News) -> list[tuple[int, bytes]]:
-        """The encoded events, each with its own change number or that of the preceding change."""
+        """The encoded events, each paired with the number that a reconnecting client resumes from.
+        A change has its own number, and any other event gets the number of the latest change."""
         last = self._parts.observer.history.last_number
         return [
             *((each.number, _change_events(each)) for each in news.changes),

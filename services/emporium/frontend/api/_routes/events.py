@@ -23,7 +23,7 @@ from emporium.ops import errors
 MAX_WAIT_S: Final = 60
 _MAX_SILENCE_S: Final = 30
 """A longer `wait` is shortened. Proxies give up after 60 s of silence, and nginx then stops sending
-any request to the frontend. The rest of that time is for the read that may follow the wait."""
+any request to the frontend. The remaining 30 s are left for the read that may follow the wait."""
 _NUMBER: Final = re.compile(r"[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?")
 
 AFTER: Final = Parameter[str](
@@ -53,7 +53,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         with access.required_throughout(limits, access.READ):
             cursor, wait_ms = parse_query(web.parameters(AFTER.name, WAIT.name))
             page = await feed.respond(cursor, wait_ms)
-        if records := page.count(b'"customer":"'):  # the page is already encoded
+        # Count the customer ids for the audit log. The page is already encoded, so search its JSON.
+        if records := page.count(b'"customer":"'):
             audit.export(
                 limits, routine=records if cursor.position else None, after=cursor.position
             )

@@ -1,4 +1,4 @@
-"""Decides who sees an order's key and attributes, and who may confirm or cancel it."""
+"""Decides who sees an order's idempotency key and attributes, and who may confirm or cancel it."""
 
 from __future__ import annotations
 
@@ -34,7 +34,8 @@ class Viewer:
         return cls(access.caller_scope(limits), tuple(filter(None, keys)), limits.keys_private)
 
     def owns(self, sale: Sale) -> bool:
-        """Whether the caller presented the order's key, and could not have read it elsewhere."""
+        """Whether the caller presented the order's key, and that key is secret. A key that anyone
+        can read does not prove ownership."""
         own = sale.request_id.encode()
         return self._key_is_secret(sale) and any(
             hmac.compare_digest(key.encode(), own) for key in self.keys

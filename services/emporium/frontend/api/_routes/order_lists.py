@@ -1,7 +1,7 @@
 """The filters and pages of `/v1/orders`, `/v1/ledger` and `/v1/orders.csv`.
 
-From feature level 7 on, the order leader applies a filter. Below it, and for a local read, the
-frontend applies it to one unfiltered page.
+From feature level 7 on, the order group's leader filters by item and state. Below that level, and
+for `read=local`, the frontend fetches one page and filters it itself.
 """
 
 from __future__ import annotations
@@ -36,8 +36,8 @@ _Response = TypeVar("_Response")
 
 class Listed(NamedTuple):
     """A page of orders. `at` is the ledger position that it reflects, and `times` has each order's
-    confirmation and cancellation time. They are empty below the feature levels of `ListOrdersAt`
-    and `SelectOrders`, respectively."""
+    confirmation and cancellation time. `at` is empty if the store's feature level does not support
+    `ListOrdersAt`, and `times` is empty if it does not support `SelectOrders`."""
 
     orders: Sequence[Sale]
     next: int | None
@@ -47,7 +47,8 @@ class Listed(NamedTuple):
 
 
 class OrderLister:
-    """Reads the orders that a request's `FILTERS` select. Use it like `OrderReader`."""
+    """Reads the orders that a request's `FILTERS` select. The methods can make several calls to
+    replicas, so use them within `single_permit`."""
 
     def __init__(self, orders: OrderReader, query: Mapping[str, str]) -> None:
         """Raises BadRequest."""
@@ -69,7 +70,8 @@ class OrderLister:
         return Listed(self._matching(found), rest)
 
     async def as_of(self, at: Cursor, after: int, limit: int) -> Listed:
-        """Like `oldest`, at a position of the ledger. Raises CursorGone."""
+        """Like `oldest`, but shows the orders as they were at the ledger position `at`. Raises
+        CursorGone."""
         if self._has(SelectOrders):
             return await self._select(SelectOrders(self._wanted, after, limit, *at))
         if not (at.position or self._has(ListOrdersAt)):

@@ -104,7 +104,8 @@ def _times(page: Listed) -> list[list[str]]:
 
 
 def _rows(order: responses.Order, decimals: int) -> Iterator[tuple[object, ...]]:
-    """A row for each line. Raises NotServing: a file with missing states would look complete."""
+    """A CSV row for each line of the order. Raises NotServing if the order's state is unavailable,
+    because a file with missing states would still look complete."""
     if not order.state:
         raise errors.NotServing(f"the state of order {order.number} is unavailable")
     head = (

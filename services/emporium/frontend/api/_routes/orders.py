@@ -123,9 +123,13 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         body = write_requests.batch_document(limits, "lines", *FIELDS)
         purchase = purchase_of(request_id, body, dependencies.edition.sides)
         has_secret_key = limits.keys_private or isinstance(purchase, PlaceOrder)
-        if has_secret_key and not limits.ordering_needs_token:  # a retry reads the order by its key
+        # Resending a secret key returns the existing order, so this request can act as a read.
+        # Reject an invalid token, as the routes that read an order by its key do.
+        if has_secret_key and not limits.ordering_needs_token:
             access.reject_invalid_token(limits)
-        if replaces := "replaces" in body:  # otherwise a buyer could extend a hold by replacing it
+        # A replacement requires the sell token. Otherwise a buyer could extend a hold by replacing
+        # it.
+        if replaces := "replaces" in body:
             access.require(limits, access.SELL)
             audit.begin_write(limits, cancels=True)
         del body  # free it early, because thousands of requests may be waiting below
@@ -329,7 +333,8 @@ async def _authorized(
 
     Where possible, a confirmation carries the key, and the catalog checks it. Otherwise the order
     is read and checked here. Raises OrderKeyRequired, or NotFound if a token holder names the wrong
-    key. That check matters because a restored store reuses order numbers.
+    key. Even a token holder's key is checked, because a restored store reuses order numbers, so the
+    number alone may now identify a different order.
     """
     number, may_sell = change.number, viewer.scope >= access.SELL
     keys = {named} if may_sell else set(viewer.keys)
@@ -342,7 +347,8 @@ async def _authorized(
         return KeyedConfirmation(
             change.request_id, number, CONFIRMED, order_key=keys.pop(), carts_only=carts_only
         )
-    if dependencies.faults.lacks_orders():  # the read could wrongly report "not found"
+    # While the store is missing committed orders, the read below could wrongly report "not found".
+    if dependencies.faults.lacks_orders():
         raise errors.NotServing(ORDERS_MISSING.reason)
     orders = OrderReader(dependencies.cluster, dependencies.reader)
     sale = await orders.find(number, recent=True) if viewer.keys else None

@@ -4,8 +4,8 @@ After a successful read, its raw URI is mapped to its cache key and response for
 affects the result of a read, so a later request with that URI needs neither validation nor Flask,
 which would cost more than the rest of the frontend's work.
 
-The data still comes from the frontend's in-memory cache or from a new read. The lease holder
-decides for every request whether a cache entry may be used.
+The data still comes from the frontend's in-memory cache or from a new read. The cache checks its
+lease on every request, so the fast path never serves a stale entry.
 """
 
 from __future__ import annotations
@@ -49,9 +49,12 @@ def _sent(environ: WSGIEnvironment) -> tuple[str, str]:
 
 
 class ResponseCache:
-    """Implements `ReadyAnswers` and `KnownReads`. `get` returns a currently valid cache entry, or
-    None. It is omitted if the frontend has no in-memory cache. `on_read` is called for each
-    response."""
+    """Serves GET requests whose URI has been validated before. Implements `ReadyAnswers` and
+    `KnownReads`.
+
+    `get` returns a currently valid cache entry, or None. A frontend without an in-memory cache
+    passes no `get`. `on_read` is called for each response.
+    """
 
     def __init__(
         self,
@@ -76,7 +79,7 @@ class ResponseCache:
         self._known[uri] = KnownRead(read.key, route, form, encode, read.again, read.again_async)
 
     def knows(self, environ: WSGIEnvironment) -> bool:
-        """Whether this request is remembered, and can be repeated on the event loop."""
+        """Whether `remember` has recorded this URI, and its read can run on the event loop."""
         known = self._known.get(_sent(environ)) if environ["REQUEST_METHOD"] == "GET" else None
         return known is not None and known.again_async is not None
 
@@ -85,7 +88,7 @@ class ResponseCache:
         return run_blocking(self.respond(environ))
 
     async def respond(self, environ: WSGIEnvironment) -> ReadyAnswer | None:
-        """Return the response to a remembered request, or None if the route must handle it."""
+        """Respond to a URI that `remember` has recorded. None if the route must handle it."""
         uri = _sent(environ)
         known = self._known.get(uri)
         if known is None or environ["REQUEST_METHOD"] != "GET":

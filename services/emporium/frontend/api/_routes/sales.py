@@ -40,7 +40,8 @@ from emporium.http._web.validation import Parameter, string
 from emporium.ops import errors
 
 MAX_ITEMS: Final = 25
-MIN_ITEMS: Final = 10  # the report of a large catalog is padded to this size with its first items
+# The default report of a large catalog is padded to this many items with the catalog's first items.
+MIN_ITEMS: Final = 10
 ItemIds = Annotated[
     str,
     string(
@@ -79,8 +80,8 @@ PARAMETERS: Final = (ITEMS, SELECT, LAST, UTC_OFFSET)
 
 
 class SalesTotals(Struct):
-    """The `revenue` in cents and the `units` of the confirmed orders, without used units, and the
-    number of orders in each state."""
+    """The `revenue` in cents and the `units` of the confirmed orders, and the number of orders in
+    each state. `units` excludes the units taken through an item's `uses`."""
 
     revenue: int
     units: int
@@ -101,12 +102,15 @@ class SalesSeries(Struct):
 
 
 class ItemSales(Struct):
-    """An item, with its units in confirmed orders, including those that other items used.
+    """An item's sales. `sold` counts its units in confirmed orders, including units that other
+    items took through their `uses`, but not its `deducted_units`.
+
     `taken` has the units of other items that its held and confirmed orders took. `revision` changes
     with edits and restocks, but not with orders. Both are null below feature level 6. From level 7,
-    `occupied` counts its own and its users' held and confirmed units, even without a capacity.
-    `sold` omits deducted units. `revenue` is read separately, so it can differ from the other
-    fields by the latest orders."""
+    `occupied` counts the units that held and confirmed orders need of this item, directly or
+    through `uses`, even if it has no capacity. `revenue` is read separately from the other fields,
+    so they can disagree about the latest orders.
+    """
 
     item: responses.Item
     sold: int
@@ -117,10 +121,11 @@ class ItemSales(Struct):
 
 
 class Sales(Struct):
-    """`totals`, `series` and each `revenue` are null while the store counts its orders. `progress`
-    then tells how far it has got, from 0 to 1; repeat the request to continue. `items` includes the
-    items that they use. `all_items` is true if it is the whole catalog. With `select=current`,
-    `open_items` counts all items that are on sale and within their windows, even if sold out."""
+    """A sales report. `totals`, `series` and each `revenue` are null while the store counts its
+    orders. `progress` then tells how far it has got, from 0 to 1; repeat the request to continue.
+    `items` has the selected items and the items that they use. `all_items` is true if `items` is
+    the whole catalog. With `select=current`, `open_items` counts all items that are on sale and
+    within their sale windows, even if sold out."""
 
     progress: float
     totals: SalesTotals | None
@@ -158,12 +163,15 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
             leading = current.items if current and not whole else ()
             report = None
             if not named and not whole:
-                report = await report_on([*first, *leading])  # also covers `report.notable`
+                # The response also has figures for `report.notable`: the best sellers, and the item
+                # whose sale starts next.
+                report = await report_on([*first, *leading])
                 names = list(dict.fromkeys([*report.notable, *names]))
                 del names[max(MIN_ITEMS, len(report.notable)) :]
             names = [*leading, *names]
             views, occupied = await _figures(dependencies, names, first)
-            if report is None or views.keys() - report.items.keys():  # it may lack a used item
+            # `_figures` adds used items, which the first report may not cover.
+            if report is None or views.keys() - report.items.keys():
                 report = await report_on(views)
         sales = _document(report, views.values(), occupied, all_items=whole)
         if current:
@@ -219,7 +227,7 @@ async def _with_used(
         if (view := known.get(name)) is None:
             answer = (await reader.item_async(name)).answer
             if answer is None and name not in names:
-                continue  # a recovery can lose a used item
+                continue  # disaster recovery can leave `uses` naming an item that was lost
             if answer is None or not isinstance(answer.value, ItemFound):
                 raise errors.NotFound(f"there is no item {name}")
             view = answer.value.view

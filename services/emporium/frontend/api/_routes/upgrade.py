@@ -35,7 +35,9 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     def finalize_upgrade() -> Response:
         web.no_body()
         if dependencies.faults.lacks_orders() and upgrade.level() != levels.NEWEST:
-            raise UpgradeBlocked(ORDERS_MISSING.reason)  # a new level can add ledger rows
+            # Raising the level can append ledger rows, which is not allowed while committed orders
+            # are missing.
+            raise UpgradeBlocked(ORDERS_MISSING.reason)
         upgrade.finalize()
         return show_upgrade()
 
