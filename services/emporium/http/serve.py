@@ -49,8 +49,8 @@ SWITCH_INTERVAL_S: Final = 0.001
 """The GIL switch interval. It is a fifth of Python's default, so that busy request threads do not
 delay the heartbeats of a replica's driver."""
 GC_ALLOCATIONS: Final = 20_000
-"""The allocations between two young-generation collections. At Python's default, the objects of a
-batch in flight would be scanned repeatedly, although reference counting frees them all."""
+"""The allocations between two young-generation collections. At Python's default, the objects of the
+requests in progress would be scanned repeatedly, although reference counting frees them all."""
 
 
 class OneWorkerArbiter(Arbiter):  # type: ignore[misc]
@@ -66,7 +66,8 @@ class OneWorkerArbiter(Arbiter):  # type: ignore[misc]
         self._spawned = True
 
     def halt(self, reason: str | None = None, exit_status: int = 0) -> None:
-        """Stop. gunicorn would report any fatal error, however late, as a failure to boot."""
+        """Stop the master. A fatal error gets its own message, because gunicorn would report it as
+        a failure to boot even if the worker had been running for a long time."""
         if exit_status != FatalError.exit_code:
             super().halt(reason, exit_status)
         self.stop()
@@ -112,7 +113,8 @@ class RoleServer(BaseApplication):  # type: ignore[misc]
         check(self.cfg)
 
     def load(self) -> Any:
-        """Build the application, in the worker. A store error exits with a one-line message."""
+        """Build the application, in the worker. On an `EmporiumError`, exit with a one-line
+        message."""
         found = self.found
         logs.configure(found.role, found.replica, found.log_level)
         sys.setswitchinterval(SWITCH_INTERVAL_S)
@@ -133,7 +135,9 @@ class RoleServer(BaseApplication):  # type: ignore[misc]
 
     def run(self) -> None:
         """Serve until stopped."""
-        gc.freeze()  # a collection in the worker would copy the pages that it shares
+        # Exclude the existing objects from garbage collection. A collection in the worker would
+        # write to the pages that it shares with the master, and force the kernel to copy them.
+        gc.freeze()
         limit_fragmentation()
         OneWorkerArbiter(self).run()
 
@@ -155,7 +159,8 @@ def options(found: settings.Settings) -> dict[str, Any]:
         # slow disk. The health port is a better check of liveness.
         "timeout": 0,
         "graceful_timeout": GRACE_S,
-        # The rest of the HTTP settings are for gunicorn's own workers, as in `bench/bare_app.py`.
+        # `AsgiWorker` ignores the following HTTP settings. They apply when these options are used
+        # with one of gunicorn's own workers, as in `lab/bench/bare_app.py`.
         "limit_request_line": request_limits.REQUEST_LINE_BYTES,
         "limit_request_fields": request_limits.HEADER_FIELDS,
         "limit_request_field_size": request_limits.HEADER_BYTES,

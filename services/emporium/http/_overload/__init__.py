@@ -1,1 +1,1 @@
-"""Protection from overload: admission, request queues, lanes and rate limits."""
+"""Protection from overload: admission control, request queues, fair scheduling and rate limits."""

@@ -1,7 +1,8 @@
 """Admission control: queues a request for a permit (`request_queue.py`) before its handler runs.
 
-Under overload, most waiting requests time out. Such a request is cheap here, because only its
-headers have been parsed, and it has neither a task nor a timer.
+A permit is a slot under the limit on concurrent calls to other processes. Under overload, most
+waiting requests time out. Such a request is cheap here, because only its headers have been parsed,
+and it has neither a task nor a timer.
 """
 
 from __future__ import annotations
@@ -21,8 +22,8 @@ SWEEP_MS: Final = 20.0
 
 
 class Admission(Generic[T]):
-    """Admits requests through one queue (`line`), whose permits are all released on the event
-    loop."""
+    """Admits requests through one queue (`line`). This class is not thread-safe, so the queue's
+    permits must be released only on the event loop."""
 
     def __init__(
         self,

@@ -1,6 +1,7 @@
 """Gives each kind of request a bounded share of an iteration of the event loop.
 
-An order needs several iterations. If each of them served ten thousand reads, it would take seconds.
+Each kind has its own queue, called a *lane*. Placing an order takes several iterations of the loop.
+If each iteration also served, for example, ten thousand reads, the order would take seconds.
 """
 
 from __future__ import annotations

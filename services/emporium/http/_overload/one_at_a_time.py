@@ -28,8 +28,9 @@ class OneAtATime:
     def turn(self, *, selling: int) -> Iterator[None]:
         """Run the block exclusively. Raises Overloaded.
 
-        `selling` is the Unix time in ms at which an order was last decided. If that is recent, the
-        block starts only after a pause as long as the CPU time of the previous block.
+        `selling` is the Unix time in ms at which an order was last accepted or rejected. If that is
+        within `SELLING_MS`, the block starts only after a pause as long as the CPU time of the
+        previous block. This leaves CPU time for orders.
         """
         with self._line:
             if SYSTEM.stamp_ms() - selling < SELLING_MS:

@@ -1,7 +1,8 @@
 """Moves concurrent orders through each stage of the frontend in batches.
 
-They are read, parsed, validated, sent and answered in separate iterations of the event loop. A
-short stage that repeats without system calls stays in the CPU's caches, and runs much faster.
+The stages are reading, parsing, validating, sending and responding. Each runs for all orders in its
+own iteration of the event loop, called a *pass*. The code of a short stage that repeats without
+system calls stays in the CPU's caches, and so runs much faster.
 """
 
 from __future__ import annotations

@@ -37,8 +37,8 @@ class PurchaseRate:
     _charged: OrderedDict[str, None] = field(default_factory=OrderedDict)
 
     def charge(self, address: str, request_id: str) -> float:
-        """As `take`, but once per idempotency key. A key buys at most once, and its client has to
-        retry to find out the outcome."""
+        """Like `take`, but a retry with the same idempotency key is free. A retry cannot buy a
+        second time, and the client needs it to learn the outcome."""
         with self._lock:
             if request_id not in self._charged and (wait_ms := self.take(address, request_id)):
                 return wait_ms

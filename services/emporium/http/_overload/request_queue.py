@@ -32,8 +32,8 @@ from emporium.ops.errors import Overloaded
 from emporium.ops.telemetry.request_load import REQUEST_LOAD
 
 PACE_MS: Final = 700.0
-"""The time constant of a queue's moving average of throughput. With only a few samples, one slow
-disk sync would predict a long wait for the hundreds of requests behind it."""
+"""The time constant of a queue's moving average of throughput. If the average covered only a few
+samples, one slow disk sync would predict a long wait for the hundreds of requests behind it."""
 _thread = threading.local()
 
 
@@ -63,7 +63,7 @@ class QueuedRequest(HeldPermit):
         self.line: Line | None = None  # set while it is queued or has an unused permit
         self.begun = False  # its handler had started before it was queued
         self.granted = False  # it has a permit that it hasn't used yet
-        self.spent = False  # it can't be queued any more
+        self.spent = False  # it has used a permit or left the queue, and cannot queue again
         self.since = self.until = 0.0  # the start and the deadline of its wait, in ms
         self._wake = wake
 
@@ -99,8 +99,8 @@ HELD_PERMIT: Final[ContextVar[HeldPermit | None]] = ContextVar("permit", default
 
 
 def arrival_ms(clock: Clock) -> float:
-    """When the current request began to wait for its `HELD_PERMIT`, or without one, the time
-    now."""
+    """When the current request began to wait for its `HELD_PERMIT`. If it holds no permit, the
+    current time."""
     permit = HELD_PERMIT.get()
     return clock.now_ms() if permit is None or permit.since is None else permit.since
 
@@ -120,8 +120,8 @@ def _own_request() -> QueuedRequest | None:
 
 
 def restarted() -> bool:
-    """Whether this thread's request was restarted after `Queued`, and so has already been
-    counted."""
+    """Whether this thread's request was restarted after `Queued`, and so has already been counted
+    against the rate limit."""
     request = _own_request()
     return request is not None and request.begun
 
@@ -239,8 +239,8 @@ class Line:
         self._permits.release()
 
     def request(self, request: QueuedRequest) -> bool:
-        """Grant a free permit without a wake-up, or queue the request. False if the queue is
-        full."""
+        """Grant the request a free permit, without calling its `wake`, or else queue it. Returns
+        False if the queue is full."""
         permits = self._permits
         with permits.lock:
             if permits.free > 0:

@@ -1,8 +1,9 @@
-"""Lets concurrent equal reads on the event loop share one request (PROTOCOL 4.5).
+"""Lets identical concurrent reads on the event loop share one request (PROTOCOL 4.5).
 
-A reader never joins a request that has been sent. Suppose that the cache has answered "sold out", a
-cancellation is then acknowledged, and its client reads before that response arrives: it would see
-the state before its own write. Readers therefore gather for the next request instead.
+A reader never joins a request that has already been sent, because the response could be stale. For
+example, the cache's response "sold out" is in flight when a client's cancellation is acknowledged.
+If that client now joined the request, it would see the state before its own write. New readers
+therefore wait together, and share the next request.
 """
 
 from __future__ import annotations
@@ -16,8 +17,8 @@ from emporium.ops.coroutines import Wakeup
 T = TypeVar("T")
 
 MAX_WAIT_MS: Final = 20.0
-"""The longest wait for the previous request, so that a stalled replica does not delay readers
-twice."""
+"""How long a request waits for the previous request to end before it is sent anyway. Without this
+limit, readers would wait for a stalled replica twice: in the previous request and in their own."""
 
 
 class _Request(Generic[T]):
@@ -30,7 +31,8 @@ class _Request(Generic[T]):
 
 
 class SharedReads(Generic[T]):
-    """The newest unfinished request for each key. A lone read is sent at once."""
+    """Tracks the newest unfinished request for each key. If there is none, a read is sent at
+    once."""
 
     def __init__(self) -> None:
         self._newest: dict[Hashable, _Request[T]] = {}
@@ -50,7 +52,9 @@ class SharedReads(Generic[T]):
                 await previous.due.wait(MAX_WAIT_MS)
             request.sent = True
             result = await fetch()
-        except Exception as error:  # tasks are cancelled only all together, when the worker quits
+        except Exception as error:
+            # Cancellation need not be passed on to the other readers: it happens only when the
+            # worker quits, which cancels their tasks too.
             for reader in request.readers:
                 reader.set_exception(error)
             raise

@@ -8,12 +8,14 @@ import sys
 
 _M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD, _M_ARENA_MAX = -1, -3, -8  # mallopt(3)
 _OPTIONS = {
-    # Each arena keeps its own free memory. Under the GIL, more would save little contention.
+    # Use one arena, because each arena keeps its own free memory. More arenas would avoid little
+    # lock contention, since the GIL already serializes the threads.
     _M_ARENA_MAX: 1,
-    # A large dict whose keys change is rebuilt regularly. In the heap, each copy leaves a hole.
+    # Allocate large blocks with mmap. Python regularly reallocates a large dict whose keys change,
+    # and on the heap each old copy would leave a hole.
     _M_MMAP_THRESHOLD: 512 * 1024,
-    # Setting the mmap threshold fixes the trim threshold at 128 KiB. Raise it, or every batch would
-    # shrink the heap.
+    # Setting the mmap threshold pins the trim threshold at 128 KiB. Raise the trim threshold, or
+    # glibc would shrink the heap after every batch of requests.
     _M_TRIM_THRESHOLD: 4 * 1024 * 1024,
 }
 

@@ -90,7 +90,9 @@ class AsgiWorker(Worker):  # type: ignore[misc]
         "server_header": False,
         "callback_notify": None,
         "limit_max_requests": None,
-        "reset_contextvars": True,  # a pipelined request starts within its predecessor's task
+        # A pipelined request starts within the previous request's task, and must not inherit its
+        # context variables.
+        "reset_contextvars": True,
     }
     drain_ms: ClassVar[float] = 0.0
     timeouts: ClassVar[Timeouts] = Timeouts()
@@ -160,7 +162,9 @@ class AsgiWorker(Worker):  # type: ignore[misc]
         """SIGINT or SIGQUIT: stop without waiting for requests."""
         self.quitting = True
         self._stop()
-        if not self._serving:  # the loop would catch SystemExit inside a callback
+        # The base class raises SystemExit. Skip that once the event loop runs, because the loop
+        # would catch the exception inside a callback.
+        if not self._serving:
             super().handle_quit(sig, frame)
 
     def _leave(self) -> None:

@@ -1,7 +1,7 @@
-"""Imports the roles once, and forks a process of a role for each request of `local._forks`.
+"""Imports the roles once, and forks a role's process whenever the launcher (`local._forks`) asks.
 
-Imports take most of the CPU time of a role's start. A fork becomes what `python -m
-emporium.http.serve ROLE` would be, in a session of its own, and outlives this process.
+Imports take most of the CPU time of a role's start. A forked child behaves like `python -m
+emporium.http.serve ROLE`. It runs in its own session, and outlives this process.
 
 Standard input is a packet socket, and this process ends when it closes. A request is a JSON array
 of role, working directory and settings, with two descriptors: the log file and a channel. On the
@@ -81,15 +81,16 @@ def _become(role: str, directory: str, settings: dict[str, str], log: int) -> No
     os.close(log)
     os.chdir(directory)
     sys.path.insert(0, directory)
-    importlib.invalidate_caches()  # an edition may be newer than this server
+    # An edition's module may have been created after this server cached the directory listings.
+    importlib.invalidate_caches()
     os.environ.update(settings)
     with contextlib.suppress(OSError, IndexError):
         _show_as(sys.executable, "-m", serve.__name__, role)
 
 
 def _show_as(*words: str) -> None:
-    """Overwrite the command line that `ps` shows, which lies between fields 48 and 49 of
-    proc_pid_stat(5)."""
+    """Overwrite the command line that `ps` shows. Fields 48 and 49 of proc_pid_stat(5) give its
+    start and end addresses in this process's memory."""
     fields = Path("/proc/self/stat").read_bytes().rpartition(b")")[2].split()
     start, size = int(fields[45]), int(fields[46]) - int(fields[45])
     line = b"\0".join(map(os.fsencode, words))
@@ -105,11 +106,14 @@ def main() -> int:
     gc.disable()
     for name in (serve.STARTER, *(f"emporium.{role}.wsgi" for role in serve.SERVED)):
         importlib.import_module(name)
-    gc.freeze()  # a collection in a fork would copy the shared pages
+    # Exclude the existing objects from garbage collection. A collection in a child would write to
+    # the pages that it shares with this process, and force the kernel to copy them.
+    gc.freeze()
     gc.enable()
     if role := fork_on_request(requests):
         return serve.main([role], dict(os.environ))
-    os._exit(0)  # the launcher waits, and there is nothing to finalize
+    # Skip the interpreter's cleanup: none is needed, and the launcher is waiting for this exit.
+    os._exit(0)
 
 
 if __name__ == "__main__":

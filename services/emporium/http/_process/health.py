@@ -130,9 +130,8 @@ class _Handler(BaseHTTPRequestHandler):
         """Send a problem document for a request that the base class rejects."""
         status = HTTPStatus(code)
         self.close_connection = True
-        self.request_version = (
-            self.protocol_version
-        )  # otherwise the response to a request without a version has no headers
+        # The base class treats a request without a version as HTTP/0.9, and would send no headers.
+        self.request_version = self.protocol_version
         if status is HTTPStatus.NOT_IMPLEMENTED:
             methods = "GET, HEAD"
             refusal = _refusal(HTTPStatus.METHOD_NOT_ALLOWED, f"allowed methods: {methods}")
@@ -226,8 +225,8 @@ class HealthServer(socketserver.ThreadingMixIn, HTTPServer):
 
     def process_request(self, request: Any, client_address: Any) -> None:
         """Start a thread for the connection. At the limit, close the oldest connection of the
-        address that has the most. Probes are unlikely to be hit, because they finish within
-        milliseconds."""
+        client address with the most connections. That is unlikely to be a health probe, because
+        probes finish within milliseconds."""
         last = self._permits.take(request, str(client_address[0]), SYSTEM.now_ms())
         if last is not None:
             _end(last)

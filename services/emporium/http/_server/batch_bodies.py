@@ -11,16 +11,17 @@ ROUTES: Final = frozenset({("POST", "/v1/orders"), ("POST", "/v1/items"), ("PATC
 
 
 def limit(max_body_bytes: int) -> int:
-    """The body limit of `ROUTES`. A `max_body_bytes` below the default applies to them too. This
-    tests the value, and not whether it was set, because the Helm chart always sets it."""
+    """The body limit of `ROUTES`. It is at least `BATCH_BODY_BYTES`, unless the operator has
+    lowered `max_body_bytes` below its default. The mere presence of that setting means nothing,
+    because the Helm chart always sets it."""
     if max_body_bytes < DEFAULT_BODY_BYTES:
         return max_body_bytes
     return max(max_body_bytes, BATCH_BODY_BYTES)
 
 
 class Budget:
-    """The bytes that all connections together may buffer beyond their own allowances. Only the
-    worker's event loop uses it."""
+    """The bytes that all connections together may buffer beyond the `InputBudget.ALLOWANCE` that
+    each has for itself. Only the worker's event loop uses it."""
 
     def __init__(self, size: int = BUFFERED_BYTES) -> None:
         self.free = size

@@ -5,7 +5,8 @@ A connection is in one state at a time, and serves one request at a time:
     IDLE ──► RECEIVING ──► SERVING ──► SENDING ──► IDLE or CLOSING
 
 The parser gets no byte of the next request until the previous response has left the write buffer.
-That bounds the memory of a pipelining client, and keeps a rejection behind earlier responses.
+That bounds the memory of a pipelining client, and ensures that the rejection of a request is sent
+after the responses to earlier requests.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ if TYPE_CHECKING:
     from _typeshed.wsgi import WSGIEnvironment
 
 UNREAD_BYTES: Final = 16 * 1024
-"""Reading pauses while this much input waits behind a request."""
+"""Reading pauses while more than this much input is waiting to be parsed."""
 DISCARDED_BYTES: Final = 32 * 1024 * 1024
 """How much input a closing connection reads and discards. Many clients send a whole oversized body
 before they read the response."""
@@ -74,7 +75,8 @@ class Dispatching(Protocol):
 class ClientConnection(asyncio.Protocol):
     """One client connection. `environ` is its current request, once the headers are complete."""
 
-    # Python's fast attribute access covers only 30 attributes outside of slots.
+    # Without slots, CPython's fast attribute access works only for objects with up to 30
+    # attributes, and this class has more.
     __slots__ = (
         *("client", "environ", "interrupted", "retry_at", "stalls", "status", "url"),
         *("_dispatcher", "_limits", "_output", "_parser", "_server", "_table", "_transport"),
@@ -91,12 +93,15 @@ class ClientConnection(asyncio.Protocol):
         self.interrupted = False  # the client has left, or has sent another request
         self.status = 0  # of the last response
         self.retry_at = -math.inf  # a request before this time has ignored `Retry-After`
-        self.stalls = dispatcher.stalls  # the stall count when this connection was accepted
+        # How often the process had been suspended when it accepted this connection. After another
+        # suspension, the dispatcher rejects the connection's request.
+        self.stalls = dispatcher.stalls
         self._dispatcher, self._table = dispatcher, dispatcher.table
         self._output = self._table.output
         self._limits = RequestLimits(dispatcher.max_body_bytes)
         self._unread, self._body = bytearray(), bytearray()
-        self._headers: list[tuple[bytes, bytes]] | None = []  # None: trailers are ignored
+        # The value is None once the headers are complete, so that trailers are ignored.
+        self._headers: list[tuple[bytes, bytes]] | None = []
         self._receiving = True
         self._serving = False  # the dispatcher has the request
         self._responded = False  # the response is complete, but partly unsent
@@ -110,7 +115,9 @@ class ClientConnection(asyncio.Protocol):
 
     def _new_parser(self) -> httptools.HttpRequestParser:
         parser = httptools.HttpRequestParser(self)
-        parser.set_dangerous_leniencies(lenient_data_after_close=True)  # that data is never fed
+        # This leniency is safe, because the parser never gets the data that follows a request with
+        # `Connection: close`.
+        parser.set_dangerous_leniencies(lenient_data_after_close=True)
         return parser
 
     # --- the connection ---
@@ -120,7 +127,7 @@ class ClientConnection(asyncio.Protocol):
         self._transport = transport
         self.client = _address(transport.get_extra_info("peername"))
         self._server = _address(transport.get_extra_info("sockname"))
-        transport.set_write_buffer_limits(0)  # any unsent byte pauses the protocol
+        transport.set_write_buffer_limits(0)  # call `pause_writing` as soon as any byte is unsent
         self.set_send_buffer(SEND_BUFFER_BYTES)
         self._table.add(self, secure=self.secure)
 
@@ -178,7 +185,9 @@ class ClientConnection(asyncio.Protocol):
         sock = self._transport.get_extra_info("socket")
         size = kernel_bytes(sock)
         if size and self._eof and sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
-            self.abort()  # the client has left, and no read would report that
+            # The client has disconnected. Nothing reads from the socket after EOF, so the event
+            # loop would not notice.
+            self.abort()
             return 0
         return size + self._transport.get_write_buffer_size()
 
@@ -299,7 +308,9 @@ class ClientConnection(asyncio.Protocol):
         try:
             self._parser.feed_data(piece)
         except httptools.HttpParserUpgrade:
-            pass  # handled below: in here, this exception would replace a callback's `__context__`
+            # The upgrade is handled below, outside this block. In here, this exception would
+            # replace the `__context__` that carries an error from a parser callback.
+            pass
         except httptools.HttpParserError as error:
             if isinstance(error.__context__, RequestRefused):
                 raise error.__context__ from None
@@ -327,7 +338,8 @@ class ClientConnection(asyncio.Protocol):
         """Record a header. The parser leaves trailing whitespace in its value."""
         if self._headers is not None:
             self._headers.append((name.lower(), value.rstrip(b" \t")))
-        elif name.lower() == b"proxy-connection":  # the parser obeys it even in a trailer
+        # The parser lets this header close the connection, even if it is a trailer.
+        elif name.lower() == b"proxy-connection":
             self._keep_alive = False
 
     def on_headers_complete(self) -> None:
@@ -345,7 +357,7 @@ class ClientConnection(asyncio.Protocol):
         if _OTHER_PROTOCOL.match(self._limits.start):
             raise RequestRefused(400, "the protocol must be HTTP/1.0 or HTTP/1.1")
         messages.check_host(environ.get("HTTP_HOST", ""))
-        if host:  # RFC 9112, 3.2.2
+        if host:  # the host in the request target overrides `Host` (RFC 9112, 3.2.2)
             environ["HTTP_HOST"] = host
         if self.secure:
             environ["wsgi.url_scheme"] = "https"
@@ -416,13 +428,17 @@ class ClientConnection(asyncio.Protocol):
             self._linger()
         self._responded = self._writing_paused
         if self._responded:
-            self.pause_writing()  # starts the timeout, also if 100 Continue has caused the pause
+            # Start the send timeout. The transport does not call `pause_writing` again if writing
+            # was already paused by an unsent `100 Continue`.
+            self.pause_writing()
         if self._responded or self._closed:
             return
         self._receiving, self.interrupted, self._on_interrupt = True, self._eof, None
         self.url, self._headers = b"", []
         self._table.move(self, State.IDLE)
-        if self._unread or self._eof:  # deferred, or fast pipelined requests would recurse
+        # Parse the next request in a later iteration of the loop. A direct call would recurse once
+        # for each pipelined request that is answered immediately.
+        if self._unread or self._eof:
             self._yielded = True
             self._dispatcher.loop.call_soon(self._parse)
 

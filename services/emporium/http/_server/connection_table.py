@@ -22,7 +22,8 @@ HANDSHAKE_GRACE_MS: Final = 1_000.0
 """A TLS handshake is not evicted before this age. Otherwise none would finish while new clients
 keep arriving."""
 MANY_HANDSHAKES: Final = 256
-"""With this many in progress, new clients wait for them instead of evicting other connections."""
+"""With this many TLS handshakes in progress, no established connection is evicted for a new client.
+The client waits until a handshake finishes or becomes old enough to evict."""
 _log = logs.logger("worker")
 
 
@@ -35,14 +36,16 @@ class State(IntEnum):
     SERVING = 3
     SENDING = 4  # output is waiting for the client to read
     CLOSING = 5
-    HANDSHAKE = 6  # NEW, over HTTPS
+    HANDSHAKE = 6  # like NEW, but for an HTTPS connection
 
 
 @dataclass(frozen=True, slots=True)
 class Timeouts:
     """The timeouts of a connection, in milliseconds."""
 
-    request_ms: float = 10_000.0  # from the connection or the first byte to the end of a request
+    # The time to receive a request, counted from connecting and again from the request's first
+    # byte.
+    request_ms: float = 10_000.0
     idle_ms: float = 75_000.0
     response_ms: float = 15_000.0  # for a client to read any of its queued output
     closing_ms: float = 2_000.0
@@ -161,10 +164,12 @@ class ConnectionTable:
 
     def _close_finished(self, state: State, moment: float) -> None:
         """Close the connections that entered `state` before `moment`. A connection with queued
-        output stays open, because no limit would cover that output after the close."""
+        output stays open, because the kernel would keep that output after the close, where
+        `OutputBudget` could no longer count or drop it."""
         for connection in self._older(state, moment):
             if self._stop_at < math.inf:
-                self.output.forget(connection)  # the kernel delivers it after the process exits
+                # At shutdown, close anyway. The kernel delivers the output after the process exits.
+                self.output.forget(connection)
             if self.output.pending(connection):
                 self.move(connection, state)
             else:

@@ -41,11 +41,11 @@ if TYPE_CHECKING:
 VIEWER_CHECK_MS: Final = 1_000.0
 LARGE_BODY_BYTES: Final = SMALL_BODY_BYTES
 BYTES_PER_COST: Final = 256
-"""The body size that costs 1 in a `Lane`. Parsing it takes about as long as serving a small
-request."""
+"""The number of body bytes that count as one unit of cost in a `Lane`, which limits the work per
+iteration of the loop. Parsing them takes about as long as serving a small request."""
 PROMPT_REJECTIONS: Final = 20
-"""Responses with `Retry-After` per second that are sent at once. The others are held back, so that
-clients that ignore the header cannot spin."""
+"""How many responses with `Retry-After` are sent immediately in each second. Further responses are
+delayed, so that clients that ignore the header cannot retry in a tight loop."""
 _REJECTION_COST: Final = 4
 """The cost of a rejection in its `Lane`. Thousands of requests can time out together, and each may
 be retried immediately."""
@@ -61,7 +61,8 @@ _Request = tuple[ClientConnection, float]  # with the time of its arrival
 class Responder:
     """Produces the response to a request, on the event loop or else in a request thread."""
 
-    long_bodies: LongBodies | None = None  # without a dispatcher, every body is buffered
+    # Streams large responses. `Dispatcher` sets it; while it is None, every body is buffered.
+    long_bodies: LongBodies | None = None
 
     def __init__(self, app: WSGIApplication, threads: int, queue_timeout_ms: float) -> None:
         """Raises RuntimeError if the threads cannot be started."""
@@ -81,7 +82,9 @@ class Responder:
         if self.long_bodies and environ[REST] and self.long_bodies.full:
             REQUEST_LOAD.refuse("queue-full")
             raise RequestRefused(503, "too many large responses are in progress; set a limit")
-        if environ["REQUEST_METHOD"] != "HEAD":  # otherwise the length is that of the GET
+        # `Content-Length` is computed from the body when it is sent. A HEAD response has no body,
+        # so it keeps Flask's header, which has the length of the GET response.
+        if environ["REQUEST_METHOD"] != "HEAD":
             reply.headers = [each for each in reply.headers if each[0].lower() != "content-length"]
         return reply
 
@@ -111,7 +114,7 @@ class Dispatcher:
         self.budget = InputBudget(clock)
         self.date = ""  # the cached `Date` header line
         self.stalls = 0
-        self.orders = 0  # the requests that hold or await a permit of `_admissions`
+        self.orders = 0  # the requests that are queued in `_admissions`, or admitted and running
         self.on_stall: list[Callable[[], object]] = []
         self._responder, self._clock = responder, clock
         self._writes, self._large, self._others = (Lane(loop, self._start) for _ in range(3))
@@ -131,9 +134,12 @@ class Dispatcher:
         self.table.expire()
 
     def _notice_stall(self, now: float) -> None:
-        """Detect that the process was suspended, so that requests from before then are not served.
-        They may have waited in the kernel for any length of time, and their idempotency keys may
-        since have been rejected and forgotten (PROTOCOL 3.3)."""
+        """Detect that the process was suspended, so that requests sent before then are not served.
+
+        Such a request may have waited in the kernel for any length of time. Meanwhile, the store
+        may have rejected a retry with the same idempotency key, and later forgotten that key.
+        Serving the request could then place an order that the client saw rejected (PROTOCOL 3.3).
+        """
         if now - self._ticked > MAX_STALL_MS:
             self._ticked = now
             self.stalls += 1

@@ -31,13 +31,14 @@ def certificate_of(settings: Settings) -> CertificateFiles[ssl.SSLContext]:
 
     def load() -> ssl.SSLContext:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.options |= ssl.OP_NO_RENEGOTIATION  # it would bypass handshake throttling
+        # Renegotiation would let a client start handshakes that bypass the throttling.
+        context.options |= ssl.OP_NO_RENEGOTIATION
         context.set_alpn_protocols(["http/1.1"])
         load_pair(context, settings.https_cert_file, settings.https_key_file)
         return context
 
     files = {"https": settings.https_cert_file}
-    if settings.https_ca_file:  # only its expiry matters here
+    if settings.https_ca_file:  # the CA certificate is listed only to monitor its expiry
         files["https-ca"] = settings.https_ca_file
     return CertificateFiles("https", files, settings.https_key_file, load)
 
@@ -57,7 +58,7 @@ class HttpsConnection(ClientConnection):
         certificate: CertificateFiles[ssl.SSLContext],
         handshakes: Lane[HttpsConnection],
     ) -> None:
-        """`handshakes` must call `shake_hands`."""
+        """`handshakes` is the queue that throttles TLS handshakes. It must call `shake_hands`."""
         super().__init__(dispatcher)
         self._certificate, self._handshakes = certificate, handshakes
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
@@ -78,8 +79,8 @@ class HttpsConnection(ClientConnection):
                 self._handshakes.add(self, 0)
 
     def shake_hands(self, _expected_cost: int) -> int:
-        """Process the queued handshake input, and return its CPU time as a `Lane` cost. That time
-        depends on the certificate's key."""
+        """Process the queued handshake input, and return its CPU time as a `Lane` cost. The time is
+        measured rather than assumed, because it depends on the certificate's key."""
         started, data, self._waiting = time.thread_time(), self._waiting, b""
         if not self.closed:
             self._decrypt(data)
@@ -135,8 +136,9 @@ class HttpsConnection(ClientConnection):
             super().write(alert)
 
     def abort(self) -> None:
-        """Close immediately. Between responses nothing is truncated, so `close_notify` is sent
-        first. That write bypasses the output budget, which may be the caller of this method."""
+        """Close immediately. If no response is in progress, first send `close_notify`, which tells
+        the client that nothing was truncated. That write bypasses `OutputBudget`, because the
+        budget itself may be calling this method to drop the connection."""
         if self._receiving and not self._transport.is_closing():
             self._transport.write(self._close_notify())
         super().abort()

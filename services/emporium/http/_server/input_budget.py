@@ -1,4 +1,7 @@
-"""Bounds the memory of all requests that a process is receiving or serving."""
+"""Bounds the memory of all requests that a process is receiving or serving.
+
+Each connection has a small allowance. Any memory beyond it is a *loan* from a shared budget.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +28,8 @@ class InputBudget:
     """Lends the bytes of `batch_bodies.PROCESS` to connections."""
 
     ALLOWANCE: ClassVar[int] = 3 * 1024
-    """Each connection has this much without borrowing, which is enough for a backend's order."""
+    """The bytes that each connection may use without a loan. A typical order request from a shop's
+    backend fits."""
 
     def __init__(self, clock: Clock) -> None:
         self._clock, self._reserved = clock, batch_bodies.PROCESS.free // 4

@@ -36,7 +36,8 @@ _NAME: Final = re.compile(r"[!#$%&'*+\-.^_`|~0-9A-Za-z]+")
 _HOST: Final = re.compile(
     r"(?:[\w.~%!$&'()*+,;=\x80-\xff-]*|\[[\w.~%:-]+\])(?::[0-9]*)?|(?:\w*:){2}[\w:.]*"
 )
-"""As in RFC 3986, but also with UTF-8 names and with IPv6 addresses that lack their brackets."""
+"""A valid `Host` header. It follows RFC 3986, but also allows UTF-8 names, and IPv6 addresses
+without brackets."""
 _CONTROLS: Final = bytes([*range(9), *range(10, 32), 127])
 
 
@@ -94,8 +95,8 @@ def _start(
 
 @lru_cache(256)
 def _environ_key(name: bytes) -> str:
-    """A header's WSGI key. Empty for a name with an underscore, which could spoof another
-    header."""
+    """A header's WSGI key. Empty for a name with an underscore, because `X_Foo`, for example, would
+    get the same key as `X-Foo` and could spoof it."""
     if b"_" in name:
         return ""
     key = name.decode("latin-1").upper().replace("-", "_")

@@ -1,7 +1,8 @@
 """Bounds the output that is buffered for slow clients, in this process and in the kernel.
 
-A write only adds to an estimate. The kernel is asked once a second, and when the estimate reaches
-the limit. TCP_USER_TIMEOUT would not bound the total, and macOS lacks it.
+Each write adds its size to an estimate of that output. The actual sizes are read from the kernel
+only once a second, and when the estimate reaches the limit. The socket option TCP_USER_TIMEOUT is
+no alternative: it would not bound the total, and macOS lacks it.
 """
 
 from __future__ import annotations
@@ -19,7 +20,8 @@ from emporium.ops.clock import Clock
 
 MEASURE_MS: Final = 1_000.0
 HEADROOM: Final = 1 / 8
-"""The share that is freed at the limit, so that the next write need not measure again."""
+"""The fraction of the limit that is freed by dropping connections when the limit is reached, so
+that the next write need not query the kernel again."""
 _SO_NWRITE: Final = 0x1024  # from <sys/socket.h> of macOS
 
 
@@ -47,7 +49,7 @@ class Sender(Protocol):
 
 @dataclass(slots=True)
 class _Backlog:
-    since: float  # the first write or the latest progress
+    since: float  # the time of the first write, or when the client last read some output
     size: int = 0  # the last measurement plus later writes
     measured: bool = False
 
@@ -111,7 +113,9 @@ class OutputBudget:
             size = connection.queued_bytes()
             if not size:
                 del self._backlogs[connection]
-            elif size < backlog.size and backlog.measured:  # ignore the initial buffer fill
+            elif size < backlog.size and backlog.measured:
+                # The client has read some output. The first measurement does not count, because the
+                # client's receive buffer accepts data even if the client never reads.
                 backlog.since = now
                 self._backlogs[connection] = self._backlogs.pop(connection)
                 self._on_progress(connection)

@@ -24,9 +24,11 @@ SIZE_LINE_BYTES: Final = 256
 TRAILER_BYTES: Final = 4_096
 """The limit of all trailers together."""
 MOST_FRAMING: Final = 8
-"""A chunked body may take this many times its limit on the wire. One-byte chunks take six."""
+"""With its chunk framing, a body may be this many times the body limit. One-byte chunks need six
+bytes on the wire per byte of data."""
 _HEADER_OVERHEAD: Final = 128  # bytes of Python objects per header
-# The memory per byte of a small body, which is parsed before it waits for a permit.
+# The estimated bytes of Python objects per byte of a small body. Such a body may already be parsed
+# while its request waits in a queue.
 _PARSED_BYTES: Final = 4
 SMALL_BODY_BYTES: Final = 4_096
 _TOKEN: Final = rb"[!#$%&'*+\-.^_`|~0-9A-Za-z]+"
@@ -45,7 +47,8 @@ class RequestLimits:
     """Tracks the request that a connection is receiving. Methods raise RequestRefused."""
 
     def __init__(self, max_body_bytes: int) -> None:
-        """The routes of `batch_bodies` have a larger limit."""
+        """`max_body_bytes` is the body limit, except for `batch_bodies.ROUTES`, which allow
+        more."""
         self._usual_limit = max_body_bytes
         self.reset()
 
@@ -62,7 +65,8 @@ class RequestLimits:
         self._trailer_bytes: int | None = None  # None until the last chunk
 
     def transfer_budget(self) -> None:
-        """Do nothing: the connection accounts for the memory of its request."""
+        """Do nothing. `ClientConnection` charges the request's memory to the input budget
+        itself."""
 
     def memory_bytes(self) -> int:
         """The estimated memory of the request while it arrives or waits. Only received bytes count,
@@ -79,7 +83,9 @@ class RequestLimits:
             self._remaining -= end
             piece = bytes(data[:end])
         elif not self.received and (end := data.find(b"\r\n\r\n", 0, REQUEST_LINE_BYTES)) >= 0:
-            piece = self.start = bytes(data[: end + 4])  # too short to exceed a size limit
+            # Fast path: all headers have arrived, and together they are shorter than the limit of
+            # any single line.
+            piece = self.start = bytes(data[: end + 4])
         else:
             piece = bytes(data[: data.find(b"\n") + 1 or len(data)])
             self._check_line(piece)

@@ -1,8 +1,8 @@
 """Runs a WSGI application in request threads, for the event loop.
 
-A thread gets a complete request and returns a complete response, so a slow client never holds one.
-Unlike general-purpose adapters, this one also frees the thread of a request that has to wait for a
-permit, and restarts the request later (`request_queue`).
+A thread gets a complete request and returns a complete response, so a slow client never holds a
+thread. Unlike general-purpose adapters, this one also frees the thread of a request that has to
+wait under the concurrency limit, and restarts the request later (`_overload/request_queue.py`).
 """
 
 from __future__ import annotations
@@ -131,7 +131,9 @@ class WsgiAdapter:
             if close is not None:
                 close()
             raise
-        if close is not None:  # run it after sending, because its callbacks may kill this process
+        # Close the body only after the response has been sent. Closing runs the route's
+        # `call_on_close` callbacks, and the fault route uses one to kill this process.
+        if close is not None:
             reply.sent = partial(self._threads.submit, partial(_close, close))
         reply.body = b"".join(parts)
         return reply

@@ -3,8 +3,9 @@
 Tokens are ranked: operator > manage > sell > read. Each includes the access of all lower tokens.
 `Limits.faults` grants everything to every caller.
 
-The values of `Scope` are released and leave no room between SELL and OPERATOR. The manage token
-therefore has the scope SELL, and the item writes ask for it with `require_manager`.
+The values of `Scope` are public API and cannot be renumbered, and no integer is free between SELL
+and OPERATOR. The manage token therefore has the scope SELL, and the item writes ask for it with
+`require_manager`.
 """
 
 from __future__ import annotations
@@ -127,8 +128,9 @@ def require(limits: Limits, scope: Scope) -> None:
 
 
 def invalid_token(environ: WSGIEnvironment) -> tuple[Limits, Holder] | None:
-    """If `caller` found the request's token invalid, return the app's limits and the token's former
-    holder, who is anonymous unless the token was revoked. Otherwise return None."""
+    """If `caller` found the request's token invalid, return the app's limits and the identity to
+    record in the audit log: the former holder of a revoked token, or anonymous for an unknown
+    token. Otherwise return None."""
     limits, holder = environ.get(_CHECKED, (None, None))
     if holder is not _NOBODY or not (token := _bearer(environ.get("HTTP_AUTHORIZATION"))):
         return None
@@ -138,7 +140,7 @@ def invalid_token(environ: WSGIEnvironment) -> tuple[Limits, Holder] | None:
 
 def reject_invalid_token(limits: Limits) -> None:
     """Raises Unauthorized if the request has a bearer token that is invalid. For routes that also
-    accept an order's key instead of a token."""
+    accept an order's idempotency key instead of a token."""
     environ = current_request().environ
     if caller(limits, environ) is _NOBODY and _bearer(environ.get("HTTP_AUTHORIZATION")):
         raise errors.OrderKeyRequired("the bearer token is invalid or has been revoked")
@@ -173,7 +175,9 @@ def require_archiver(limits: Limits) -> None:
         if hmac.compare_digest(given, f"Bearer {archive_token(each)}".encode()):
             environ[_CHECKED] = limits, Holder(ARCHIVER, "")
             return
-    if not has(limits, OPERATOR):  # archivers recognize release 0.3.0 by its different message
+    # Keep this message different from the message of `require`. An archiver that gets that message
+    # assumes a replica of release 0.3.0, and retries with the operator token.
+    if not has(limits, OPERATOR):
         raise errors.Unauthorized("this route requires the archive token or the operator token")
 
 

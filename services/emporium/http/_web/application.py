@@ -67,7 +67,7 @@ def make_app(
     app.config["MAX_CONTENT_LENGTH"] = limits.max_body_bytes
     app.config["MAX_FORM_MEMORY_SIZE"] = limits.max_body_bytes
     app.config["PROVIDE_AUTOMATIC_OPTIONS"] = False  # only the documented methods are answered
-    app.url_map.merge_slashes = False  # a topic may begin with a slash, or have two
+    app.url_map.merge_slashes = False  # a topic in a path may start with "/" or contain "//"
     app.url_map.converters["rest"] = RestOfPath
     app.register_error_handler(Exception, _answer_error)
     app.url_value_preprocessor(_name_route)
@@ -87,7 +87,9 @@ def make_app(
 
 
 def may_skip_checks(limits: Limits, environ: WSGIEnvironment) -> bool:
-    """Whether a remembered read may be answered without the app's `before_request` functions."""
+    """Whether the request may use the read fast path (`ReadyAnswers`), which skips the app's
+    `before_request` checks. It may not if those checks would reject its `Host`, or its lack of a
+    token in a private store."""
     return not (
         cross_site.foreign_host(environ, limits.hosts) or private_store.denies(limits, environ)
     )

@@ -1,8 +1,8 @@
 """Decides which requests enter the audit log, and with which outcome.
 
 A write is recorded before its route runs, so that a crash cannot hide it, and again with its
-outcome. An export is recorded before it is sent. Routine reads and invalid tokens are only counted,
-and their totals are written periodically.
+outcome. An *export*, which is a response that contains customer ids, is recorded before it is sent.
+Routine reads and invalid tokens are only counted, and their totals are written periodically.
 """
 
 from __future__ import annotations
@@ -48,7 +48,8 @@ class _Write:
 
 
 def start(limits: Limits, settings: CommonSettings) -> None:
-    """Start writing the totals periodically. A frontend also records changed shared tokens."""
+    """Start writing the totals periodically. A frontend also records whether the tokens in its
+    settings have changed since its previous start."""
     if log := limits.audit:
         Ticker("audit", log.flush).start()
         PROCESS.on_stop(log.flush)
@@ -57,8 +58,9 @@ def start(limits: Limits, settings: CommonSettings) -> None:
 
 
 def begin_write(limits: Limits, *, cancels: bool = False) -> None:
-    """Record the current write, unless it is ordinary selling or has no token. An order that
-    `cancels` another is not ordinary. Raises NotServing."""
+    """Record that the current write has started, unless it has no token or is ordinary selling
+    (`_SELLING`). `cancels` marks an order that replaces another, which is recorded despite its
+    route. Raises NotServing if the audit log cannot be written."""
     environ = current_request().environ
     holder, route = access.caller(limits, environ), environ.get(ROUTE)
     if not (limits.audit and holder.role and route) or _WRITE in environ:
@@ -76,9 +78,12 @@ def begin_write(limits: Limits, *, cancels: bool = False) -> None:
 
 
 def written_with_key(limits: Limits, *, verified: bool = True) -> None:
-    """Record a write that an order's key authorized instead of a token. Nothing is logged before it
-    runs, or if it changes nothing, because anyone could otherwise fill the log. For the same
-    reason, unknown outcomes are only counted unless the key was `verified`."""
+    """Record a write that was authorized by the order's idempotency key instead of a token.
+
+    Anyone can attempt such a write, and must not be able to fill the audit log. So nothing is
+    logged before the write runs, or if it changes nothing. If the outcome is unknown and the key
+    has not been `verified` as the order's, the attempt is only counted.
+    """
     environ = current_request().environ
     if limits.audit and _WRITE not in environ:
         (subject,) = audit_fields.subjects(environ, with_fields=False)

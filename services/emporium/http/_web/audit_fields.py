@@ -31,7 +31,9 @@ SHOWN: Final = frozenset(
 a customer id."""
 _MAX_VALUE: Final = 16_000
 _ADDRESSES: Final = re.compile(r"(([0-9a-fA-F]{0,5}[\[\].:, ])+[0-9a-fA-F]{0,5})")
-_NUMBER: Final = re.compile(r"[0-9]{1,15}")  # too short to be an idempotency key
+# An order number that is safe to log. A longer string could be a secret idempotency key, which has
+# at least 16 characters.
+_NUMBER: Final = re.compile(r"[0-9]{1,15}")
 
 
 def origin(environ: WSGIEnvironment, holder: Holder) -> dict[str, object]:
@@ -107,6 +109,6 @@ def _allowed(value: object, name: str) -> object:
         return [_allowed(each, "") for each in value]
     if not isinstance(value, dict):
         return value
-    if name == "uses":  # units by item
+    if name == "uses":  # its keys are item ids rather than field names, so `SHOWN` does not apply
         return {item: units for item, units in value.items() if isinstance(units, int | float)}
     return {key: _allowed(each, key) for key, each in value.items() if key in SHOWN}

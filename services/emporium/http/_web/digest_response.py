@@ -25,8 +25,12 @@ _ROW: Final = re.compile("[0-9]{1,18}")
 
 
 def digest_response(ask: Callable[[object], object], ask_digest: object) -> Response:
-    """The digest with all items, or the constant-size summary if the parameter `summary` is given.
-    Its value lists ledger rows, and may be empty. Raises BadRequest and NotServing."""
+    """Respond with the replica's state digest and all its items.
+
+    With the query parameter `summary`, respond with a constant-size summary instead. That parameter
+    is a comma-separated list of the ledger rows at which an order replica reports its totals, and
+    may be empty. Raises BadRequest and NotServing.
+    """
     rows = web.parameters("summary").get("summary")
     found = ask(ask_digest if rows is None else AskSummary(_rows(rows)))
     if isinstance(found, DigestCopy):
@@ -65,7 +69,9 @@ def _items(items: ColumnCopy) -> Iterator[bytes]:
             row[0]: dict(zip(names, row[1:], strict=True)) for row in zip(*columns, strict=True)
         }
         for counts in page.values():
-            if counts.get("held") == 0:  # a store without holds responds as earlier releases do
+            # Omit a zero `held`, so that a store without holds gives the same response as earlier
+            # releases.
+            if counts.get("held") == 0:
                 del counts["held"]
         yield dump(separator + dump(page)[1:-1])[1:-1].encode()
         separator = ","

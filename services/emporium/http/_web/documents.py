@@ -16,8 +16,8 @@ from emporium.contracts._messages.failures import RETRY_AFTER_MS
 
 PROBLEM_TYPE: Final = "urn:emporium:problem:"
 SCOPE: Final = "this request"
-"""The scope of `definite`. An earlier attempt with the same idempotency key may still take
-effect."""
+"""The `scope` member of every problem document. It tells clients that `definite` (no effect)
+describes only this attempt. An earlier attempt with the same idempotency key may still succeed."""
 ERROR_FORM: Final = "emporium.error_form"
 """The key of the app extension that converts a request path and a problem document to the status
 and body of the edition's error format."""

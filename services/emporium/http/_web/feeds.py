@@ -6,9 +6,10 @@ of the preceding fact. A viewer gets the retained facts that it has missed, and 
 gets more only after its earlier output has been sent, so a slow viewer skips intermediate states
 and needs bounded memory.
 
-The worker's event loop sends the events (`_server/dispatcher.py`), so no viewer holds a thread.
-Under Flask, the response raises `Follows` after its first events, for a server that can continue
-it.
+The worker's event loop sends the events (`_server/dispatcher.py`), so no viewer holds a thread. If
+Flask serves the stream in a thread instead, the response body raises `Follows` after its first
+events. `compat/threaded_worker.py` catches that exception, and continues the stream without the
+thread.
 """
 
 from __future__ import annotations

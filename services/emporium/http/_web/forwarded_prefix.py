@@ -1,6 +1,6 @@
-"""Links in responses behind a reverse proxy that serves the store under a sub-path.
+"""Adjusts the links in responses for a reverse proxy that serves the store under a sub-path.
 
-The proxy strips the sub-path and names it in `X-Forwarded-Prefix`. The header needs no trust: it
+The proxy strips the sub-path and names it in `X-Forwarded-Prefix`. A forged header is harmless: it
 has no effect on routing, and only a plain path is accepted, so no link can lead to another host.
 """
 

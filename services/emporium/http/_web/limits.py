@@ -25,9 +25,11 @@ class Limits:
     sell_token: str = field(default="", repr=False)
     read_token: str = field(default="", repr=False)
     ordering_needs_token: bool = False
-    keys_private: bool = False  # every order's key is secret, and therefore proves ownership
+    # If true, the idempotency keys of plain purchases are secret, like those of carts. Presenting a
+    # secret key proves ownership of its order.
+    keys_private: bool = False
     controls: bool = True  # whether the fault, load and scenario routes exist
-    # During a rotation, the new token of each rank is valid too.
+    # While a token is being rotated, both its old and its new value are valid.
     new_operator_token: str = field(default="", repr=False)
     new_sell_token: str = field(default="", repr=False)
     new_read_token: str = field(default="", repr=False)
@@ -35,4 +37,4 @@ class Limits:
     new_manage_token: str = field(default="", repr=False)
     named: NamedTokens | None = field(default=None, compare=False)
     audit: AuditLog | None = field(default=None, compare=False)
-    private: bool = False  # see `private_store`
+    private: bool = False  # nearly every route requires a token (`private_store.py`)

@@ -1,7 +1,8 @@
 """Decides how idempotency keys appear in logs.
 
-A secret key authorizes cancelling its order, so keys are logged as digests unless the route has
-marked the key as public.
+A cart's key is secret, because anyone who knows it can cancel the order. With
+`Limits.keys_private`, that holds for every order. Keys are therefore logged as digests unless the
+route has marked the key as public.
 """
 
 from __future__ import annotations
@@ -20,13 +21,15 @@ _SETTLING: Final = (HTTPStatus.OK, HTTPStatus.CREATED, HTTPStatus.NOT_FOUND, HTT
 
 
 def mark_public(environ: WSGIEnvironment, limits: Limits) -> None:
-    """Declare that the request's key belongs to an item write or a single-item purchase."""
+    """Declare that the request is an item write or a plain purchase, whose key is not secret unless
+    `limits.keys_private` is set."""
     environ[_PUBLIC] = not limits.keys_private
 
 
 def is_public(environ: WSGIEnvironment, status: int) -> bool:
-    """Whether the key may be logged. The status must be a final outcome for the key, because the
-    key could otherwise belong to a cart, and be secret."""
+    """Whether the key may be logged in plain text. `mark_public` alone is not enough, because the
+    request may reuse a cart's secret key. Only a status in `_SETTLING` rules that out, since the
+    store rejects a reused key with 422."""
     return status in _SETTLING and bool(environ.get(_PUBLIC))
 
 

@@ -48,8 +48,13 @@ class LongPoll:
             callback(self)
 
     async def wait(self) -> None:
-        """Wait until the poll ends. On the event loop, an interrupted request ends it too. In one
-        of the worker's few threads, where HEAD requests run, the poll ends at once."""
+        """Wait until the poll ends or times out.
+
+        On the event loop, the poll also ends if the client disconnects or sends another request.
+        The gunicorn worker runs HEAD requests in a small thread pool instead. There, this method
+        returns immediately, so that polls cannot occupy the pool. Under any other server, it blocks
+        the calling thread.
+        """
         timeout_ms = self.until - SYSTEM.now_ms()
         try:
             if on_loop():

@@ -41,14 +41,16 @@ LOOP_ROUTES: Final = "emporium.loop_routes"
 ON_LOOP_START: Final = "emporium.on_loop_start"
 """The key of an extension that the worker calls with its event loop, in that loop's thread."""
 REMEMBERED_PATHS: Final = 4_096
-_MATCH: Final = "emporium.match"  # in the environment of a request that `line_for` has routed
+# The WSGI environment key under which `line_for` caches the route that it has matched.
+_MATCH: Final = "emporium.match"
 
 Handler = Callable[..., Coroutine[Any, Any, Reply]]
 Respond = Callable[["WSGIEnvironment"], Awaitable[Reply | None]]
 
 
 class Queue(NamedTuple):
-    """Where the POST requests of a route wait for their permit, before its handler runs."""
+    """The queue in which a route's POST requests wait under the concurrency limit, before the
+    route's handler runs."""
 
     line: Line
     admits: Callable[[WSGIEnvironment], bool]  # whether this caller may join the queue
@@ -75,10 +77,11 @@ def queued_route(queue: Queue | None) -> Callable[[Handler], Callable[..., Respo
 
 
 class KnownReads(Protocol):
-    """Repeats reads that have passed their route's checks before."""
+    """The read fast path: serves a GET request without its route if the same URI has passed the
+    route's validation before."""
 
     def knows(self, environ: WSGIEnvironment) -> bool:
-        """Whether this request repeats a remembered read."""
+        """Whether the fast path has recorded this request's URI, and can serve it."""
 
     async def respond(self, environ: WSGIEnvironment) -> ReadyAnswer | None:
         """The response, or None if the route has to make it."""
@@ -162,10 +165,12 @@ class LoopRoutes:
         return None
 
     async def _run(self, match: _Match | None, environ: WSGIEnvironment) -> Reply | None:
-        """Identify, answer, count and log the request. Without a `match`, it is a known read."""
+        """Give the request a trace id, produce its response, and count and log it. If `match` is
+        None, the fast path (`KnownReads`) serves the request instead of a route."""
         trace_id, context = self._traced.identify(environ)
         started = arrival_ms(SYSTEM)
-        logs.bind_trace(context)  # each request is a task with its own context
+        # No reset is needed afterwards, because each request is a task with its own context.
+        logs.bind_trace(context)
         try:
             if match is not None:
                 environ[ROUTE] = match.rule

@@ -1,4 +1,5 @@
-"""The named tokens that a process accepts, kept current with their file."""
+"""Loads the named tokens, which each identify one holder, and reloads them if their file
+changes."""
 
 from __future__ import annotations
 
@@ -16,7 +17,8 @@ _MAX_REVOKED: Final = 1_000
 
 
 class NamedTokens:
-    """`holders` has the valid tokens by digest. Only `ticker` touches the file."""
+    """The tokens in the token file. `holders` maps each valid token's digest to its holder. The
+    thread of `ticker` reloads the file, so requests never read it."""
 
     def __init__(self, path: str, audit: AuditLog | None = None) -> None:
         """Changes are recorded in `audit`."""
@@ -28,7 +30,7 @@ class NamedTokens:
         self.ticker = Ticker("tokens", self.reload)
 
     def end_when_revoked(self, poll: LongPoll, holder: Holder) -> None:
-        """End `poll` once the holder's token has left the file."""
+        """End `poll` when the holder's token is removed from the file."""
         self._polls[poll] = holder
         poll.on_end(self._polls.pop)
 

@@ -21,7 +21,8 @@ NO_STORE: Final = ("Cache-Control", "no-store")
 
 
 class SignInRequired(errors.Unauthorized):
-    """The request has no valid token. The web UI recognizes its `reason`, and asks for a token."""
+    """The request has no valid token. The web UI recognizes this error by its `reason`, and asks
+    for a token."""
 
     title = "Private store"  # the web UI of 0.5.0 matches the title instead
 
@@ -40,7 +41,9 @@ def require_token(limits: Limits) -> None:
     environ = current_request().environ
     if environ.get(ROUTE) in OPEN_ROUTES:
         return
-    if environ["PATH_INFO"] == ROWS_PATH:  # 404 tells the archiver that archiving is off
+    # The archiver has its own token. Match the path rather than the route: if archiving is off, the
+    # route does not exist, and the archiver must get the 404 that tells it so.
+    if environ["PATH_INFO"] == ROWS_PATH:
         access.require_archiver(limits)
     elif denies(limits, environ):
         raise SignInRequired("this store is private and requires a valid bearer token")

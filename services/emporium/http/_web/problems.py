@@ -1,7 +1,7 @@
-"""Errors as problem documents (RFC 9457).
+"""Converts errors to problem documents (RFC 9457).
 
-Each has a stable `type`, `definite` (whether this request certainly had no effect), its `scope`,
-and the members of the error.
+Each document has a stable `type`, the error's own fields, and `definite`, which says whether the
+request certainly had no effect. `scope` states that `definite` does not cover earlier attempts.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """Decides whether the idempotency key of a plain purchase may be logged.
 
-This depends on the outcome: the request may be the retry of a one-line cart, whose key is a
-credential.
+The request alone does not tell. If it reuses the key of a matching one-line cart, the store treats
+it as a retry and returns that cart. A cart's key is secret, because it authorizes cancelling the
+order. The decision is therefore based on the returned order.
 """
 
 from __future__ import annotations

@@ -77,7 +77,8 @@ class Replica(Protocol):
         started the change. Raises EmporiumError."""
 
     def nominate(self, replica: int, epoch: int) -> None:
-        """Deliver a nomination (PROTOCOL 2.5). Raises NotServing."""
+        """Tell this replica that `replica` is nominated as leader (PROTOCOL 2.5). Raises
+        NotServing."""
 
     def log_activity(self, fact: object) -> None:
         """Write a record of `contracts.activity` to the activity log."""
@@ -101,7 +102,7 @@ def require_up(replica: Replica) -> None:
 def blueprint(
     replica: Replica, limits: web.Limits, ask_digest: object, timeout_ms: float
 ) -> Blueprint:
-    """The routes; `ask_digest` is the group's request for its digest."""
+    """Build the routes. `ask_digest` is the message that asks this replica for its state digest."""
     routes = Blueprint("replica", __name__)
 
     @routes.get("/v1/status")

@@ -14,7 +14,8 @@ from emporium.http._web.feeds import Viewer
 
 @dataclass(slots=True)
 class Reply:
-    """A response. With a `viewer`, its events follow the body. `sent` is called after sending."""
+    """An HTTP response. For a stream of server-sent events, `viewer` supplies the events that
+    follow `body`. `sent` is called after the response has been sent."""
 
     status: int
     headers: list[tuple[str, str]]

@@ -65,7 +65,9 @@ def request_span(tracer: Tracer, environ: WSGIEnvironment) -> Iterator[Callable[
         if (route := environ.get(ROUTE)) is not None:
             span.update_name(f"{name} {route}")
             span.set_attribute("http.route", route)
-            if "<" not in route.replace("<item>", ""):  # the path cannot contain a secret key
+            # The path was redacted above, in case it has a secret idempotency key. A route whose
+            # only variable is an item id cannot have one, so record the full path.
+            if "<" not in route.replace("<item>", ""):
                 _set_path(span, environ["PATH_INFO"])
 
 

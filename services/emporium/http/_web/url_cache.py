@@ -12,7 +12,8 @@ MAX_CACHED_BYTES: Final = 256
 
 
 def cached_if_short(function: Callable[..., T], entries: int) -> Callable[..., T]:
-    """Cache the calls whose first argument is short. Any client can fill the cache."""
+    """Wrap `function` in an LRU cache that is bypassed if the first argument is long. Clients
+    choose that argument, and could otherwise fill the cache with large entries."""
     cached = lru_cache(entries)(function)
 
     def call(text: str | bytes, *rest: str) -> T:

@@ -38,8 +38,9 @@ _fields: Final = cache(msgspec.structs.fields)
 def string(pattern: str, rule: str) -> Meta:
     """The constraint that a string matches `pattern`, a JSON Schema pattern of the form `^...$`.
     `rule` follows the field name in the error message."""
-    # Python's `$` accepts a trailing newline and JSON Schema's does not. JSON Schema cannot exclude
-    # lone surrogates without excluding pairs.
+    # Validation uses a stricter pattern than the published one. It ends with `\Z`, because Python's
+    # `$` accepts a trailing newline and JSON Schema's does not. It also rejects lone surrogates,
+    # which a JSON Schema pattern cannot do without rejecting valid pairs.
     return Meta(
         pattern=rf"\A(?![\s\S]*[\ud800-\udfff])(?:{pattern})\Z",
         extra_json_schema={PORTABLE_PATTERN: pattern},
@@ -53,7 +54,7 @@ def field_names(struct: type[Struct]) -> tuple[str, ...]:
 
 
 def body(struct: type[S]) -> S:
-    """The request's JSON body. Raises BadRequest, and the errors for 413 and 415."""
+    """The request's JSON body. Raises BadRequest, and werkzeug's errors for HTTP 413 and 415."""
     return convert(web.json_body(*field_names(struct)), struct)
 
 
@@ -104,7 +105,9 @@ class Parameter(Generic[T]):
 def _convert_fields(document: Mapping[str, object], struct: type[S], prefix: str) -> S:
     web.reject_unknown_fields(document, field_names(struct), prefix)
     document = without_nulls(document, keep=_nullable(struct))
-    with suppress(*_INVALID):  # every line of a large cart may have a null
+    # Try msgspec again now that the nulls are gone. Otherwise a large cart with a null in every
+    # line would be checked field by field, which is slow.
+    with suppress(*_INVALID):
         return msgspec.convert(document, struct)
     for field in _fields(struct):
         if field.required and field.encode_name not in document:

@@ -111,8 +111,9 @@ def link_to_rest(path: str, **query: str) -> dict[str, str]:
 
 
 def allow_purchase(limits: Limits, request_id: str) -> None:
-    """Count a purchase of this caller. Operators are exempt. The sell and manage tokens are exempt
-    from a limit by address, because their holders order for many customers. Raises TooMany."""
+    """Charge a purchase to the caller's rate limit. Operators are exempt. The sell and manage
+    tokens are exempt from a limit by address, because their holders order for many customers.
+    Raises TooMany."""
     if (
         not limits.purchases.per_minute
         or request_queue.restarted()
@@ -208,7 +209,7 @@ def path_after(prefix: str, field: str, decoded: str) -> str:
 
 def json_body(*known: str) -> dict[str, Any]:
     """The body's JSON object. Duplicate fields and fields outside `known` are rejected. Raises
-    BadRequest, and the errors for 413 and 415."""
+    BadRequest, and the errors of `body`."""
     return json_fields(body(JSON), *known)
 
 
@@ -219,7 +220,8 @@ def has_type(*kinds: str) -> bool:
 
 
 def body(*kinds: str) -> bytes:
-    """The body, whose type is one of `kinds`. Raises the errors for 413 and 415."""
+    """The body, whose media type must be one of `kinds`. Raises RequestEntityTooLarge and
+    UnsupportedMediaType."""
     if not has_type(*kinds):
         raise UnsupportedMediaType(f"Content-Type must be {' or '.join(filter(None, kinds))}")
     current = current_request()
@@ -254,8 +256,8 @@ def reject_unknown_fields(
 
 
 def _body(current: Request) -> bytes:
-    """The whole body. Raises the error for 413 even without a `Content-Length`, in which case Flask
-    would silently truncate the body."""
+    """The whole body. Raises RequestEntityTooLarge even without a `Content-Length`, in which case
+    Flask would silently truncate the body."""
     limit = current.max_content_length
     if current.content_length is not None or limit is None:
         return current.get_data(cache=False)
@@ -267,7 +269,8 @@ def _body(current: Request) -> bytes:
 
 def refuse_head() -> None:
     """Raises MethodNotAllowed for a HEAD request, which Flask passes to every GET route."""
-    if current_request().method == "HEAD":  # always served by Flask
+    # HEAD requests never run on the event loop, so Flask's `request` is available here.
+    if current_request().method == "HEAD":
         rule = request.url_rule
         methods = set() if rule is None else set(rule.methods or ())
         raise MethodNotAllowed(valid_methods=sorted(methods - {"HEAD"}))
