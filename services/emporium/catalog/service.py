@@ -6,7 +6,8 @@
   data (PROTOCOL 4.3). Ledger rows are streamed only up to that index.
 - Every replica serves reads, at the requested read level.
 
-In identifiers, a "take" is the stock deduction of a plain purchase.
+In identifiers, a "take" is the stock deduction of a plain purchase. A "stamp" is a log time, which
+the leader reads from `context.clock`. Adding `clock_shift` gives the cluster time.
 """
 
 from __future__ import annotations
@@ -108,7 +109,8 @@ from emporium.replication.effects import Answer, CallReply, Event, Pushed, Reque
 OPEN_LIMIT = 4_096  # the maximum number of requests that wait for a commit, a read or the leader
 LEAST_WAIT_MS = 1_000.0  # the minimum wait for an outcome, even if the attempt has expired
 REFUSAL_BYTES = 64 << 20
-# The limit on used-item lines in undecided orders, which the order group cannot count.
+# The maximum number of lines that `uses` may add to the orders in flight. The order group cannot
+# limit these lines, because it does not know the items' `uses`.
 _MAX_USED_LINES = 4_096
 
 ItemWrite = shop.CreateItems | shop.EditItems
@@ -152,7 +154,8 @@ class CatalogService:
         - `restock` configures the automatic restock. With None, only operators restock.
         - `max_batched` limits the orders in flight, however few log entries they need.
         - `archived` describes the store, if it has an archive.
-        - `follow_clocks` resets cluster time without an operator."""
+        - `follow_clocks` resets cluster time automatically after the voters' wall clocks have
+          jumped."""
         self._max_batched = min(max_batched, OPEN_LIMIT)
         self.state = state
         self._sides = sides
@@ -160,7 +163,9 @@ class CatalogService:
         kept = refusal_bytes // COST_BYTES
         self._limits = LimitRejections(kept, max(kept, overflow.MAX_BRIEF), brief_refusal_ms)
         self._limiting = False  # whether `_limits` is being committed
-        self._early = False  # an order came before its sale, so the overflow table is needed
+        # Whether an order has arrived before its sale window. Such rejections belong in the
+        # overflow table, which `LimitRejections` must first enable.
+        self._early = False
         self._shares = Shares(10 * shop_limits.MAX_CREATED_ITEMS)
         self._orders_seen = 0
         self._pending = PendingRequests(OPEN_LIMIT, self._shares)
@@ -253,7 +258,8 @@ class CatalogService:
             self._shares.selling(context)
         self._pending.tick(context)
         if self._batcher.open:
-            if leading and self._needs_limits():  # log the limits before orders can exceed them
+            # Propose the limits of the rejection tables ahead of the orders that could exceed them.
+            if leading and self._needs_limits():
                 self._pending.run(context, self._limit_rejections(), math.inf)
             self._batcher.tick(context)
         if leading:
@@ -318,7 +324,9 @@ class CatalogService:
         if problem := shop_limits.problem(request):
             return HeldReply(problem)
         if context.leading and self._pending.rejection and isinstance(request, shop.SettleOrder):
-            return HeldReply(self._pending.rejection)  # its order may be among the missing orders
+            # Writes are stopped because the ledger may lack committed orders (see `SalesStop`).
+            # This order may be one of them, so do not respond from the ledger.
+            return HeldReply(self._pending.rejection)
         if context.leading and self._unchanged(request):
             self._pending.run(context, self._read_order(context, attempt), attempt.deadline)
             return None
@@ -345,9 +353,11 @@ class CatalogService:
         if isinstance(request, shop.PlaceOrder):
             return self._place(context, attempt, command, request, BUY)
         items = self.state.ordering.items_of(request.number)
-        # Invalidate early only for a confirmation that cannot release the order, because a release
-        # can change other items too. A confirmation cannot expire a hold that outlasts the
-        # attempt's deadline, because the attempt is fenced after that deadline (PROTOCOL 4.3).
+        # Cache entries are invalidated during replication only if the changed items are known in
+        # advance (`sure`). They are not known for a cancellation or an expiry, which can also
+        # change items outside the order. A confirmation that is applied too late becomes an expiry.
+        # That cannot happen if the hold outlasts the attempt's deadline, because `apply` rejects
+        # the attempt after that deadline (PROTOCOL 4.3).
         is_open = self.state.holds.open_at(request.number, submitted.deadline_stamp)
         sure = items if is_open and request.state == CONFIRMED else ()
         done = partial(self._settlement_done, attempt)
@@ -371,8 +381,9 @@ class CatalogService:
         cart: shop.PlaceOrder,
         side: str,
     ) -> HeldReply | None:
-        """Commit a new order. Cache entries are invalidated early only if the stock suffices for
-        all orders in flight, since a rejection invalidates nothing."""
+        """Commit a new order. If the stock suffices for all orders in flight, its cache entries are
+        invalidated during replication. Otherwise invalidation waits for `apply`, because the order
+        may be rejected, and the entries then stay valid."""
         state, under_way = self.state, self._under_way
         rule, stamp = state.ordering.rule, command.stamp + state.clock_shift
         basket = rule.basket(cart, stamp)
@@ -384,8 +395,9 @@ class CatalogService:
             return HeldReply(Overloaded())
         unlimited = state.level < LimitRejections.min_level
         if rejected and unlimited and (wait_ms := self._room_in_ms(context)) > 0:
-            # The key stays unused: a rejection that is not stored could become a sale when a
-            # delayed attempt arrives.
+            # The rejection table is full, so ask for a retry instead of rejecting the order. If the
+            # client got a rejection that is not stored, a delayed attempt with the same key could
+            # still buy.
             return HeldReply(Overloaded(max(wait_ms, RETRY_AFTER_MS)))
         if side == BUY and isinstance(command, Take):
             context.log_activity(_stock_checked(command.request.item))
@@ -414,7 +426,9 @@ class CatalogService:
         for item, quantity in quantities.items():
             if remaining := self._under_way.pop(item) - quantity:
                 self._under_way[item] = remaining
-        if not isinstance(fact, StockTaken):  # the ledger stream reports a plain sale
+        # A successful plain purchase needs no reply, because the order leader finds it in the
+        # ledger stream.
+        if not isinstance(fact, StockTaken):
             self._send_outcome(context, attempt, answer, fact)
 
     def _unchanged(self, request: shop.PlaceOrder | shop.SettleOrder) -> object | None:
@@ -450,8 +464,8 @@ class CatalogService:
         return (yield from self._commit(context, command, write.request_id))
 
     def _needs_limits(self) -> bool:
-        """Whether to propose `LimitRejections`. The limits are first logged when the store needs
-        the overflow table."""
+        """Whether to propose `LimitRejections`. It is first proposed when the store needs the
+        overflow table, and again whenever this leader's limits differ from the committed limits."""
         state = self.state
         logged = state.overflow.limits
         has_room = len(state.refusals) + self._batcher.open <= self._limits.max_kept
@@ -469,8 +483,9 @@ class CatalogService:
     def _room_in_ms(self, context: Context) -> int:
         """The time in ms until the rejection table has space; 0 or less if it has space now.
 
-        Expired rejections do not count. Only `apply` deletes them, and a sold-out shop has no
-        commands to apply except orders that will be rejected."""
+        Rejections that have expired but are not deleted yet count as free space. Only `apply`
+        deletes them, and a sold-out shop's only commands are orders that will be rejected. If those
+        orders waited for the deletion, the table would stay full forever."""
         most = self._refusal_bytes // COST_BYTES
         return self.state.refusals.room_at(most) - self._stamp(context)
 
@@ -550,7 +565,8 @@ class CatalogService:
         # While a change of `topic` or `uses` is in flight, only `apply` knows which keys to
         # invalidate (PROTOCOL 6.6).
         early = merged(keys) if keys and self._applied >= self._keys_changed else ()
-        # A registration adds no ledger row, and the order group needs it to serve reads.
+        # A registration is exempt from a stop of writes (see `SalesStop`): it adds no ledger row,
+        # and the order group cannot serve reads until it has registered.
         answer: Answer = yield CommitCommand(text, early, exempt=type(command) is Register)
         if answer.status == fx.DONE:
             self._applied = serial
@@ -590,16 +606,17 @@ class CatalogService:
     def _requested_take(self, context: Context, pushed: Pushed, request: PushedWrite) -> None:
         """Start an attempt, unless the network has duplicated it.
 
-        A retry has a higher number. If both duplicates were served, one could be rejected as
-        overloaded while the other sells, and the client would get a definite failure for a sale."""
+        A duplicate repeats an attempt number, whereas a real retry has a higher number. If both
+        duplicates were served, one could be rejected as overloaded while the other sells, and the
+        client would get a definite failure for a sale."""
         take = request.take if isinstance(request, RequestTake) else request
         sender = (take.order_group, pushed.replica)
         if request.number <= self._newest_take.get(sender, 0):
             return
         self._newest_take[sender] = request.number
         remaining_ms = min(take.deadline_stamp - self._stamp(context), TAKE_LIFE_MS)
-        # An expired attempt is committed too, so that it is fenced and its sender learns the
-        # current log time.
+        # An attempt past its deadline is committed too. `apply` then rejects it with `TakeFenced`,
+        # which tells its sender the current log time.
         deadline = context.now + max(remaining_ms, LEAST_WAIT_MS)
         attempt = _Attempt(pushed, request, deadline)
         if self._pending.full or self._batcher.open >= self._max_batched:
@@ -613,8 +630,9 @@ class CatalogService:
         attempt: _Attempt,
         handler: Callable[[Context, _Attempt], HeldReply | None],
     ) -> None:
-        """Send the handler's reply; None means that it replies later. As in `PendingRequests`, a
-        bug fails only this attempt unless the handler has changed something."""
+        """Send the handler's reply; None means that it replies later. As in `PendingRequests`, an
+        unexpected exception fails only this attempt if the handler has not changed any state yet
+        (`changed`). Otherwise it stops the replica."""
         self._pending.changed = False
         try:
             reply = handler(context, attempt)
@@ -661,7 +679,8 @@ class CatalogService:
         return HeldReply(self._found(query, context.applied), self._read_index(context, level))
 
     def _read_offers(self, context: Context, request: Request) -> Steps:
-        """Only the leader knows the cluster time, so a follower forwards the query once."""
+        """Serve `ReadOffers`. The response includes the cluster time, which only the leader knows,
+        so a follower forwards the query once."""
         query: ReadOffers = request.payload
         if _has_other_leader(context) and not query.forwarded:
             forwarded = ReadOffers(query.items, forwarded=True)

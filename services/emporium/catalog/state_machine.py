@@ -8,7 +8,8 @@ Invariants
   rejection or a `ChangeItem` for 24 hours. Rejections in the overflow table can expire sooner
   (`_idempotency/overflow.py`).
 - A new order's number is the number of orders + 1, so there are no gaps or duplicates.
-- A fenced attempt only advances log time. Its idempotency key stays unused.
+- An attempt is *fenced* if it comes from an outdated order group or epoch, or after its deadline.
+  It then only advances log time. Its idempotency key stays unused.
 - Every item's stock matches its totals after every command (`_items/inventory.py`).
 - `stamp`, the log time, never decreases. Ledger rows and sale windows use `cluster_time`.
 """
@@ -107,9 +108,12 @@ class CatalogState:
     order_epoch: int  # the highest epoch in that group's accepted registrations and attempts
     former_groups: list[str]  # replaced order groups, which can never register again
     overflow: Overflow
-    _used_units: UsedUnits  # counted ahead of `SetLevel`; not replicated
+    # Ledger totals that `prepare_count` computes in advance for `SetLevel`. They are not
+    # replicated.
+    _used_units: UsedUnits
     _aged_at: int  # a log time at which nothing is left to expire in `refusals` and `outcomes`
-    # The last decoded command, because a leader validates a command before applying it.
+    # Caches the last decoded command. A leader decodes a command twice: to validate it before
+    # proposing it, and to apply it.
     _decoded: tuple[str, wire.Record] | None
 
     def __init__(self, table: RowTable | None = None) -> None:
@@ -184,7 +188,8 @@ class CatalogState:
 
     def decode(self, command: str) -> wire.Record:
         """Decode and validate a command. Raises Unsupported if it is unknown. A value outside the
-        limits raises it too, because a release with wider limits would have applied the command."""
+        limits raises it too, instead of giving a rejection: a release with wider limits would apply
+        the command, and the replicas would diverge."""
         if self._decoded is not None and self._decoded[0] == command:
             return self._decoded[1]
         record = unsupported.decode(command)
@@ -235,7 +240,7 @@ class CatalogState:
 
     @property
     def has_events(self) -> bool:
-        """Whether the ledger's new rows are events."""
+        """Whether new ledger rows are events, as from feature level 3 on, instead of `Sale`s."""
         return self.level >= EVENTS_LEVEL
 
     @property
@@ -328,7 +333,8 @@ class CatalogState:
         return cache_keys([self.inventory[each] for each in self.inventory.with_used(name)])
 
     def prepare_count(self) -> int:
-        """Count a page of the rows that `SetLevel` would read. Returns the percentage counted."""
+        """Prepare for a feature level that recounts all orders, by counting one page of ledger rows
+        now. Applying `SetLevel` then has fewer rows to read. Returns the percentage counted."""
         if counting_levels(self.level, levels.NEWEST) and self._used_units.count_page():
             return 100 * self._used_units.counted // self.ledger.length
         return COMPLETE
@@ -404,7 +410,9 @@ class CatalogState:
         if self.overflow.table_with_room(early=is_early(rejection)) is None:
             return Outcome(Overloaded())
         self._record_rejection(request, stored := ranked(rejection, cart))
-        if rejection.reason == shop.PRICE_CHANGED:  # name the same line as a retry would
+        # Several lines can have the same item. Report the line that a retry would derive from the
+        # stored rejection.
+        if rejection.reason == shop.PRICE_CHANGED:
             rejection = located(stored, cart)
         return Outcome(rejection)
 

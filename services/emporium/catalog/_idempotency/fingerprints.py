@@ -1,7 +1,8 @@
-"""Request fingerprints, which tell a retry from another request with its key (PROTOCOL 3.1).
+"""Request fingerprints, which detect a different request under a used key (PROTOCOL 3.1).
 
-The order of a cart's lines, and how a quantity is split over them, do not matter. A stored
-rejection therefore names its line by the item's rank among the cart's sorted item ids.
+A retry may list a cart's lines in another sequence, or split a quantity over them differently, and
+still has the same fingerprint. A stored rejection therefore cannot identify the offending line by
+its position. It stores the rank of the line's item among the cart's sorted item ids instead.
 """
 
 from __future__ import annotations
@@ -43,7 +44,9 @@ def fingerprint_of(request: KeyedRequest) -> Fingerprint:
     if attributes := extension(request):
         terms += (dump(attributes),)
     if len(quantities) == 1 and not any(terms):
-        return ("take", *quantities[0], BUY)  # an upgraded client may retry in the other form
+        # A cart with one item and no options has the fingerprint of a plain purchase, because a
+        # client that is upgraded between attempts may send the same order in both forms.
+        return ("take", *quantities[0], BUY)
     return ("cart", quantities, *terms)
 
 

@@ -1,8 +1,8 @@
 """Stores the outcomes of item changes and of rejected item batches, by idempotency key.
 
 An outcome expires after 24 hours of log time, and is never evicted earlier (PROTOCOL 3.3). While
-the table is full, a request that needs it gets `Overloaded`, and its key stays unused. Customers
-cannot fill the table, because rejected orders are stored in `Refusals`.
+the table is full, a request whose outcome would be stored here gets `Overloaded`, and its key stays
+unused. Customers cannot fill the table, because rejected orders are stored in `Refusals`.
 """
 
 from __future__ import annotations
@@ -77,7 +77,8 @@ class Outcomes:
             self.digest = add_hash(self.digest, -text_hash(row))
 
     def pages(self, stored: Container[str]) -> list[Section]:
-        """The snapshot pages, each with comma-separated rows. Pages in `stored` have no text."""
+        """The snapshot pages, each with comma-separated rows. The text is omitted for the pages
+        named in `stored`, which are already on disk."""
         return pages("outcomes", self.deleted, list(self._rows.values()), _text, stored)
 
     def load(self, rows: Iterable[list[Any]], deleted: int) -> None:

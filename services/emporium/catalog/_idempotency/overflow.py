@@ -1,8 +1,8 @@
 """A second table for the rejections that do not fit in the 24-hour table (PROTOCOL 3.3).
 
-A sold-out store rejects more keys than any table can keep for a day. Once the table is full, a
-rejection is kept only until every other attempt with its key must have ended. Memory then depends
-on the rate of rejections instead of their number.
+A sold-out store rejects more orders than any table can keep for a day. Once the 24-hour table is
+full, a new rejection is kept only until every other attempt with its key must have ended. Memory
+then depends on the rate of rejections instead of their number.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ MAX_BRIEF: Final = 500_000
 
 
 def is_early(rejection: Rejection) -> bool:
-    """Whether the order came before the start of a sale."""
+    """Whether the order came before the start of an item's sale window."""
     return rejection.reason == NOT_ON_SALE and rejection.value == TOO_EARLY
 
 
@@ -42,8 +42,9 @@ class Overflow:
             self.brief.age(stamp, self.limits.brief_ms, spared)
 
     def table_with_room(self, *, early: bool = False) -> Refusals | None:
-        """The table for the next rejection, or None if there is no space. An `early` rejection,
-        from before a sale starts, goes to the second table to save the first for the sale."""
+        """The table for the next rejection, or None if there is no space. An order that came before
+        its sale window (`early`) always goes to the second table, so that customers who poll for
+        the start do not fill the first table before the sale begins."""
         if self.limits is None or (not early and len(self._kept) < self.limits.max_kept):
             return self._kept
         return self.brief if len(self.brief) < self.limits.max_brief else None

@@ -24,7 +24,8 @@ def pages(
     stored: Container[str],
 ) -> list[Section]:
     """Split `records` into pages, where `deleted` records have already left the table. A page is
-    named by its range of records, and has no text if that name is in `stored`."""
+    named by its range of records, and its text is omitted if that name is in `stored`, the pages
+    already on disk."""
     found, first, end = [], deleted, deleted + len(records)
     while first < end:
         last = min(first - first % PAGE_RECORDS + PAGE_RECORDS, end)

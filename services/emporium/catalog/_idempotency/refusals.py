@@ -33,10 +33,11 @@ from emporium.replication.state_machine import Section
 
 KEEP_MS: Final = 24 * 60 * 60 * 1000
 COST_BYTES: Final = 224
-"""Charged to the memory setting per rejection: 80 bytes in the table, plus its snapshot text."""
+"""The memory that one rejection counts against the setting `refusals_mib`: 80 bytes in the table,
+plus its snapshot text."""
 MOST_AGED: Final = 64
-"""The maximum number of rows that one call of `age` deletes. After a quiet day, very many are due
-at once."""
+"""The maximum number of rows that one call of `age` deletes. It bounds the work of one command,
+because after a day without commands the whole table is due to expire."""
 _RECORD: Final = struct.Struct(">q8sB")  # log time, fingerprint digest, index of the reason
 _KEY_BYTES: Final = 16
 _DETAILED: Final = 0x80  # flag: a line and a value follow, and the reason indexes ALL_REASONS
@@ -72,7 +73,7 @@ class Refusals:
 
     @property
     def cost_bytes(self) -> int:
-        """The memory that the table is charged for."""
+        """The table's estimated memory use."""
         return len(self) * COST_BYTES
 
     def room_at(self, most: int) -> int:
@@ -136,7 +137,8 @@ class Refusals:
             self.digest = add_hash(self.digest, -_hash(row))
 
     def pages(self, stored: Container[str]) -> list[Section]:
-        """The snapshot pages, which are equal for equal tables. Pages in `stored` have no text."""
+        """The snapshot pages, which are equal for equal tables. The text is omitted for the pages
+        named in `stored`, which are already on disk."""
         return pages(self._name, self.deleted, range(len(self)), self._text, stored)
 
     def load(self, text: str, deleted: int) -> None:

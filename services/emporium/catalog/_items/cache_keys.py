@@ -35,8 +35,9 @@ _cached_keys = lru_cache(1_024)(_keys)
 
 
 def merged(keys: Iterable[str]) -> tuple[str, ...]:
-    """The keys of several orders as one invalidation. An item's key stays once per order, because
-    the cache's activity log has a line for each sale."""
+    """Merge the cache keys of several orders into one invalidation. List keys are deduplicated. An
+    item's key is repeated for each order, because the cache's activity log has a line for each
+    sale."""
     keys, prefix = list(keys), item_key("")
     lists = dict.fromkeys([key for key in dict.fromkeys(keys) if not key.startswith(prefix)])
     return (*filterfalse(lists.__contains__, keys), *lists)

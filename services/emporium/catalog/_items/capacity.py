@@ -1,13 +1,19 @@
 """Accounts for orders that were placed before a change of an item's `uses` (PROTOCOL 6.11).
 
-For an item T (such as a ticket) and an item H that it uses or has used (such as a hall), over the
-held and confirmed orders:
+Suppose that 10 tickets were sold before the ticket began to use a hall. Those orders took no units
+of the hall but need 10, so the ticket has a *balance* of 10 for the hall. The positive balances for
+the hall add up to its *shortfall*. The part of the shortfall that has since been removed from the
+hall's stock is `deducted_units`, and the rest is `uncounted_units`.
+
+In general, for an item T and an item H that it uses or has used, over the held and confirmed
+orders:
 
     T.balances[H] = T.uses[H] * T.bought - (the units of H that those orders took for T)
     H.uncounted_units + H.deducted_units = the sum of the positive balances for H
 
 A new order changes no balance. With `deduct_earlier_sales`, H has no stock while it has uncounted
-units. All three counts are attributes, so snapshots, digests and item events carry them.
+units. The balances and both parts of the shortfall are item attributes, so snapshots, digests and
+item events carry them.
 
 An item with a capacity has no deducted units, and this invariant replaces the second equation
 (PROTOCOL 6.14):
@@ -31,9 +37,10 @@ from emporium.contracts._rules.used_items import uses_of
 from emporium.ledger._live_orders import UsedUnits
 
 MAX_BALANCES: Final = 4 * MAX_USES
-"""The maximum number of balances per item. Dropping the balance for a formerly used item can only
-overstate a later shortfall. From level 7, the used item keeps the sum of dropped balances as
-`forgotten_balance`, so `occupied` is exact."""
+"""The maximum number of balances per item. Beyond it, balances for items that are no longer used
+are dropped. If such an item is used again, its shortfall may be too high, but never too low. From
+feature level 7, the used item keeps the sum of dropped balances as `forgotten_balance`, so
+`occupied` is exact."""
 
 
 class Capacity:
@@ -73,9 +80,10 @@ class Capacity:
 
     def count_ledger(self, taken: UsedUnits) -> None:
         """Recompute the balances from the ledger, and add the differences to `pending`. This reads
-        every row that is not counted yet.
+        every row that `taken` has not counted in advance.
 
-        At level 6, if no item has `uses` or balances, it assumes that no item ever had them."""
+        At feature level 6, if no item has `uses` or balances, it assumes that no item ever had
+        them."""
         items = self._inventory.all()
         users = [item for item in items if item.attributes.uses or item.attributes.balances]
         for item in users:
@@ -103,13 +111,17 @@ class Capacity:
 
     def adjust(self, written: Iterable[Item] = ()) -> list[Item]:
         """Apply the pending changes, and restore the invariants of the affected and the `written`
-        items. Returns the changed items, which the caller must record and invalidate."""
+        items. Returns the changed items, for which the caller must add ledger events and invalidate
+        cache entries."""
         return self._adjust(Counter({item.item: 0 for item in written}), Counter())
 
     def lend(self, needed: Mapping[str, int], returned: Mapping[str, int]) -> list[Item]:
-        """Put units into the stock until `adjust`, for a replacement that reuses seats which its
-        predecessor occupies but did not take. No row of the ledger may leave a negative stock.
-        Returns the changed items, which the caller must record."""
+        """Add the stock that a replacement order lacks, until `adjust` corrects it.
+
+        A replacement may reuse the seats that the replaced order occupies. If `uses` has changed
+        since that order was placed, cancelling it returns units to another item. The replacement's
+        ledger row could then leave a negative stock, which no row may do. Returns the changed
+        items, which the caller must record in the ledger."""
         lent = []
         for name, units in needed.items():
             item = self._inventory[name]
@@ -183,7 +195,8 @@ def taken_by(item: Item) -> dict[str, int]:
 def _balances(item: Item, changes: Counter[str]) -> tuple[tuple[str, int], ...]:
     uses, totals = dict(item.attributes.uses), Counter(dict(item.attributes.balances))
     totals.update(changes)
-    # The bound applies only when an order returns units that were forgotten.
+    # A balance cannot exceed the units that all of the item's orders need. This cap takes effect
+    # only when an order returns units whose balance was dropped (see `MAX_BALANCES`).
     bounded = {used: min(units, uses.get(used, 0) * item.bought) for used, units in totals.items()}
     kept = sorted(filter(bounded.get, bounded), key=lambda used: (used not in uses, used))
     return tuple(sorted((used, bounded[used]) for used in kept[:MAX_BALANCES]))

@@ -1,4 +1,4 @@
-"""Finds the open and scheduled sales of a large catalog, and the items that lack seats.
+"""Finds the items that are on sale, will go on sale, or have `uncounted_units` (see `capacity.py`).
 
 This is a cache, not replicated state. A query summarizes the catalog block by block, and a summary
 is reused until one of its items is edited or one of its sale windows starts or ends.
@@ -55,7 +55,8 @@ class CurrentSalesIndex:
         self._summaries.pop(item.place // BLOCK_ITEMS, None)
 
     def find(self, now: int, pause: Callable[[], Pause]) -> Generator[Pause, Any, CurrentSales]:
-        """The sales at the cluster time `now`. Yields `pause()` after each block that it reads."""
+        """The items to report at the cluster time `now`. Yields `pause()` after each block that it
+        summarizes, so that the replica can serve other requests in between."""
         blocks = []
         for block, first in enumerate(range(0, len(self._items), BLOCK_ITEMS)):
             summary = self._summaries.get(block)

@@ -11,10 +11,14 @@ from emporium.ledger.json_text import dump
 
 
 def revision_of(item: Item) -> str:
-    """A hash of what staff have set, including the total supply. `apply` compares it, so it omits
-    defaults: a new attribute must not change it."""
+    """A hash of the values that staff have set, including the item's total supply of units.
+
+    `apply` compares it with an edit's `if_revision`, so every release must compute the same hash.
+    Attributes at their default are omitted, so that a release can add an attribute."""
     supply = item.initial + item.restocked + item.attributes.deducted_units
-    if item.attributes.capacity is not None:  # its `restocked` also changes when orders move
+    # With a capacity, the store itself changes `restocked` when an edit of `uses` moves orders into
+    # or out of the item. Only the capacity is set by staff.
+    if item.attributes.capacity is not None:
         supply = item.attributes.capacity
     values = {
         each.name: value

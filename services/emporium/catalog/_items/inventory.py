@@ -33,7 +33,8 @@ from emporium.ledger.totals_digest import add_totals
 from emporium.replication import unsupported
 
 LIST_BYTES = 64 * 1024
-"""The size limit of a list page. Anyone can request many pages, and each occupies the driver."""
+"""The size limit of a list page. It is small because anyone can request pages, and the replica
+handles no other request while it builds one."""
 MOST_RESTOCKED = 256
 """The maximum number of items that one log entry restocks, because each item's cache entries must
 be invalidated. The next automatic restock handles the rest."""
@@ -44,7 +45,9 @@ _COLUMNS = (
     *("held", "on_sale", "limit_per_customer"),
 )
 _ATTRIBUTES = "attributes"  # an extra column, present while any item has extended attributes
-_BYTES_AROUND = 120  # an item's size in a page without its strings, which may need escaping
+# An item's size in a page, without its strings. `_page_of` counts those twice, to allow for
+# escaping.
+_BYTES_AROUND = 120
 _ITEM_FIELDS = 9  # see `Item.row`
 _DIGEST_BYTES = 16
 _new_hash = hashlib.blake2b(digest_size=_DIGEST_BYTES).copy  # faster than the constructor
@@ -81,8 +84,8 @@ class MovedUnits:
     `student` tickets took units of `regular`, and that both now use `hall`. Those 3 units are in
     the `bought` of both, but need only 3 seats.
 
-    The sums derive from the items' attributes, so they are not stored, and a new order changes
-    none.
+    The sums are computed from the items' attributes, so snapshots do not store them. A new order
+    does not change them.
     """
 
     def __init__(self, attributes_of: Callable[[str], ItemAttributes | None]) -> None:
@@ -151,7 +154,7 @@ class Inventory:
 
     @property
     def totals_digest(self) -> int:
-        """See `ledger.totals_digest`."""
+        """The digest of all items' units bought, sold back and held (`ledger/totals_digest.py`)."""
         self._refresh()
         return self._totals_digest
 

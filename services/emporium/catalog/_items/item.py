@@ -38,7 +38,8 @@ class Item(Struct, gc=False):
     attributes: ItemAttributes = NO_ITEM_ATTRIBUTES
 
     def row(self) -> list[Any]:
-        """The item for a snapshot. Default details are omitted, as they are below level 3."""
+        """The item for a snapshot. The fields from `held` on are omitted if all have their
+        defaults, which gives the row format used below feature level 3."""
         details: tuple[object, ...] = (self.held, self.on_sale, self.limit_per_customer)
         if self.attributes is not NO_ITEM_ATTRIBUTES:
             details += (msgspec.to_builtins(self.attributes),)

@@ -1,4 +1,4 @@
-"""Creating and editing items, and the events that record it (PROTOCOL 6.6)."""
+"""Creates and edits items, and records the changes as ledger events (PROTOCOL 6.6)."""
 
 from __future__ import annotations
 
@@ -42,7 +42,8 @@ from emporium.ledger.sales import Ledger
 from emporium.replication.state_machine import Outcome
 
 ROW_CHARACTERS: Final = 32 * 1024
-"""A larger batch continues in the next row, so that every row fits in a log entry."""
+"""The size at which a batch of items continues in another ledger row, so that every row fits in a
+log entry."""
 _NUMBER_CHARACTERS: Final = 40  # per item, besides its strings
 
 
@@ -99,7 +100,8 @@ class ItemWrites:
         inventory, updates, others = self._inventory, [], []
         if isinstance(request, CreateItems):
             items = [inventory.create(new) for new in request.items]
-            keys = list_keys(items)  # a missing item is never cached
+            # Only lists need invalidating, because caches never store that an item is missing.
+            keys = list_keys(items)
         else:
             items = [inventory[edit.item] for edit in request.items]
             former_lists = list_keys(items)
@@ -142,8 +144,9 @@ class ItemWrites:
             self._add(index, stamp, ItemBatch(CHANGED, states))
 
     def record_baseline(self, index: int, stamp: int) -> None:
-        """Add the baseline events, which list all existing items. The feed shows them before any
-        earlier sales, so they state the stock before those sales."""
+        """Add the baseline events, which list all existing items. The event feed moves them in
+        front of the sales that are already in the ledger, so they state each item's stock without
+        those sales."""
         items = self._inventory.all()
         unsold = (replace(item.state(), stock=item.initial + item.restocked) for item in items)
         *rows, last = list(_rows(unsold)) or [()]

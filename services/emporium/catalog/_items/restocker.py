@@ -1,8 +1,9 @@
 """Proposes automatic restocks at the catalog's leader.
 
 Every `interval_ms`, the leader proposes one command if any item is below the threshold, so an idle
-store writes nothing. A purchase or an operator's restock may precede the command in the log. The
-command therefore carries only the threshold and the target, and `apply` selects the items.
+store writes nothing. A purchase or an operator's restock may change the stock between that check
+and the application of the command. The command therefore carries only the threshold and the target
+stock, and `apply` selects the items.
 """
 
 from __future__ import annotations

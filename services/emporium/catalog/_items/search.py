@@ -20,9 +20,9 @@ _LINE_WORK: Final = 16  # the overhead of testing one line, in bytes
 # The accents that a search ignores. Other combining marks distinguish letters, as in Cyrillic,
 # kana, Thai and Indic scripts.
 _ACCENTS: Final = re.compile(
-    r"[\u0300-\u036f\u0591-\u05c7\u064b-\u0652](?:"  # a mark comes first, for speed
+    r"[\u0300-\u036f\u0591-\u05c7\u064b-\u0652](?:"  # starting with the mark is faster
     r"(?<=[a-z\u00e0-\u02af\u03b1-\u03c9].)[\u0300-\u036f]*"  # on Latin and Greek letters
-    r"|(?<=\u0435\u0308)"  # Russian is usually written without these dots
+    r"|(?<=\u0435\u0308)"  # the dots of Cyrillic "yo", which Russian text usually omits
     r"|(?<=[\u05d0-\u05ea\u0621-\u064a].)[\u0591-\u05c7\u064b-\u0652]*)"  # Hebrew, Arabic vowels
 )
 _PLAIN: Final = dict(zip("øłđðħ\u0131æœþ", [*"olddhi", "ae", "oe", "th"], strict=True))
@@ -102,7 +102,8 @@ def _matches(block: str, words: list[str]) -> tuple[list[int], int]:
 
 
 def _normalized(text: str) -> str:
-    """Case-folded UTF-8 without accents, with one character per byte: a single emoji would
+    """The text case-folded and without accents, as a string with one character per UTF-8 byte.
+    Python stores all characters of a string at the width of the widest, so a single emoji would
     otherwise quadruple the memory of its block."""
     text = text.casefold().replace("\n", " ")
     if text.isascii():

@@ -43,7 +43,8 @@ def supply_rejection(
 
 
 def moving_rooms(inventory: Inventory, edits: Iterable[ItemEdit]) -> set[str]:
-    """The used items, such as halls, into or out of which these edits move existing orders."""
+    """The used items, such as halls, into or out of which these edits move existing orders. An edit
+    moves orders if it changes the `uses` of an item that has already been ordered."""
     return {
         used
         for edit in edits
@@ -55,8 +56,8 @@ def moving_rooms(inventory: Inventory, edits: Iterable[ItemEdit]) -> set[str]:
 
 
 def apply_edit(inventory: Inventory, edit: ItemEdit) -> None:
-    """Apply an operator's edit, whose restock changes the capacity if there is one. The command
-    must end with `Capacity.adjust`."""
+    """Apply an operator's edit. If the item has a capacity, `restock` changes the capacity instead
+    of the stock. The caller must then call `Capacity.adjust`, which recomputes the stock."""
     item = inventory[edit.item]
     if edit.restock and (capacity := _capacity_after(item, edit)) is not None:
         inventory.edit(item, editing(ItemEdit(edit.item), {"capacity": capacity + edit.restock}))

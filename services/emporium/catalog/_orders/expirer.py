@@ -15,8 +15,9 @@ from emporium.replication.effects import Answer
 
 MIN_INTERVAL_MS: Final = 20.0
 """The minimum time between scans, so that holds with close expiry times share a log entry."""
-_ENTRY_LINES: Final = 256
-# Log time is sampled, because comparing all voters' clocks in every step costs too much.
+_ENTRY_LINES: Final = 256  # the order lines after which one log entry stops expiring holds
+# Reading the log time (`context.clock`) compares all voters' clocks, which costs too much for every
+# step. It is read at this interval, and extrapolated with the monotonic clock in between.
 _SAMPLE_MS: Final = 100.0
 
 

@@ -1,7 +1,8 @@
 """Tracks when each open hold expires, in log time. The holds' order lines stay in the ledger.
 
-Holds end in any order, so they are paged by order number. A page's section is named by its digest,
-and a snapshot rewrites only the pages that changed.
+Holds do not end in the sequence in which they began, so the table is not a FIFO queue. It is split
+into pages by order number. Each page is a section of the snapshot and is named by its digest, so a
+new snapshot rewrites only the pages that changed.
 """
 
 from __future__ import annotations
@@ -83,7 +84,8 @@ class Holds:
         return found
 
     def sections(self, stored: Container[str]) -> list[Section]:
-        """One JSON object for each page. Sections in `stored` have no text."""
+        """One JSON object for each page. The text is omitted for the sections named in `stored`,
+        which are already on disk."""
         named = [(page.name, page) for page in self._pages.values()]
         return [(name, "" if name in stored else dump(page.expiry)) for name, page in named]
 

@@ -42,13 +42,15 @@ class OrderBatcher:
         propose: Propose,
         keys_of: Callable[[Sequence[str]], Sequence[str]] = tuple,
     ) -> None:
-        """`keys_of` gives the cache entries for the items of an order, when it is proposed."""
+        """`keys_of` maps an order's items to the cache keys to invalidate. It is called when the
+        order is proposed."""
         self._pending, self._propose, self._keys_of = pending, propose, keys_of
         self._waiting: deque[QueuedOrder] = deque()
         self.open = 0  # the number of commands without a result
         self._lines = 0
         self._uncommitted = 0  # the number of log entries in flight
-        self._awaited: dict[QueuedOrder, None] = {}  # open, and not past their deadline
+        # The orders that have no result yet and have not timed out.
+        self._awaited: dict[QueuedOrder, None] = {}
         self._deadline = math.inf  # a lower bound of the deadlines in `_awaited`
 
     def add(self, order: QueuedOrder) -> None:
@@ -71,7 +73,8 @@ class OrderBatcher:
     def commit(
         self, command: Take | OrderCommand, lines: int, items: Sequence[str]
     ) -> Generator[Need, Any, fx.Answer]:
-        """`add`, and wait for the result. Kept for programs written against earlier releases."""
+        """Queue a command as `add` does, and wait for its result. Kept for programs written against
+        earlier releases."""
         waiters: list[CorrelationId] = []
 
         def resume(context: Context, answer: fx.Answer, fact: object) -> None:
@@ -100,7 +103,8 @@ class OrderBatcher:
                 self._answer(context, batch, fx.Answer(None, fx.NOT_LEADER))
 
     def wake_at(self) -> float:
-        """The next deadline, or at once if a commit after this step's `tick` made a batch due."""
+        """When `tick` must run next: at the earliest deadline, or immediately if a batch is due. A
+        batch can become due after this step's `tick`, when the previous entry commits."""
         return -math.inf if self._waiting and self._due() else self._deadline
 
     def _due(self) -> bool:
@@ -126,7 +130,8 @@ class OrderBatcher:
         self._uncommitted -= 1
         invalid = isinstance(answer.fact, (Malformed, Unavailable))
         if batch[1:] and (answer.status == fx.TOO_LARGE or invalid):
-            # Nothing was appended. Separate entries confine the rejection to the invalid commands.
+            # The batch was rejected before it reached the log. Propose each command separately, so
+            # that only the invalid commands fail.
             for each in batch:
                 self._pending.run(context, self._commit(context, [each]), math.inf)
         else:

@@ -59,13 +59,16 @@ from emporium.replication.state_machine import Outcome
 
 MAX_EXPIRED_HOLDS: Final = 32
 MAX_EXPIRED_LINES: Final = 256
-"""One entry stops expiring holds when it reaches either limit."""
-_BATCHED_LINES: Final = 16  # a larger hold expires in a row of its own
-_FEW_LINES: Final = 4  # for more, one lookup of the customer is cheaper than one for each line
+"""One log entry stops expiring holds when it reaches either of these two limits."""
+_BATCHED_LINES: Final = 16  # a hold with more lines gets its own ledger row when it expires
+# `prefetch` skips carts with more lines, for which one lookup of the customer is cheaper than a
+# lookup for each line.
+_FEW_LINES: Final = 4
 
 _ITEM: Final = attrgetter("item")
 _Append = Callable[[int, int, OrderChange, str, str], LedgerRecord]
-_item_updated = lru_cache(1_024)(ItemUpdated)  # most sales of an item log the same fact
+# Cached, because most sales of an item give an identical record for the activity log.
+_item_updated = lru_cache(1_024)(ItemUpdated)
 
 
 class Ordering:
@@ -97,8 +100,8 @@ class Ordering:
         basket: Basket | None = None,
     ) -> Outcome:
         """Place an order that has no `rejection`. A plain purchase has an empty `fingerprint`, and
-        its result is StockTaken. `append` replaces `Ledger.add_event`. Pass `basket` if it is
-        already computed."""
+        its result is StockTaken. `append`, if given, writes the ledger row instead of
+        `Ledger.add_event`. Pass `basket` if it is already computed."""
         inventory, hold_ms = self._inventory, 1000 * cart.hold_seconds
         basket = basket or self.rule.basket(cart, stamp)
         customer, old, number = basket.customer, basket.old, self._ledger.orders + 1
@@ -106,7 +109,9 @@ class Ordering:
         if old and old.order.state != EXPIRED:
             state: OrderStatus = EXPIRED if old.lapsed else CANCELLED
             updates = self._transition(index, stamp, old.placed, old.order.state, state, number)[1]
-            if order_attributes(cart).keep_deadline:  # the old hold is open, so some time is left
+            # `rejection` has checked that the replaced hold is still open, so `hold_ms` stays
+            # positive.
+            if order_attributes(cart).keep_deadline:
                 hold_ms = min(hold_ms, old.order.expires_at - stamp)
         items, lines = [], []
         for name, units in basket.needed.items():
@@ -158,7 +163,8 @@ class Ordering:
         return None if self._can_change(result, request) else result
 
     def _named(self, request: SettleOrder) -> LedgerRecord | None:
-        """The order's first row, unless the request has a key that does not prove ownership."""
+        """The ledger row that placed the order. Returns None if there is no such order, or if the
+        key of a `KeyedConfirmation` does not prove that the caller owns the order."""
         placed = self.book.placement(request.number)
         if placed is None or not isinstance(request, KeyedConfirmation):
             return placed
@@ -242,7 +248,8 @@ class Ordering:
         return [ItemUpdated(item, None, count) for item, count in batch.units]
 
     def prefetch(self, requests: Iterable[object]) -> None:
-        """For the small carts, look up in bulk which customers have never ordered their items."""
+        """For the small carts, look up in bulk which customers have never ordered their items. This
+        saves a separate lookup of the customer's totals for each cart."""
         self.book.prefetch_units(
             (cart.customer, item)
             for cart in requests
@@ -292,7 +299,9 @@ class Ordering:
         added = move_stock(self._inventory, self._holds, change, self._ledger.shifts.current)
         if not added:
             return ()
-        # Only releases and replacements can differ from the current `uses`.
+        # `Capacity` tracks orders whose units differ from what the items' current `uses` require. A
+        # new order follows the current `uses`, so only a cancellation, an expiry or a replacement
+        # can affect it.
         if added > 0 or order_attributes(change).replaces:
             self._capacity.order_changed(change, -added)
         return tuple(

@@ -17,8 +17,8 @@ Done: TypeAlias = Callable[[Context, Answer, object], None]
 
 
 class QueuedOrder(Struct, eq=False):
-    """`done` is called exactly once. At the deadline it gets UNKNOWN, because the command may still
-    be committed."""
+    """A command that waits to be committed. `done` is called exactly once: with the result, or at
+    the `deadline` with the status UNKNOWN, because the command may still be committed."""
 
     command: Take | OrderCommand
     lines: int

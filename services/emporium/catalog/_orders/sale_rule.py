@@ -50,7 +50,8 @@ class Predecessor:
         self.lines = {line.item: line for line in order.lines}
         change = order_change_of(placed)
         self.returned = {} if order.state == EXPIRED else shop_limits.summed(change.lines)
-        self.uses: dict[str, list[tuple[str, int]]] = {}  # per unit, when the order was placed
+        # Each ordered item's `uses` at the time when the order was placed.
+        self.uses: dict[str, list[tuple[str, int]]] = {}
         for user, item, units in uses_of(change):
             self.uses.setdefault(user, []).append((item, units // self.lines[user].quantity))
         self._occupied = inventory.occupied_by(order.lines if self.returned else ())
@@ -164,7 +165,9 @@ class SaleRule:
         """The rejection of a line because of an item that it uses, or None."""
         item = self._inventory[cart.lines[position].item]
         for used, _ in self._uses(item.item, basket.ordered[item.item], basket.old):
-            other = self._inventory.get(used)  # a recovered ledger can end inside an item batch
+            # The used item can be missing, or the `uses` invalid, if the store was recovered from a
+            # ledger that ends in the middle of an item batch.
+            other = self._inventory.get(used)
             if other is None or (other.attributes.uses and self._is_invalid(item)):
                 return Rejection(shop.NOT_ON_SALE, position)
             if found := _short(other, position, basket, owned, side):
@@ -177,8 +180,10 @@ class SaleRule:
     def _owned(self, basket: Basket) -> dict[str, int]:
         """The customer's units by item, or nothing if no item has a limit per customer.
 
-        The ledger's totals ignore seats that a change of `uses` has moved. Those are recounted from
-        the customer's orders, unless the orders have more than `MAX_RECOUNTED_LINES` lines."""
+        The customer's totals in the ledger count the units that the orders took when they were
+        placed. If a change of `uses` has since moved orders into or out of an item with a capacity,
+        its total is outdated. It is then recounted from the customer's orders, unless those have
+        more than `MAX_RECOUNTED_LINES` lines."""
         inventory, limited, rooms = self._inventory, False, []
         for name in basket.needed:
             item = inventory.get(name)
@@ -188,7 +193,8 @@ class SaleRule:
                     rooms.append(name)
         if not limited:
             return {}
-        # Includes the items without a limit, because placing the order needs all totals.
+        # Also read the totals of items without a limit, because the order's ledger row will record
+        # the customer's total of every item.
         owned = self._book.customer_units(basket.customer, basket.needed)
         if rooms:
             lines = self._book.live_lines(basket.customer, shop_limits.MAX_RECOUNTED_LINES)
@@ -198,8 +204,9 @@ class SaleRule:
         return owned
 
     def _is_invalid(self, item: Item) -> bool:
-        """Whether the item's attributes are invalid. Always false at feature level 5, which was
-        released without this check and must replay unchanged."""
+        """Whether the item's attributes are invalid. Always false at feature level 5, because the
+        release of that level lacked this check, and its log entries must give the same results when
+        they are replayed."""
         return self._capacity.enabled and bool(
             self._inventory.problem({item.item: item.attributes})
         )
@@ -227,7 +234,9 @@ def _irreplaceable(cart: PlaceOrder, old: Predecessor | None) -> Rejection | Non
     if old is None or order_attributes(cart).replaces_request_id not in ("", old.placed.request_id):
         return Rejection(UNKNOWN_ORDER)
     order = old.order
-    unpaid = order.state == CONFIRMED and cart.hold_seconds  # expiry would release paid units
+    # A hold cannot replace a confirmed order, because its expiry would release units that are paid
+    # for.
+    unpaid = order.state == CONFIRMED and cart.hold_seconds
     if (
         unpaid
         or order.state == CANCELLED
@@ -255,7 +264,9 @@ def _unoffered(
                 return Rejection(shop.NOT_ON_SALE, position, TOO_EARLY)
             if 0 < window.sale_ends_at <= stamp:
                 return Rejection(shop.NOT_ON_SALE, position, TOO_LATE)
-        if price != item.price:  # a line that grows cannot mix the old and the new price
+        # A line has one price, so a replacement cannot add units at a new price to the units that
+        # it keeps at the old price.
+        if price != item.price:
             return Rejection(shop.PRICE_CHANGED, position, item.price)
     if cart.lines[position].price not in (shop.ANY_PRICE, price):
         return Rejection(shop.PRICE_CHANGED, position, price)
@@ -283,6 +294,7 @@ def _short(
             return Rejection(reason, position, limit)
     available = item.stock + old.reusable(item) if old else item.stock
     if quantity > available:
-        # Cancellations can raise the stock beyond what the rejection table can store.
+        # Cap the reported stock. Cancellations can raise it above MOST_STOCK, and beyond what the
+        # table of stored rejections can encode.
         return Rejection(OUT_OF_STOCK, position, min(available, MOST_STOCK))
     return None

@@ -10,7 +10,8 @@ from emporium.contracts._rules.transitions import stock_effect
 
 def move_stock(inventory: Inventory, holds: Holds, change: OrderChange, shift: int = 0) -> int:
     """Apply the event, and return the change in available stock per unit: -1, 0 or 1. `shift` is
-    the clock shift of the event's row. Raises BrokenInventory."""
+    cluster time minus log time at the event's row, and converts a hold's deadline to log time.
+    Raises BrokenInventory."""
     bought, sold_back, held = stock_effect(change.previous, change.state, change.side)
     if held > 0:
         holds.add(change.number, change.expires_at - shift)

@@ -1,6 +1,7 @@
 """Serves ledger rows to archivers, collects their reports, and measures the archive's lag.
 
-The leader measures the lag, so that it also grows while every archiver is dead.
+The lag is measured by the leader instead of an archiver, so that the metric keeps growing while
+every archiver is dead.
 """
 
 from __future__ import annotations
@@ -18,9 +19,10 @@ from emporium.replication.effects import READY, Request
 
 PAGE_ROWS: Final = 2_048
 PAGE_CHARACTERS: Final = 256 * 1024
-SILENT_MS: Final = 5_000
+SILENT_MS: Final = 5_000  # a longer time without a successful report is shown as a problem
 GONE_MS: Final = 30_000
-"""How long an archiver's report is valid. The next one may wait for a request to time out."""
+"""How long an archiver's report is valid. This is long because an archiver may have to wait for a
+request to time out before it can report again."""
 MAX_ARCHIVERS: Final = 16
 
 
@@ -94,7 +96,7 @@ class ArchiveFeed:
         self._verified = max(self._verified, report.verified)
         if report.archiver:
             self._failures += max(report.failures - max(report.counted, previous.failures), 0)
-        else:  # 0.3.0 sends one report per failure
+        else:  # an archiver of release 0.3.0 has no id, and sends one report per failure
             self._failures += bool(report.problem)
 
     def _recent(self, now: float) -> dict[str, tuple[ReadRows, float]]:
@@ -104,8 +106,10 @@ class ArchiveFeed:
 
     def status(self) -> dict[str, object]:
         """The archive's metrics. The lag is the age of the oldest row that the archive lacks. While
-        no archiver succeeds, it is at least the time since the last success. Followers report only
-        the failure counter, so that Prometheus sees its first increase after a failover."""
+        no archiver succeeds, it is at least the time since the last success.
+
+        A follower reports only the failure counter. Prometheus needs that earlier sample to detect
+        the counter's first increase after the follower has become leader."""
         if (context := self._leader) is None:
             return {"archive_failures": self._failures}
         ledger, silent_ms = self._state.ledger, context.now - self._succeeded_at
@@ -118,7 +122,8 @@ class ArchiveFeed:
             lag_ms, problem = max(lag_ms, silent_ms), problem or "no archiver is reporting"
         elif not self._reports:
             problem = "no archiver has reported to this leader yet"
-        # The check of a replaced archiver is not shown, because the target may have changed.
+        # Show only verifications by the archivers that reported last. An archiver that has been
+        # replaced may have verified another bucket or directory.
         verified = max((each.verified for each, _ in self._reports.values()), default=0)
         unverified_ms = context.clock - (self._verified or self._began)
         return {

@@ -60,8 +60,9 @@ class ClockFollower:
 
     def _sample(self, context: Context, agreed: int, clocks: dict[int, int]) -> None:
         time = _log_time(self._state, context) + self._state.clock_shift
-        # Every clock must be off, including the leader's own. Otherwise delayed heartbeats would
-        # look like a backward jump.
+        # Reset only if every clock differs from cluster time, including the leader's own. The other
+        # voters' clocks are read from their heartbeats, so delayed heartbeats would otherwise look
+        # like clocks that have jumped back.
         if not agreed or any(abs(clock - time) <= MAX_OFFSET_MS for clock in clocks.values()):
             self._since = math.inf
         elif self._since == math.inf or abs(agreed - time - self._offset_ms) > MAX_OFFSET_MS:

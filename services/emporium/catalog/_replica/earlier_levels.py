@@ -29,7 +29,7 @@ class EarlierLevels:
     # --- below feature level 3 ---
 
     def add_sale(self, index: int, stamp: int, change: OrderChange, key: str, _: str) -> Sale:
-        """Like `Ledger.add_event`. The ledger has only sales, which are one-line orders."""
+        """Like `Ledger.add_event`. Below level 3, every row is a `Sale`: an order of one line."""
         sale = self._next_sale(stamp, change, key)
         self._ledger.append(index, sale)
         return sale
@@ -50,8 +50,9 @@ class EarlierLevels:
 
     @contextmanager
     def format_1(self, stamp: int) -> Iterator[None]:
-        """The context for applying a migrated command at the log time `stamp`. It first expires all
-        due keys at once, as the release that logged the command did."""
+        """The context for applying a command that was migrated from journal format 1, at the log
+        time `stamp`. It first expires all overdue rejections and outcomes at once, as the release
+        that logged the command did."""
         before = None
         while before != self._settled:
             before = self._settled
@@ -69,7 +70,8 @@ class EarlierLevels:
 
     @property
     def table_full(self) -> bool:
-        """Whether a format 1 command has reached the joint limit of rejections and item changes."""
+        """Whether a format 1 command is being applied, and the stored rejections and item changes
+        together have reached that format's limit."""
         return self._format_1 and self._settled >= commands.MAX_SETTLED
 
     @property

@@ -39,7 +39,7 @@ class LedgerFeed:
 
     @property
     def followed(self) -> bool:
-        """Whether an order leader is subscribed, as it is whenever it can sell."""
+        """Whether an order leader is subscribed, which it must be in order to sell."""
         return bool(self._followers)
 
     def follow(self, context: Context, follower: tuple[str, int], request: FollowLedger) -> None:

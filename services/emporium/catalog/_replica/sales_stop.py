@@ -1,7 +1,11 @@
 """Stops all writes while the ledger lacks a row that is proven to be committed (PROTOCOL 1.18).
 
-The proof comes from a halted replica, from the archive, or from the registration of the order
-leader. The last kind is not stored, because the order leader repeats it at every catalog leader.
+This happens if the catalog has lost committed data. A proof (`RowProof`) has the number and hash of
+a committed row, and comes from a halted replica or from the archive. An operator can *abandon* the
+missing rows with `resume-sales`, and the store then sells without them.
+
+Writes also stop if the order leader registers with a row that the ledger lacks. That evidence is
+not stored, because the order leader registers again with every new catalog leader.
 """
 
 from __future__ import annotations
@@ -52,7 +56,7 @@ class SalesStop:
         self._state, self._pending = state, pending
         self._missing: list[RowProof] = []
         self._checking = False
-        self._order_group = ""  # registered during this leadership
+        self._order_group = ""  # the id of the order group that has registered with this leader
         self._order_rows = 0  # the row count of an order group whose orders this ledger lacks
 
     def tick(self, context: Context) -> None:
@@ -70,15 +74,16 @@ class SalesStop:
         self._missing = missing
         if missing or self._order_rows:
             self._pending.rejection = ORDERS_MISSING
-        else:  # a retry may succeed after the check
+        else:  # until `_check` has examined the proofs, writes get a retryable error
             self._pending.rejection = Overloaded() if outstanding else None
         if outstanding != missing and context.leading and not self._checking:
             self._pending.run(context, self._check(context, outstanding), context.now + _CHECK_MS)
 
     @property
     def source(self) -> str:
-        """The replica or history with the most missing rows. Empty if none are missing, or if the
-        order group has them, which then reports a ledger mismatch."""
+        """The replica or archived history that has the most missing rows. Empty if no row is
+        missing. Also empty if the order group has all missing rows, because the order leader then
+        reports the problem as a ledger mismatch."""
         return best_source(each for each in self._missing if each.row > self._order_rows)
 
     def registered(self, request: RegisterOrders, outcome: object) -> None:
@@ -94,7 +99,8 @@ class SalesStop:
         proofs = _proofs_of(context)
         if proofs.is_abandoned(proof):
             return HeldReply(replace(proof, state=ABANDONED))
-        # The order group records only rows that its catalog has committed.
+        # A proof from the registered order group counts as a proof for this catalog group, because
+        # the order group records only rows that the catalog has committed.
         is_order_replica = proof.group == self._order_group
         proofs.merge([replace(proof, group=context.group) if is_order_replica else proof])
         self.tick(context)
@@ -119,7 +125,8 @@ class SalesStop:
     def _check(self, context: Context, received: list[RowProof]) -> Background:
         """Mark the rows that the ledger lacks after a linearizable read as missing. The read begins
         after the proofs were received, so it sees every row that they name, unless the group has
-        lost that row. A deposed leader's read fails."""
+        lost that row. A deposed leader, whose ledger may merely be stale, marks nothing because its
+        read fails."""
         self._checking = True
         answer: Answer = yield ReadState(LINEARIZABLE)
         if answer.status == READY:

@@ -49,11 +49,12 @@ class Contents(Protocol):
 
     @property
     def has_events(self) -> bool:
-        """Whether the ledger's new rows are events."""
+        """Whether new ledger rows are events, as from feature level 3 on, instead of `Sale`s."""
 
 
 def encode(state: Contents, stored: Container[str]) -> tuple[str, Sequence[Section]]:
-    """See `StateMachine.sections`. Below feature level 3, the items are not paged."""
+    """The snapshot's opening text and its sections (see `StateMachine.sections`). Below feature
+    level 3, the items are in the opening text instead of in pages."""
     plain: dict[str, Any] = {
         **levels.key_for(state.level),
         "version": _VERSION,
