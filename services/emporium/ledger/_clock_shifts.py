@@ -32,7 +32,8 @@ class ClockShifts:
         return 0
 
     def moved(self, order: _Hold, placed: int, until: float = inf) -> _Hold:
-        """The order of row `placed`, with its deadline in the cluster time of row `until`."""
+        """The `order` with its `expires_at` adjusted for the clock resets between row `placed`,
+        which placed it, and row `until`. A hold thus keeps its duration across a reset."""
         if self._shifts and order.expires_at and (step := self.at(until) - self.at(placed)):
             return replace(order, expires_at=order.expires_at + step)
         return order

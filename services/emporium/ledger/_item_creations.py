@@ -38,8 +38,9 @@ class ItemCreations:
             self._unread.append(rows)
 
     def search(self, items: Sequence[str]) -> int:
-        """Read another page, unless all items are found. Returns how many orders are known to
-        precede all of them, which stays 0 for an item of the initial data."""
+        """Read another page of rows, unless the creation of every item is already found. Returns
+        the number of orders that were placed before any of the items existed. That is 0 until all
+        creations are found, and stays 0 if an item has existed since the store's start."""
         if self._unread and any(item not in self._orders_before for item in items):
             self._read_page()
         return min((self._orders_before.get(item, 0) for item in items), default=0)

@@ -2,9 +2,10 @@
 
     was-STOCK-HELD-SUPPLY-FIELDS-CHECKSUM
 
-No spreadsheet reads that as a number, a date or a formula. FIELDS has a hash of the name and of the
-value of each field that is not at its default, so neither the file's columns, nor the formatting of
-cells, nor later attributes matter. Staff keep these files, so the format must remain readable.
+No spreadsheet reads that format as a number, a date or a formula. For each field that is not at its
+default, FIELDS has a hash of its name and a hash of its value. An import can therefore tell which
+fields were edited, even if columns were removed, cells were reformatted, or a later release has
+more attributes. Staff keep these files, so later releases must still read this format.
 """
 
 from __future__ import annotations
@@ -51,7 +52,8 @@ class RowRecord(NamedTuple):
         return self.hashes.get(_tag(name), "") == _hash_of(name, value)
 
     def owner(self, ids: Mapping[str, str]) -> str:
-        """The recorded id if it is among `ids`, which come from `by_hash`; otherwise empty."""
+        """The id of the item for which this record was exported, or an empty string if that item is
+        not among `ids`. `ids` is a result of `by_hash`."""
         return ids.get(self.hashes.get(_tag("item"), ""), "")
 
 
@@ -102,7 +104,8 @@ def _row(item: ItemFigures, columns: Sequence[str], decimals: int) -> list[objec
 
 
 def _hash_of(name: str, value: object) -> str:
-    # The importer trims cells, and editors swap no-break and ordinary spaces.
+    # Ignore differences that are not edits: the importer trims cells, and editors swap no-break and
+    # ordinary spaces.
     if isinstance(value, str):
         value = value.strip().replace("\xa0", " ")
     return "" if value == DEFAULTS[name] else _crc(str(value))

@@ -19,8 +19,9 @@ STEP_ROWS: Final = 2_048
 
 
 def live_changes(ledger: Ledger, open_holds: Container[int]) -> Iterator[tuple[OrderChange, int]]:
-    """Order events with signs that add up to 1 for each held or confirmed purchase, and to 0 for
-    any other order."""
+    """Yield each event of a purchase with a weight of -1, 0 or 1. The weights of an order's events
+    add up to 1 if it is now held or confirmed, and otherwise to 0. A weighted sum over the events
+    therefore counts exactly the held and confirmed orders."""
     read = 0
     while texts := ledger.rows.after(read, ledger.length, PAGE_ROWS):
         read += len(texts)
@@ -32,8 +33,8 @@ class UsedUnits:
     """The units that held and confirmed orders have taken through `uses`.
 
     Rows can be counted in advance, while the ledger grows. Each replica does so at its own pace, so
-    `totals` must not depend on when a row was counted. The same holds for the order of its keys,
-    which becomes the order of the items in a ledger row."""
+    `totals` must not depend on when a row was counted. Nor may the sequence of its keys, because it
+    determines the sequence of the items in a ledger row."""
 
     def __init__(self, ledger: Ledger, open_holds: Container[int]) -> None:
         self._ledger, self._open_holds = ledger, open_holds
@@ -59,8 +60,8 @@ class UsedUnits:
         return self.counted < self._ledger.length
 
     def totals(self) -> dict[tuple[str, str], int]:
-        """Count the remaining rows. Returns the units by ordered and used item, including 0, in
-        the order of their first appearance."""
+        """Count the remaining rows. Returns the units for each pair (ordered item, used item), even
+        if they are 0. The pairs are sorted by their first appearance in the ledger."""
         while self.count_page():
             pass
         totals = dict(self._confirmed)

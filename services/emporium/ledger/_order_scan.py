@@ -25,7 +25,8 @@ STEP_ROWS: Final = 256
 
 
 class OrderScan:
-    """Collects one page, as of the query's `position`, which the ledger must have."""
+    """Collects one page of matching orders, as they were at ledger row `query.position`. The ledger
+    must already have that row."""
 
     def __init__(self, ledger: Ledger, query: SelectOrders) -> None:
         self._query, self._watermark = query, ledger.orders_at(query.position)
@@ -59,7 +60,7 @@ class OrderScan:
         for placed in filter(places_order, map(decode_row, filter(self._could_match, texts))):
             latest = book.latest(placed)
             if query.wanted.state not in ("", order_change_of(latest).state):
-                continue  # building the order costs more than finding its state
+                continue  # filter by state first, which is cheaper than building the order
             if query.wanted.matches(order := book.as_of(placed, latest)):
                 if len(self._orders) >= query.limit or self._bytes >= PAGE_BYTES:
                     self._next = order.number

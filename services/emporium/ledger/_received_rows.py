@@ -20,8 +20,8 @@ def rows_in(
 ) -> list[ReceivedRow]:
     """The rows of a message. Raises Unsupported.
 
-    Below feature level 5, only the records are sent. Their layouts are frozen, so encoding them
-    restores the stored text."""
+    Below feature level 5, a message has the decoded records without their text. The layouts of
+    those records never change, so encoding them restores the stored text."""
     if isinstance(message, (LedgerRows, RecordRows)):
         return list(zip(decode_rows(message.rows), message.rows, strict=True))
     if isinstance(message, RowTaken):

@@ -23,7 +23,8 @@ _side = itemgetter(Sale.__struct_fields__.index("side"))
 def page_up_to(ledger: Ledger, last: int, count: int, max_characters: int) -> list[str]:
     """The texts of the `count` rows that end with row `last`, or of fewer if they are large."""
     while len(texts := ledger.rows.after(last - count, last, count, max_characters)) < count:
-        count //= 2  # a shortened page lacks its newest rows
+        # The size limit cut the page off before row `last`, so start closer to that row.
+        count //= 2
     return texts
 
 

@@ -12,8 +12,9 @@ MIN_POINTS, MAX_POINTS = 24, 100
 _QUARTER_HOUR_S, _DAY_S = 900, 86_400
 _STEPS_S: Final = (1, 2, 5, 10, 30, 60, 120, _QUARTER_HOUR_S, 1_800, 3_600, 10_800, 21_600)
 EXACT_SECONDS: Final = 120 * (MAX_POINTS + 1)
-"""The minimum number of recent one-second samples to keep, which covers every step below a quarter
-hour. Older samples are merged into quarter hours, which align with every time zone."""
+"""The minimum number of recent one-second samples to keep, which is enough for every series whose
+intervals are shorter than a quarter hour. Older samples are merged into quarter hours, which align
+with every time zone."""
 
 
 class SalesSeries:
@@ -42,7 +43,8 @@ class SalesSeries:
             self._merged += len(merged)
 
     def rewind(self, now_s: int, back_s: int) -> None:
-        """The clock was set back to `now_s`. Sales that now lie in the future move back with it."""
+        """Handle a clock reset that went back by `back_s` seconds to `now_s`. The samples that
+        would now lie in the future are moved back too."""
         samples = self._samples
         first = bisect_left(samples, (now_s + 1,))
         earliest = samples[first - 1][0] if first else 0

@@ -31,7 +31,7 @@ from emporium.ledger.sales import Ledger
 PAGE_ROWS: Final = 1_024
 BEST_SELLERS: Final = 10
 RANKING_MS: Final = 2_000
-"""A ranking reads every item with revenue, so it is reused for this long."""
+"""How long the list of best sellers is cached. Computing it reads every item with revenue."""
 
 
 class SalesTally:

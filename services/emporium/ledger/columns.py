@@ -24,7 +24,8 @@ class Columns:
     """Caches the encoded pages of a list that only grows. A column is a record attribute."""
 
     def __init__(self, records: Sequence[object], names: Sequence[str]) -> None:
-        """`names` are the columns of a snapshot. The owner of `records` reports every change."""
+        """`names` are the columns of a snapshot. The owner of `records` must report every change
+        through `added` or `changed`."""
         self._records, self._names = records, names
         self._pages: dict[int, dict[str, Section]] = {}
 
@@ -39,7 +40,8 @@ class Columns:
                 cached.pop(name, None)
 
     def sections(self, stored: Container[str]) -> list[Section]:
-        """The whole table. Sections that are in `stored` have no text."""
+        """The whole table. The text is omitted for the sections named in `stored`, which are
+        already on disk."""
         found = []
         for position, name in enumerate(self._names):
             found.append(section(f'{"]," if position else "{"}"{name}":['))

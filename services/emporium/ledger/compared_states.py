@@ -27,8 +27,9 @@ class ComparedStates(Generic[Inventory]):
         # The replicas that differ from another at the same log index.
         self.unequal: set[str] = set()
         self.replicas: defaultdict[str, dict[str, tuple[int, int, str]]] = defaultdict(dict)
-        """Each replica's best comparison, by role and name: the number of replicas compared, the
-        log index, and its digest there. The best is the newest of those with the most replicas."""
+        """For each role and replica name: (number of replicas compared, log index, the replica's
+        digest at that index). Of a replica's comparisons, this keeps the one that included the most
+        replicas, and among those the newest."""
         self.inventories: defaultdict[int, dict[str, dict[str, Inventory]]] = defaultdict(
             lambda: {"catalog": {}, "order": {}}
         )

@@ -1,8 +1,8 @@
 """Compares the replicas of both groups by their summaries, under any load and at any catalog size.
 
-Replicas of one group are compared at log indexes. The groups are compared at ledger rows, because a
-cancellation changes the totals without adding an order. The order group trails the catalog, so it
-is asked for its totals at the rows that the catalog has reported.
+Replicas of one group are compared at log indexes. The groups are compared at ledger rows instead of
+order numbers, because a cancellation changes the totals without adding an order. The order group
+trails the catalog, so it is asked for its totals at the rows that the catalog has reported.
 """
 
 from __future__ import annotations
@@ -28,8 +28,11 @@ class ComparedSummaries:
 
     @property
     def rows(self) -> tuple[int, ...]:
-        """The ledger rows to request from order replicas: the earliest, which they reach first, and
-        the latest, in case they have skipped those by a state transfer."""
+        """The ledger rows at which to ask the order replicas for their totals.
+
+        These are the oldest and the newest rows that the catalog has reported. A lagging order
+        replica reaches the oldest rows first. A replica that caught up from a snapshot has no
+        totals for the rows that it skipped, so it may have only the newest."""
         rows, half = sorted(self._catalog_rows), MAX_SUMMARY_ROWS // 2
         return (*rows[:half], *rows[half:][-half:])
 
@@ -42,7 +45,9 @@ class ComparedSummaries:
         """Add one round of a group's summaries, by replica name."""
         started = {name: each for name, each in summaries.items() if each.digests}
         for name, summary in started.items():
-            # Agreement at an older checkpoint would say nothing about the current state.
+            # Ignore the checkpoints below the group's highest index in the first round, because
+            # agreement there says nothing about the current state. A replica that is still behind
+            # that index contributes only its current digest.
             newest = max(each.digests[-1][0] for each in started.values())
             first = min(self._first_index.setdefault(role, newest), summary.digests[-1][0])
             for index, digest in summary.digests:

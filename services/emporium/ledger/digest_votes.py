@@ -1,8 +1,8 @@
 """Decides which replicas of one group have diverged, from their digests at equal log indexes.
 
-If a majority has one digest, the others have diverged. If replicas differ and there is no majority,
-all of them are suspects. A verdict stands until a comparison at the same or a later index replaces
-it, so lag and missed responses neither raise nor clear an alarm.
+If a majority has one digest, the other replicas have diverged, and are *outvoted*. If replicas
+differ and there is no majority, all of them are suspects. A verdict stands until a comparison at
+the same or a later index replaces it, so lag and missed responses neither raise nor clear an alarm.
 """
 
 from __future__ import annotations

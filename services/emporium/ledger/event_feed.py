@@ -7,7 +7,9 @@ sales and two baseline rows:
     position  1  2  3  4  5  6 ...
     row       4  5  1  2  3  6 ...
 
-A cursor carries the hash of the newest row that its position depends on.
+A cursor has a position and a row's hash, which reveals a cursor from another history. In the
+reordered part (positions 1 to 5 above), it is the hash of the last baseline row. After that, it is
+the hash of the position's own row.
 """
 
 from __future__ import annotations
@@ -46,7 +48,8 @@ def read_feed(ledger: Ledger, query: ReadFeed) -> FeedPage | CursorInvalid | Una
         for record in ledger.after(after, last, max(PAGE_ROWS - len(entries), 1)):
             position += 1
             change = change_of(record)
-            if isinstance(change, _ExpiredBatch):  # a cursor cannot split it
+            # All expiries of a batch share one position, so they must be on the same page.
+            if isinstance(change, _ExpiredBatch):
                 for placed in OrderBook(ledger).placements_of(change.orders):
                     size += payload_bytes(placed)
                     expiry = ledger.shifts.moved(expiry_of(placed), placed.number, record.number)

@@ -1,7 +1,8 @@
-"""The derived keys by which events are found in the row index.
+"""Builds the keys, other than idempotency keys, under which the ledger's index finds events.
 
-Each contains a tab, which no idempotency key, customer id or item id can. A hexadecimal prefix
-keeps related keys on the same index pages (`rows.key_hash`).
+A row has one unique key, and may have secondary keys that it shares with other rows. Every key
+built here contains a tab, so it cannot collide with an idempotency key, customer id or item id. A
+hexadecimal prefix keeps related keys on the same index pages (`rows.key_hash`).
 """
 
 from __future__ import annotations
@@ -28,13 +29,14 @@ def of_row(sequence: int) -> str:
 
 
 def of_transition(order: int, *, released: bool = False, slot: str = "confirmed") -> str:
-    """The key of an order's transition in this `slot`. `released=True` selects the slot
+    """The key of the event that changed an order's state. `slot` is "confirmed" for its
+    confirmation, and "released" for its cancellation or expiry. `released=True` also selects
     "released"."""
     return f"{order >> 8:010x}\t\t{'released' if released else slot} {order}"
 
 
 def of_customer(customer: str) -> str:
-    """The secondary key of a customer's new orders."""
+    """The secondary key of the rows that place a customer's orders."""
     return f"{crc32(customer.encode()):010x}\t{customer}"
 
 
@@ -44,13 +46,15 @@ def of_units(customer_key: str, item: str) -> str:
 
 
 def of_expiries(order: int) -> str:
-    """The secondary key of the batches that have expired this hold or one of its neighbors."""
+    """The secondary key of the batches that have expired this hold, or another hold in its block of
+    `_NEIGHBORS` order numbers."""
     return f"{order >> 8:010x}\t\texpired {order // _NEIGHBORS}"
 
 
 def of_corrections(row: int, item: str) -> str:
-    """The secondary key of the expiry batches that have corrected the customer's total in this row
-    (PROTOCOL 6.3). Unlike customer keys, these keys cluster on a few index pages."""
+    """The secondary key of the expiry batches that have lowered the customer's total of `item`
+    since ledger row `row` recorded it (PROTOCOL 6.3). Unlike customer keys, these keys cluster on a
+    few index pages."""
     return f"{row >> 8:010x}\t\tcorrected {row} {item}"
 
 

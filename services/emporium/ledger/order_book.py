@@ -3,9 +3,11 @@
 Only a bounded cache is kept in memory, so the cost does not grow with the number of orders or
 customers.
 
-An "owner" is a pair of a customer and an item. Each row that places or releases an order states its
-owners' total units. A batch of expiries instead corrects the totals of earlier rows; PROTOCOL 6.3
-has an example.
+Limits per customer need each customer's total units of an item, over the held and confirmed orders.
+Such a pair of a customer and an item is called an "owner" here. A row that places, cancels or
+expires one order *states* the new total in each of its lines, so a lookup needs only the owner's
+newest row. A batch of expiries has no such lines. It records *corrections* to the totals that
+earlier rows state; PROTOCOL 6.3 has an example.
 """
 
 from __future__ import annotations
@@ -46,7 +48,9 @@ from emporium.ledger.sales import Ledger, decode_row, orders_in
 from emporium.replication.rows import PAGE_ROWS
 
 PAGE_BYTES: Final = 128 * 1024
-_SKIPPED_ORDERS: Final = 32  # for a larger gap, a new search is faster than reading on
+# If two requested order numbers are further apart than this, searching for the second order is
+# faster than reading the rows between them.
+_SKIPPED_ORDERS: Final = 32
 _CACHED_BATCHES: Final = 128
 CACHED_UNITS: Final = 40_000
 """The number of cached totals. A cart needs its customer's totals when it is proposed, checked,
@@ -76,7 +80,8 @@ def first_page(records: Iterable[LedgerRecord], limit: int) -> tuple[list[Ledger
 
 
 class OrderBook:
-    """Queries by order number and by customer. States and `page` ignore the rows after `last`."""
+    """Queries by order number and by customer. Order states and the results of `page` are as of
+    ledger row `last`."""
 
     def __init__(self, ledger: Ledger, last: float = inf) -> None:
         self._ledger, self._last = ledger, last
@@ -126,8 +131,8 @@ class OrderBook:
         return None
 
     def _batch(self, row: int) -> tuple[LedgerEvent | None, Container[int]]:
-        """Read and cache an expiry batch, as its emptied record and the set of its order numbers.
-        Neighboring holds often share a batch."""
+        """Read an expiry batch. Returns its record without the batch's contents, and the set of its
+        order numbers. The result is cached, because consecutive holds often expire in one batch."""
         record = self._ledger.record(row)
         if not isinstance(record, LedgerEvent) or not isinstance(record.change, _ExpiredBatch):
             return None, ()
@@ -158,7 +163,8 @@ class OrderBook:
                 yield record
 
     def placements_of(self, numbers: Sequence[int]) -> Iterator[LedgerRecord]:
-        """The records that placed these ascending orders. Neighbors are read as one page."""
+        """The records that placed the orders with these ascending numbers. Orders that are close
+        together are fetched in one read."""
         ledger, texts, counts = self._ledger, list[str](), list[int]()
         room = 8 * PAGE_BYTES  # after reading this much, stop reading the rows between the orders
         for position, number in enumerate(numbers):
@@ -202,8 +208,8 @@ class OrderBook:
             self._stating.pop(self._units.popitem(last=False)[0], None)
 
     def prefetch_units(self, wanted: Iterable[tuple[str, str]]) -> None:
-        """Cache which of these customers have never ordered the item. Most have no order at all,
-        which one lookup shows for all of their items."""
+        """Cache a total of 0 for each (customer, item) pair that has no order. Most customers have
+        no order at all, and one lookup of the customer then settles all of their pairs."""
         if missing := [each for each in wanted if each not in self._units]:
             rows, customers = self._ledger.rows, dict(missing)
             found = rows.matching_each([*map(event_keys.of_customer, customers)])
@@ -220,7 +226,8 @@ class OrderBook:
     ) -> list[tuple[int, str, int]]:
         """Compute `customer_units` for the batch that expires `holds`, which are keyed by row. The
         caller must append that batch next. An owner needs a correction only if a row after its hold
-        states its total."""
+        states its total. Otherwise the hold's own row is the newest, and `_current_units` subtracts
+        the expired hold from that row's total."""
         released: dict[_Owner, int] = {}
         rows: dict[_Owner, int] = {}
         for row, hold in holds.items():
@@ -242,8 +249,9 @@ class OrderBook:
         return totals
 
     def _stated_after(self, rows: dict[_Owner, int]) -> dict[_Owner, _Stated]:
-        """For each owner, the newest line after the given row that states its total, if any.
-        Replicas agree on the result, because each match in the index is checked against its row."""
+        """For each owner, the newest line after the given row that states its total, if any. The
+        index stores hashes of keys and can give false matches. Each match is checked against its
+        row, so all replicas get the same result."""
         ledger, stated = self._ledger, {}
         decoded: dict[int, dict[_Owner, _Stated]] = {}
         found = ledger.rows.matching_each([_units_key(*owner) for owner in rows])

@@ -1,4 +1,4 @@
-"""Uniform access to the two kinds of ledger records: sales, and from level 3 on events."""
+"""Uniform access to both kinds of ledger record: `Sale`, and from feature level 3 `LedgerEvent`."""
 
 from __future__ import annotations
 
@@ -42,7 +42,8 @@ def order_change_of(record: LedgerRecord) -> OrderChange:
 
 
 def expiry_of(placed: LedgerRecord) -> OrderChange:
-    """The expiry of a hold as an `OrderChange`, which an expiry batch does not store."""
+    """Build the `OrderChange` for a hold's expiry from the record that placed the hold. An expiry
+    batch stores no `OrderChange` for its holds."""
     return msgspec.structs.replace(order_change_of(placed), state=EXPIRED, previous=HELD)
 
 
@@ -77,13 +78,15 @@ def order_of(placed: LedgerRecord, state: OrderStatus | None = None) -> Order:
 
 
 def sale_of(placed: LedgerRecord) -> Sale:
-    """The order that a record placed, for requests that predate events."""
+    """The order that a record placed, as the `Sale` that requests from before feature level 3
+    expect."""
     if not isinstance(placed, LedgerEvent):
         return placed
     if placed.fingerprint:
         return order_of(placed)
     change = order_change_of(placed)
-    # An item cannot use itself, so the first line has only ordered units.
+    # The first line is the purchased item, and any others are the items that it uses. An item
+    # cannot use itself, so the first line's quantity is exactly the purchased quantity.
     return Sale(*_sale_fields(placed, change, change.lines[0]))
 
 
@@ -105,7 +108,7 @@ def fingerprint_digest(fingerprint: Sequence[object]) -> bytes:
     return _digest(fingerprint)
 
 
-@lru_cache(256)  # a sold-out item gets the same request from everyone
+@lru_cache(256)  # the many rejected purchases of a sold-out item share a few fingerprints
 def _repeated_digest(fingerprint: tuple[object, ...]) -> bytes:
     return _digest(fingerprint)
 
@@ -123,8 +126,8 @@ def caused_by(record: LedgerRecord, fingerprint: tuple[object, ...]) -> bool:
 
 
 def payload_bytes(record: LedgerRecord) -> int:
-    """An upper bound on the size of the record's lines or items. The rest has a small fixed limit,
-    so batches bound it by count."""
+    """An upper bound on the size of the record's lines or items. The record's other fields have a
+    small maximum size, so callers bound them by limiting the number of records."""
     if not isinstance(record, LedgerEvent):
         return 0
     if isinstance(record.change, OrderChange):

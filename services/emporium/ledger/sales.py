@@ -5,13 +5,13 @@ it. The chain starts from `base`, which is the `ledger_chain` of the catalog's d
 default a hash of the data set. A backup keeps the chain, so a restored store continues the same
 ledger.
 
-The order group keeps a copy of the ledger. It starts with an empty base, and adopts the hash of the
-first row.
+The order group keeps a copy of the ledger. It does not know the base, so it accepts the hash of the
+first row without verifying it.
 
 Each record is stored as a row of compact JSON: its fields, then the log index at which it was
-applied. Below feature level 3, records are sales. From then on they are events, whose third field
-is a number (PROTOCOL 6.1). In identifiers, "sale" often means either kind. The rows are on disk;
-memory holds their count, the newest hash and small caches.
+applied. Below feature level 3, each record is a `Sale`, and from then on a `LedgerEvent`. A row is
+an event if its third field is a number (PROTOCOL 6.1). In identifiers, "sale" often means either
+kind. The rows are on disk; memory holds their count, the newest hash and small caches.
 """
 
 from __future__ import annotations
@@ -85,7 +85,7 @@ def keys_of_rows(previous: str, texts: Sequence[str]) -> list[str]:
 
 def _check_hashes(previous: str, texts: Sequence[str]) -> None:
     """Raise BadState unless the rows continue the chain. A row begins with exactly the text that
-    its hash covers, so a correct hash shows that a ledger wrote it, without encoding it again."""
+    its hash covers, so the hash can be checked without decoding and re-encoding the row."""
     number, chain = 0, ""
     if previous:
         last = decode_row(previous)
@@ -298,12 +298,12 @@ class Ledger:
         return tuple(decode_rows(self._rows.after(number, last, limit, size)))
 
     def placements(self, first: int, orders: int, limit: int) -> Iterator[LedgerRecord]:
-        """The new orders in a page of at most `limit` rows from row `first`, before which there
-        are `orders` orders. Other rows are not decoded."""
+        """The records that place orders, among at most `limit` rows from row `first` on. `orders`
+        is the number of orders before row `first`. Other rows are not decoded."""
         size = None if self.orders == self.length else PAGE_CHARACTERS
         texts = self._rows.after(first - 1, self.length, limit, size)
         last = first + len(texts) - 1
-        # Some rows are not new orders.
+        # If some rows place no order, keep only the rows at which the order count rises.
         if texts and orders_in(texts[-1], last) < orders + len(texts):
             counts = [orders, *map(orders_in, texts, range(first, last + 1))]
             texts = [text for at, text in enumerate(texts) if counts[at + 1] > counts[at]]

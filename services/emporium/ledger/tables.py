@@ -72,7 +72,7 @@ def item_lines(table: Table, items: Iterable[ItemView], decimals: int = 2) -> st
 
 
 def item_pages(items: ColumnCopy, decimals: int = 2) -> Iterator[str]:
-    """Like `item_lines`, in chunks, for a copy of the table's attributes."""
+    """Like `item_lines`, for items that were copied by column. Yields the lines page by page."""
     formats = dict(_ITEM_FORMATS)
     formats["price"] = partial(format_price, decimals=decimals)
     for columns in items.decoded():
