@@ -50,9 +50,9 @@ class StockChecked:
 
 @dataclass(frozen=True, slots=True)
 class ReplicaResynced:
-    """A replica was sent the entries that it had missed. In a catalog replica's log, `replica` is
-    the receiver, as in course design 000. In an order replica's log, it is the leader that sent
-    them, as in designs 002 to 004."""
+    """A replica was sent the entries that it had missed. In a catalog replica's activity log,
+    `replica` is the receiver, as in course design 000. In an order replica's activity log, it is
+    the leader that sent them, as in designs 002 to 004."""
 
     replica: str
 

@@ -61,7 +61,7 @@ class Edition(Protocol):
     """What customers may do: buy, or buy and sell."""
     sells_within_stock: bool = False
     """Whether to reject selling back more units than are in stock. A new store records this option
-    in its log."""
+    in the catalog's bootstrap entry."""
     defaults: StoreDefaults = StoreDefaults()
     """The course design's settings."""
     dialects: tuple[str, ...] = (COURSE,)

@@ -16,7 +16,9 @@ SEVERITY: Final = {
     "diverged": CRITICAL,
     "ledger_mismatch": CRITICAL,
     "cannot_sell": CRITICAL,
-    "clock_offset": WARNING,  # a replica that starts adopts the clocks, and may expire all holds
+    # Listed early although it is only a warning: it must be fixed before a stopped replica is
+    # started, because that replica adopts the wall clocks' time, and may then expire all holds.
+    "clock_offset": WARNING,
     "process_down": ERROR,
     "voter_down": ERROR,
     "replica_halted": ERROR,
@@ -37,7 +39,8 @@ SEVERITY: Final = {
 """The severity of each kind, in the order in which an operator should address them."""
 
 LINKS_AND_DISKS: Final = ("link_down", "slow_link", "slow_disk")
-"""Problems of these kinds name only running processes."""
+"""The kinds that are reported only about running processes. A process that such a problem names is
+therefore known to be up."""
 SEEN_BY_FRONTENDS: Final = (
     *LINKS_AND_DISKS,
     *("failed_entry", "voter_down", "voter_without_address", "replica_without_vote"),

@@ -12,12 +12,12 @@ from emporium.contracts._health.store_health import FrontendHealth
 
 @dataclass(frozen=True, slots=True)
 class Process:
-    """One process. The fields are named as in a replica's status. Older releases lack some, and the
-    defaults raise no problem."""
+    """One process. The fields are named as in a replica's status. Older releases do not report
+    every field, so each default is a value from which no problem is diagnosed."""
 
     role: str
     id: int
-    state: str  # up, dead, paused or silent
+    state: str  # up, dead, paused, or silent (not responding, for an unknown reason)
     leading: bool | None = None
     voter: bool | None = None
     caught_up: bool | None = None
@@ -27,8 +27,8 @@ class Process:
     starting: str = ""
     halted: str = ""
     halted_reason: str = ""
-    stalled: bool = False
-    unlinked: bool = False
+    stalled: bool = False  # a follower that lacks entries or a leader, and makes no progress
+    unlinked: bool = False  # a leader that is not working with the other group's leader
     diverged: bool = False
     ledger_mismatch: bool = False
     missing_orders: str = ""

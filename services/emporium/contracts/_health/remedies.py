@@ -1,7 +1,7 @@
 """What an operator should do about each problem.
 
-A command in backquotes is complete, and safe to run as printed. A new group is advised only when
-starting a stopped replica cannot help.
+A command in backquotes is complete, and safe to run as printed. Forming a new group (`group
+force-new`) is advised only when starting a stopped replica cannot help.
 """
 
 from __future__ import annotations
@@ -114,7 +114,8 @@ class Remedies:
         return remedy
 
     def _recover_orders(self) -> str:
-        """Recover from the source with the most rows, because a new group ignores all others."""
+        """The advice to recover missing orders. It uses the replica or archived history with the
+        most ledger rows, because the recovered group ignores all other sources."""
         if not is_history(self._source):
             steps = self._force_new("catalog")
         elif any(each.down for group in self._groups.values() for each in group):
@@ -174,7 +175,7 @@ class Remedies:
 
     def _force_new(self, *also: str) -> str:
         """The advice to run `force-new`. It covers all groups that need it at once, because the
-        store starts only with both groups."""
+        store cannot start until both groups work."""
         lost = (role for role, group in self._leaderless.items() if _has_lost_majority(group))
         roles = sorted({*also, *lost})
         if not self._local:
@@ -194,8 +195,8 @@ class Remedies:
         return self._start_all()
 
     def _start_all(self) -> str:
-        """The advice to start the stopped processes. They are named together, because the command
-        waits for a majority."""
+        """The advice to start the stopped processes. One command names them all, because it waits
+        until the group has a majority, for which one process may not be enough."""
         down = [each for each in self._processes if each.down]
         if not self._local or not down:
             return (
@@ -244,7 +245,7 @@ class Remedies:
 
 def _has_lost_majority(group: Sequence[Process]) -> bool:
     """Whether every replica runs, and too few can vote. The replicas of a group that is forming
-    cannot vote either, but are neither halted nor stalled."""
+    cannot vote either. To exclude that case, some replica must be halted or stalled."""
     if any(each.down for each in group) or not any(each.halted or each.stalled for each in group):
         return False
     size = max(each.group_voters for each in group) or len(group)

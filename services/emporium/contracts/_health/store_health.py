@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 
 @dataclass(frozen=True, slots=True)
 class HealthProblem:
-    """A fault that `text` describes. `processes` names a link's ends, processes or a group. `ms` is
-    the round-trip or sync time of a slow link or disk. Frontends before 0.5.0 report no `severity`
-    and `remedy`."""
+    """A fault that `text` describes. `processes` names the affected processes (for a link, its two
+    ends) or the affected group. `ms` is a slow link's round-trip time, or a slow disk's sync time.
+    Frontends before 0.5.0 report no `severity` and `remedy`."""
 
     kind: str
     processes: tuple[str, ...]
@@ -22,7 +22,8 @@ class HealthProblem:
 @dataclass(frozen=True, slots=True)
 class FrontendHealth:
     """Whether orders can succeed through a frontend, and if not, the `reason`. `via` has, by role,
-    the id of the follower that relays to the leader, or None."""
+    the id of the follower that relays this frontend's requests to the leader, or None if no relay
+    is in use."""
 
     selling: bool
     reason: str = ""

@@ -1,5 +1,8 @@
-"""Turns the facts about a store into its problems. Frontends, `emporium status` and the smoke test
-all call `diagnose`, and the metric, the alerts and the web UI show a frontend's result."""
+"""Diagnoses a store's problems from the status of its processes.
+
+Frontends, `emporium status` and the smoke test all call `diagnose`. The metrics, the alerts and the
+web UI show the result of a frontend's call.
+"""
 
 from __future__ import annotations
 
@@ -17,10 +20,11 @@ from emporium.contracts.roles import GROUPS
 
 MAX_CLOCK_OFFSET_S: Final = 10
 LOW_FRACTION: Final = 0.5
-"""Disk space is low below this free fraction, because a rebuild keeps both the old and the new
-journal."""
+"""Disk space is low below this free fraction, because rebuilding a replica needs space for both the
+old and the new journal."""
 LOW_BYTES: Final = 10 * 2**30
-"""Free space above this size is never low, because other files may fill most of a laptop's disk."""
+"""More free space than this is never reported as low, whatever its fraction. On a laptop, unrelated
+files often fill more than half of the disk."""
 _DOWN: Final = {
     "dead": "is not running",
     "paused": "is paused",
@@ -39,7 +43,8 @@ def diagnose(
     """Why the store cannot sell (empty if nothing prevents it), and its problems by urgency.
 
     `reported` are the problems that frontends have found, which keep their remedies. `obstacle` is
-    why they cannot sell. `local` selects the remedies for a store of `emporium up`."""
+    the reason why the frontends cannot sell. `local` selects the remedies for a store of `emporium
+    up`."""
     reason = "; ".join(_outages(processes)) or obstacle or _leaders_obstacle(processes)
     found = [_problem("cannot_sell", f"the store cannot sell: {reason}")] if reason else []
     if source := source_of_missing_orders(processes):
@@ -51,14 +56,17 @@ def diagnose(
             text = f"the {role} replicas belong to different groups ({sides})"
             text += ", and each group may have orders that another lacks"
             found.append(_problem("conflicting_history", text, role))
-            led.discard(role)  # the leader may be the outdated one
+            # The leader may belong to the outdated group, so do not report the other replicas as
+            # lagging behind it.
+            led.discard(role)
     for process in processes:
         found += _process_problems(process, has_leader=process.role in led)
         if process.leading and process.role == "catalog":
             found += _catalog_problems(process)
     if low := [each.name for each in processes if _is_low_on_space(each)]:
         found.append(_problem("low_disk", f"disk space is low at {', '.join(low)}", *low))
-    # A halted replica looks absent to its peers, but starting it is no remedy.
+    # Drop `voter_down` for a replica that is halted or still starting. Its peers see it as absent,
+    # but the advice to start it would be wrong.
     running = {("voter_down", (each.name,)) for each in processes if each.halted or each.starting}
     merged = {(each.kind, each.processes): each for each in (*found, *reported)}
     found = [each for key, each in merged.items() if key not in running]
@@ -90,7 +98,7 @@ def _outages(processes: Sequence[Process]) -> Iterator[str]:
 
 def _leaders_obstacle(processes: Sequence[Process]) -> str:
     """Why the leaders cannot sell, or an empty string. A deposed leader may still claim to lead, so
-    all leaders of a group must agree."""
+    an obstacle counts only if every replica that claims to lead the group reports it."""
     catalog, order = (
         [each for each in processes if each.leading and each.role == role]
         for role in ("catalog", "order")
@@ -98,7 +106,8 @@ def _leaders_obstacle(processes: Sequence[Process]) -> str:
     for leaders in (catalog, order):
         if leaders and all(each.can_commit is False for each in leaders):
             return f"the leader {leaders[0].name} cannot commit"
-    # An order leader that is reached through a follower reports nothing.
+    # If the frontend reaches the order leader only through a follower, it lacks that leader's
+    # status (`voter` is None). Use the catalog leader's view of the link instead.
     witnesses = [each for each in order if each.voter is not None] or catalog
     if witnesses and all(each.unlinked for each in witnesses):
         return "the catalog does not accept orders from the order leader"

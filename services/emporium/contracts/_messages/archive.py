@@ -26,21 +26,23 @@ class StoreInfo(Struct, frozen=True):
     level: int = 0
     base: str = ""  # the hash before row 1
     sells_within_stock: bool = False
-    like: str = ""
+    like: str = ""  # the course design of `emporium up --like`, if any
     settings: dict[str, str] = {}  # the settings that `emporium up` remembers
 
 
 class ReadRows(Struct, frozen=True):
-    """Asks for committed rows above `after` and up to `last`. A `report` also states that the
-    archive has the first `after` rows, and any `problem` that its `archiver` has."""
+    """Asks for committed rows above `after` and up to `last`. If `report` is true, the request also
+    tells the leader that the archive has the first `after` rows. `problem` describes the archiver's
+    current error, if any."""
 
     after: int = 0
     last: int = 0
     report: bool = False
     problem: str = ""
-    archiver: str = ""  # identifies the process; 0.3.0 lacks this field and those below
+    archiver: str = ""  # the sender's id; release 0.3.0 lacks this field and those below
     uploading: bool = False  # the archive grows despite the `problem`
-    verified: int = 0  # log time of the archiver's last successful check; 0: none yet
+    # Log time of the archiver's last successful verification of the archive, or 0.
+    verified: int = 0
     failures: int = 0  # this archiver's failures since its start, including repaired objects
     counted: int = 0  # the `failures` that a leader has already received; set by `CatalogLeader`
     proof: str = ""  # an encoded `RowProof`; releases before 0.6.0 lack this field
@@ -54,8 +56,10 @@ class RowPage(Struct, frozen=True):
     length: int  # the number of rows in the ledger
     previous: str | None  # the hash after row `after`; None if the ledger is shorter
     rows: list[str]
-    inherited: int  # the rows that a restored group began with; 0 if they are only initial items
-    began: int  # the time of the group's first own row, or `now`
+    # The number of rows that the group was restored with. It is 0 for a new store, whose first rows
+    # only list its initial items.
+    inherited: int
+    began: int  # the time of the first row that this group wrote itself, or `now` if there is none
     store: StoreInfo
     # The time since any archiver succeeded at this leader; None from a 0.3.0 leader.
     silent_ms: int | None = None

@@ -98,7 +98,8 @@ class CopyDigest:
 
 @dataclass(frozen=True, slots=True)
 class DigestCopy:
-    """A digest without items, the number of ledger rows, and the items with their ids first."""
+    """A replica's digest, and its number of ledger `rows`. `digest.items` is left empty for the
+    caller to format from `items`, whose first column has the item ids."""
 
     digest: StateDigest | OrderDigest
     rows: int
@@ -107,8 +108,8 @@ class DigestCopy:
 
 @dataclass(frozen=True, slots=True)
 class ExportOrders:
-    """Read the changes of the orders above number `first`, after ledger row `row`. Row 0 starts
-    with the earliest of them. Response: OrderChanges."""
+    """Read the changes of the orders above number `first`, after ledger row `row`. If `row` is 0,
+    reading starts at the first of those orders. Response: OrderChanges."""
 
     first: int
     row: int

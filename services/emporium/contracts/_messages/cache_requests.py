@@ -51,8 +51,9 @@ class CacheHit(Record, frozen=True):
 
 
 class CacheMiss(Record, frozen=True):
-    """The entry is not cached. Pass `session` to `PutCache` to fill it. If `lease` is false, the
-    cache cannot store anything."""
+    """The entry is not cached. To fill it, pass `session`, the id of the cache's current lease
+    session with the catalog, to `PutCache`. If `lease` is false, the cache cannot store
+    anything."""
 
     session: str
     lease: bool
@@ -92,7 +93,8 @@ class LeasedCopies(Protocol):
         """Return the entry for `key`, or None if there is no valid entry."""
 
     def session(self) -> str:
-        """Return the session that a fill must name; empty without a lease."""
+        """Return the id of the current lease session, which `put` requires; empty without a
+        lease."""
 
     def put(self, key: str, value: object, index: int, session: str) -> bool:
         """Store a value that was read at log index `index` during `session`. Returns False if the

@@ -67,8 +67,8 @@ LedgerRecord: TypeAlias = Sale | LedgerEvent
 
 class Order(Sale, frozen=True):
     """An order with all its lines and its state. The fields of `Sale` describe its first line.
-    `cart` is true if it was placed by PlaceOrder, whose key must stay secret. `expires_at` is 0
-    unless it began as a hold."""
+    `cart` is true if it was placed by PlaceOrder, in which case its idempotency key is a credential
+    and must stay secret. `expires_at` is 0 unless it began as a hold."""
 
     lines: tuple[Line, ...]
     customer: str

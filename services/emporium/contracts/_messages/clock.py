@@ -8,7 +8,8 @@ from emporium.replication.wire import Int64, Record
 
 CLOCK_LEVEL: Final = 7
 MIN_RESET_MS: Final = 1_000
-"""A smaller offset is left to slewing, so a repeated reset changes nothing."""
+"""The smallest offset that a reset corrects, so that repeating a reset changes nothing. Cluster
+time closes a smaller offset gradually by itself."""
 
 
 class ResetClock(Record, frozen=True):
@@ -40,7 +41,8 @@ class ClocksDiffer(Record, frozen=True):
 
 
 class ShiftClock(Record, frozen=True):
-    """The log command. `shift` replaces the earlier shift, so concurrent resets do not add up."""
+    """The log command of a reset. `shift` is the new difference between cluster time and log time,
+    in ms. It replaces the earlier shift, so concurrent resets do not add up."""
 
     min_level: ClassVar[int] = CLOCK_LEVEL
     stamp: Int64

@@ -35,7 +35,8 @@ class Part(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, gc=
 
 class Line(Part, frozen=True):
     """One item of an order, with its unit price in cents. `customer_units` counts this item in all
-    held and confirmed orders of the customer, as of the order's placement or release."""
+    held and confirmed orders of the customer, just after this order was placed, was cancelled or
+    expired."""
 
     item: str
     quantity: Int64
@@ -75,8 +76,8 @@ class OrderChange(Record, frozen=True):
 
     @property
     def sign(self) -> int:
-        """1 if the lines count as traded from now on, -1 if they no longer do, and 0 for the
-        confirmation of a hold."""
+        """How the event changes the units in held and confirmed orders: 1 for a new order, -1 for a
+        cancellation or an expiry, and 0 for the confirmation of a hold."""
         return transition(self.previous, self.state).ordered
 
 
@@ -106,8 +107,8 @@ class _ExtendedItemBatch(ItemBatch, frozen=True):
 
 class _ExpiredBatch(Record, frozen=True):
     """The holds `orders`, in ascending order, expired together and returned these `units` of each
-    item. `customer_units` corrects the totals that earlier rows state, each with that row's number,
-    the item and the new total (PROTOCOL 6.3)."""
+    item. `customer_units` corrects the `Line.customer_units` of earlier rows that still included
+    these holds. Each correction is (row number, item, new total) (PROTOCOL 6.3)."""
 
     min_level: ClassVar[int] = 5
     orders: tuple[Int64, ...]
@@ -121,8 +122,9 @@ RowChange: TypeAlias = AnyChange | _ExpiredBatch | ClockShifted
 
 class LedgerEvent(Record, frozen=True):
     """One row of the ledger. `number` is its sequence number, and `orders` counts the orders up to
-    and including it. `request_id` is the client's idempotency key or a derived key. `fingerprint`
-    identifies the request, and is empty for a `Purchase` and under a derived key."""
+    and including it. `request_id` is the client's idempotency key, or a key that the store has
+    derived (`ledger/event_keys.py`). `fingerprint` identifies the request, and is empty for a plain
+    purchase and for a row with a derived key."""
 
     number: Int64
     request_id: str

@@ -11,9 +11,10 @@ from emporium.replication.wire import Int64, Record
 class SalesSecond(Record, frozen=True):
     """The purchases of one second at one frontend.
 
-    `latencies` has (bucket, count) pairs; see `frontend.monitor.latencies`. `decided` pairs the
-    time at which a purchase was decided with the start of the longest wait that this ended. It
-    omits decisions that closely follow another."""
+    `latencies` has (bucket, count) pairs; see `frontend.monitor.latencies`. `decided` is used to
+    measure write downtime. Each pair has the time at which a purchase got its outcome, and the time
+    since which the longest-waiting purchase had been waiting. Outcomes that closely follow another
+    are omitted."""
 
     at: Int64
     purchases: Int64

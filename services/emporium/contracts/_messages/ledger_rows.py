@@ -1,7 +1,8 @@
 """Messages and commands that carry ledger rows as their stored text, from feature level 5 on.
 
 A row's hash covers that text, so the receiver verifies and stores it without encoding anything.
-Each text ends with the log index of its sender, which the hash does not cover.
+Each text ends with the log index at which the sender applied the row. The hash does not cover that
+index.
 """
 
 from __future__ import annotations

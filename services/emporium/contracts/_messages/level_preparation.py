@@ -1,4 +1,8 @@
-"""The records with which a catalog replica prepares for a feature level (PROTOCOL 6.11)."""
+"""The records with which a catalog replica prepares for a feature level (PROTOCOL 6.11).
+
+Some levels recount all existing orders when they are enabled. Replicas count the ledger page by
+page beforehand, so that applying `SetLevel` does not have to read all of it at once.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +29,8 @@ class CountProgress(Record, frozen=True):
 
 def counting_levels(former: int, level: int) -> list[int]:
     """The feature levels above `former`, up to `level`, that recount the existing orders. There are
-    none if `former` predates `uses`."""
+    none if `former` is below the level that added the item attribute `uses`, because no order can
+    then have taken units of another item."""
     return [
         n for n in (EARLIER_SALES_LEVEL, OCCUPANCY_LEVEL) if EXTENDED_LEVEL <= former < n <= level
     ]

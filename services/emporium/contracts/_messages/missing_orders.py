@@ -1,4 +1,8 @@
-"""The records of a store that has stopped selling because orders are missing (PROTOCOL 1.18)."""
+"""The records of a store that has stopped selling because orders are missing (PROTOCOL 1.18).
+
+A proof (`RowProof`) shows that a ledger row was once committed. Its *source* is the replica or
+archived history that still has the row.
+"""
 
 from __future__ import annotations
 
@@ -13,10 +17,11 @@ from emporium.replication.wire import Record
 ORDERS_MISSING: Final = Unavailable(
     "the store accepts no writes, because committed orders or changes are missing"
 )
-"""The response to every write. It is not a record type of its own, so that earlier releases can
-read it. Other processes recognize it by its text, which must therefore never change."""
+"""The response to every write. It reuses `Unavailable`, because earlier releases could not decode a
+new record type. Other processes recognize it by its text, which must therefore never change."""
 ARCHIVE: Final = "archive"
-"""The source of a proof if no single history has all changes."""
+"""The source that stands for the archive as a whole, if no single history is known to have all
+changes."""
 PROCEDURE: Final = "see docs/operating/missing-orders.md"
 
 
@@ -41,13 +46,14 @@ def is_history(source: str) -> bool:
 
 def best_source(proofs: Iterable[RowProof]) -> str:
     """The source with the most rows, or an empty string. A replica wins a tie, because it also has
-    the keys of rejections."""
+    the idempotency keys of rejected orders, which the archive lacks."""
     ranked = sorted(proofs, key=lambda each: (-each.row, is_history(each.source), each.source))
     return ranked[0].source if ranked else ""
 
 
 def history_option(source: str) -> str:
-    """The option of `restore` for a source. Without it, `restore` lists conflicting histories."""
+    """The `--history` option that makes `emporium restore` use this source. It is empty for
+    `ARCHIVE`, and `restore` then lists the conflicting histories."""
     return "" if source == ARCHIVE else f" --history {source}"
 
 

@@ -27,7 +27,8 @@ class Offers(ItemList, frozen=True):
     stamp: Int64 = 0
 
     def entries(self) -> Iterator[tuple[str, ItemFound]]:
-        """The cache entries to fill: one per item, so that writes need not invalidate more keys."""
+        """The cache entries to fill from this response. Each item is cached under its ordinary key,
+        so writes have no additional keys to invalidate."""
         for view, traded in zip(self.items, self.traded, strict=False):
             yield item_key(view.item), ItemFound(view, traded)
 

@@ -10,7 +10,8 @@ from emporium.replication.wire import Int64, Record
 
 
 class OrderFilter(Part, frozen=True):
-    """An empty field matches every order. An item that an order only uses does not match."""
+    """An empty field matches every order. `items` matches only the items that were ordered, not the
+    items that they take through `uses`."""
 
     customer: str = ""
     items: tuple[str, ...] = ()

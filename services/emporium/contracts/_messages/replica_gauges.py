@@ -21,7 +21,7 @@ REFRESH_MS: Final = 1_000.0
 """The interval between reports while nothing changes. A frontend forgets a report after a few
 intervals."""
 COPYING_LEDGER: Final = "the order group is still copying the ledger"
-"""Commands recognize this health `reason` by its text, which must therefore never change."""
+"""CLI commands recognize this health `reason` by its text, which must therefore never change."""
 
 
 class ReplicaGauges(Record, frozen=True):
@@ -42,26 +42,28 @@ class ArchiveGauges(ReplicaGauges, frozen=True):
 
 
 class VerifiedArchiveGauges(ArchiveGauges, frozen=True):
-    """Replaces ArchiveGauges for the frontends that know it."""
+    """Replaces ArchiveGauges for frontends with message version `CAPACITY_VERSION` or newer."""
 
     archive_verified_at: Int64 | None
 
 
 class CapacityGauges(Record, frozen=True):
-    """The number of overfull items, which a catalog replica sends after its other gauges."""
+    """The number of items that have too few units for their existing orders. A catalog replica
+    sends it after its other gauges."""
 
     overfull_items: Int64
 
 
 class LedgerCopy(Record, frozen=True):
-    """Whether sales wait for the order group to copy the ledger, after a restore or its loss."""
+    """Whether sales wait for the order group to copy the ledger, which it must do after a restore
+    or after losing its data."""
 
     unfinished: bool
 
 
 class ReplicaConfiguration(Record, frozen=True):
     """The ids of the voters at index `commit`, and of the peers that are connected to the replica.
-    `failed_reloads` names the watched files whose content is not in use."""
+    `failed_reloads` names the watched files that have changed but could not be reloaded."""
 
     commit: Int64
     voters: tuple[Int64, ...]
@@ -72,7 +74,8 @@ class ReplicaConfiguration(Record, frozen=True):
 
 class ReplicaCondition(Record, frozen=True):
     """The fields of the replica's status with these names; `can_commit` is None unless it leads.
-    `copying_peers` are the ids of the peers that copy its rows, and cannot report meanwhile."""
+    `copying_peers` are the ids of the peers that are copying ledger rows from this replica. They
+    send no reports of their own until they have finished."""
 
     halted: str = ""
     halted_reason: str = ""

@@ -12,8 +12,8 @@ from emporium.replication.wire import Int64, Record
 
 class ReadSales(Record, frozen=True):
     """Sum up the ledger. The series covers the `last_s` seconds before the wall clock time `now`,
-    or all sales if `last_s` is 0. Response: SalesReport, with sums for `items` and notable
-    items."""
+    or all sales if `last_s` is 0. Response: SalesReport, with sums for these `items` and for the
+    items in its field `notable`."""
 
     min_level: ClassVar[int] = 5
     now: Int64
@@ -35,8 +35,8 @@ class SalesReport(Record, frozen=True):
     """The sums over the first `counted` of the ledger's `rows`. Revenue can exceed 64 bits.
 
     `notable` names the best sellers and the item whose sale starts next. `items` has the units sold
-    and the revenue of each item. Those units include the units taken through `uses`, and always
-    cover all rows."""
+    and the revenue of each item. Those units include the units taken through `uses`, and cover the
+    whole ledger even if `counted` is below `rows`."""
 
     counted: Int64
     rows: Int64
@@ -105,7 +105,8 @@ class ReadFigures(Record, frozen=True):
 
 
 class ItemFigures(Part, frozen=True):
-    """An item, its confirmed units, and what its held and confirmed orders took of other items."""
+    """An item's sales figures. `sold` counts its units in confirmed orders. `taken` has the units
+    of other items that its held and confirmed orders took through `uses`."""
 
     view: ItemDetails | _ExtendedItemDetails
     sold: Int64
@@ -138,8 +139,9 @@ class FindCurrentSales(Record, frozen=True):
 
 
 class CurrentSales(Record, frozen=True):
-    """`items` names a few items that lack seats, the newest items on sale, and the items whose
-    sales start next. `open_items` counts all items that are on sale now."""
+    """`items` names a few items whose existing orders need more units than they took
+    (`uncounted_units`), the newest items on sale, and the items whose sales start next.
+    `open_items` counts all items that are on sale now."""
 
     items: tuple[str, ...]
     open_items: Int64

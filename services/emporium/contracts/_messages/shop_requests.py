@@ -49,11 +49,11 @@ ALL_REASONS: Final = (
     *(UNKNOWN_ORDER, ORDER_STATE, LINE_LIMIT, INVALID_ITEM),
     ITEM_CHANGED,
 )
-"""Snapshots store a reason by its position here."""
+"""Snapshots store a reason as its index in this tuple, so add new reasons only at the end."""
 TOO_EARLY, TOO_LATE = 1, 2
-"""The `value` of NOT_ON_SALE outside a sale window."""
+"""The `Rejection.value` for NOT_ON_SALE, if the order came before or after the sale window."""
 ORDER_STATES: Final[tuple[OrderStatus, ...]] = ("held", "confirmed", "cancelled", "expired")
-"""The `value` of ORDER_STATE is a position here."""
+"""The `Rejection.value` for ORDER_STATE is the index of the order's state in this tuple."""
 ANY_PRICE: Final = -1
 BATCH_LEVEL: Final = 4
 """The feature level of `OrderBatch`."""
@@ -126,9 +126,10 @@ class _ExtendedPlaceOrder(PlaceOrder, frozen=True):
 
 
 class SettleOrder(ShopRecord, frozen=True):
-    """Confirm or cancel an order. The caller has checked access. The order's state makes a retry
-    harmless, so `request_id` only labels errors. Responses: OrderMissing, or OrderResult, whose
-    order is in another state if the change is impossible."""
+    """Confirm or cancel an order. The caller has checked access. A retry is harmless, because an
+    order never enters a state twice. `request_id` is therefore not an idempotency key here, and
+    only identifies the request in errors. Responses: OrderMissing, or OrderResult, whose order is
+    in another state if the change is impossible."""
 
     request_id: str
     number: Int64
@@ -258,7 +259,9 @@ class ItemEdit(Part, frozen=True):
 
 class _ExtendedItemEdit(ItemEdit, frozen=True):
     attributes: ItemAttributes = NO_ITEM_ATTRIBUTES
-    names: tuple[str, ...] = ()  # the attributes to set, since a new value may be the default
+    # The attributes that the edit sets. `attributes` alone cannot distinguish an unchanged
+    # attribute from one that is reset to its default.
+    names: tuple[str, ...] = ()
 
 
 class EditItems(ShopRecord, frozen=True):
@@ -305,8 +308,8 @@ class SearchItems(ShopRecord, frozen=True):
 
 
 class SubmitOrder(ShopRecord, frozen=True):
-    """A write that the order leader pushes, fenced like TakeStock. Its outcome returns as
-    TakeDecided with this `number`."""
+    """A write that the order leader pushes to the catalog. As with TakeStock, an outdated group,
+    epoch or deadline gives TakeFenced. Its outcome returns as TakeDecided with this `number`."""
 
     number: Int64
     request: PlaceOrder | SettleOrder | _ExtendedPlaceOrder | _ConditionalSettle | KeyedConfirmation
@@ -326,7 +329,7 @@ class OrderCommand(ShopRecord, frozen=True):
 
 
 class OrderBatch(Record, frozen=True):
-    """Commands that one entry applies in order. Its outcome is a tuple of their outcomes."""
+    """Commands that one log entry applies in sequence. Its outcome is a tuple of their outcomes."""
 
     min_level: ClassVar[int] = BATCH_LEVEL
     commands: tuple[Take | OrderCommand, ...]

@@ -37,11 +37,12 @@ class Kind(ABC):
     json_type: Any
     """The type of a JSON value other than null, with the constraints that requests must meet."""
     empty: Any = None
-    """The stored value that is null in JSON, if there is one. It must be the default."""
+    """The stored value that is null in JSON, if there is one. It must also be the attribute's
+    default."""
     metavar = ""
     """Names the value of a command-line option. Without it, the option is a switch."""
     hint = ""
-    """Follows the attribute's meaning in the option's help."""
+    """Text that is appended to the attribute's description in the option's help."""
     sparse = False
     """Whether responses omit the field instead of sending null."""
 
@@ -238,13 +239,13 @@ Flag = Annotated[bool, Meta(), _Flag()]
 Switch = Annotated[bool, Meta(), _Switch()]
 """A flag that is off by default, and then absent from responses."""
 Total = Annotated[int, Meta(ge=0), _Total()]
-"""A number of units that the store counts."""
+"""A number of units that the store computes, and that requests cannot set."""
 Balances = Annotated[tuple[tuple[_Id, int], ...], Meta(), _Uses()]
 """Like `Uses`, but of any sign and size."""
 Count = Annotated[int, Meta(ge=0, le=MAX_COUNT), _Count()]
 """A limit. 0 means none."""
 Size = Annotated[Annotated[int, Meta(ge=0, le=MAX_COUNT)] | None, Meta(), _Size()]
-"""A number of units, where 0 differs from none."""
+"""A number of units, or None if it is not set. 0 is a valid size."""
 Occupancy = Annotated[int | None, Meta(), _Occupancy()]
 """Like `Size`, but counted by the store and unbounded."""
 Balance = Annotated[int, Meta(), _Total()]
@@ -316,8 +317,8 @@ def declared(record: type[Attributes]) -> tuple[Attribute, ...]:
 
 
 def later(attributes: tuple[Attribute, ...]) -> tuple[Attribute, ...]:
-    """The extended attributes: those from feature level 5 on, for which released classes and
-    formats have no dedicated field."""
+    """The extended attributes: those from feature level 5 on, which records keep in their
+    `attributes` field instead of in a field of their own."""
     return tuple(each for each in attributes if each.level >= EXTENDED_LEVEL)
 
 
@@ -335,7 +336,8 @@ def json_values(source: object, attributes: tuple[Attribute, ...]) -> dict[str, 
 
 
 def level_of(attributes: Attributes, names: tuple[str, ...] = ()) -> int:
-    """The feature level of a record that ends with these attributes, and that also sets `names`."""
+    """The feature level that a record with these `attributes` needs. An attribute counts if it
+    differs from its default, or if it is in `names`, the attributes that an edit sets."""
     used = (
         each.level
         for each in declared(type(attributes))

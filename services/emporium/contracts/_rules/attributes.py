@@ -1,6 +1,7 @@
 """The optional attributes of items and orders. docs/internals/extending.md shows how to add one.
 
-Never rename, remove or retype a released attribute, or change its default: records omit defaults.
+Never rename, remove or retype a released attribute, or change its default. Stored records omit the
+values that are at their default, so a new default would change their meaning.
 """
 
 from __future__ import annotations

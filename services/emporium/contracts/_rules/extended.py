@@ -1,9 +1,9 @@
 """Reads and sets the optional attributes of item and order records by name.
 
 The records of feature level 3 have their own fields for the attributes of that level, and cannot
-gain others. Each therefore has a subclass whose last field holds the extended attributes, which
-identifiers call "later" attributes. The subclass is used only if an extended attribute is set, so
-every other record keeps its released encoding.
+gain fields, because earlier releases must still decode them. Each therefore has a subclass whose
+last field holds the extended attributes, which identifiers call "later" attributes. The subclass is
+used only if an extended attribute is set, so every other record is encoded as in earlier releases.
 """
 
 from __future__ import annotations
@@ -53,8 +53,9 @@ _OWN_FIELDS: Final = frozenset(
 
 
 class LevelProbe(Record, frozen=True):
-    """Gets LevelTooLow from a replica below `level`, and Malformed from any other. Releases before
-    EXTENDED_LEVEL do not know this record, so it cannot probe for their levels."""
+    """Tests whether a replica has reached the feature level `level`. A replica below it responds
+    with LevelTooLow. Any other responds with Malformed, because no service handles this request.
+    Releases before EXTENDED_LEVEL do not know this record, so it cannot probe for their levels."""
 
     level: Int64
 
@@ -70,12 +71,13 @@ def released_type(record: object) -> type:
 
 
 def extension(record: object) -> Attributes | None:
-    """The attributes that a record ends with, if it is extended."""
+    """The record's extended attributes, or None if its class has no field for them."""
     return getattr(record, "attributes", None)
 
 
 def shown_attributes(record: Any) -> Attributes | None:
-    """`extension` with an item's `occupied`, which is derived so that orders need not write it."""
+    """Like `extension`, but fills in `occupied` for an item with a capacity. That value is computed
+    here instead of stored, so that orders need not update the item's attributes."""
     later = extension(record)
     if type(later) is not ItemAttributes or later.capacity is None or record.stock is None:
         return later
@@ -135,8 +137,8 @@ def split(values: Mapping[str, Any], kind: type[R]) -> tuple[dict[str, Any], R]:
 
 
 def editing(edit: shop.ItemEdit, values: Mapping[str, Any]) -> shop.ItemEdit:
-    """The edit, extended to set these attributes. `if_revision` is not set, but is a
-    precondition."""
+    """The edit, extended to set these attributes. An `if_revision` among the values becomes the
+    edit's precondition, and is not stored on the item."""
     own, later = split(values, ItemAttributes)
     edit, names = replace(edit, **own), tuple(sorted(values.keys() - {*own, "if_revision"}))
     if not names and not later.if_revision:

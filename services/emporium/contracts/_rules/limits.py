@@ -24,7 +24,9 @@ LEVELS = LINEARIZABLE, PRIMARY, LOCAL = "linearizable", "primary", "local"
 """The read levels. `linearizable` follows PROTOCOL 1.9 and 4.3, `primary` reads the leader's state,
 and `local` reads the state of any replica."""
 TAKE_LIFE_MS = 30_000  # the maximum time until an order attempt's deadline (PROTOCOL 3.3)
-MAX_STALL_MS = 10_000.0  # after a longer pause, a process discards its input (PROTOCOL 3.3)
+# A process that was suspended for longer than this discards the input that arrived meanwhile
+# (PROTOCOL 3.3).
+MAX_STALL_MS = 10_000.0
 FOLLOWED_SALES = 512  # the rows that the catalog streams for one `FollowLedger` subscription
 FOLLOWED_BYTES = 512 * 1024  # the size limit of those rows
 FOLLOWED_MS = 2_000.0  # the lifetime of the subscription
@@ -37,7 +39,7 @@ def text_problem(field: str, value: str) -> Malformed | None:
         return Malformed(field, f"must have 1 to {TEXT_LIMIT} characters")
     if value.isascii() and value.isprintable():
         return None
-    if not is_text(value, TEXT_LIMIT):  # else it could break a line of the activity log
+    if not is_text(value, TEXT_LIMIT):  # a line break in an id would corrupt the activity log
         return Malformed(field, f"must be a string {RULE}")
     return None
 

@@ -22,7 +22,8 @@ from emporium.contracts._messages.shop_requests import (
 
 
 def as_cart(purchase: Purchase | TakeStock) -> PlaceOrder:
-    """The purchase as a cart. Its side is passed separately, because carts only buy."""
+    """The purchase as a cart. A cart has no `side` (buy or sell), so callers pass that
+    separately."""
     return PlaceOrder(purchase.request_id, (CartLine(purchase.item, purchase.quantity),))
 
 
@@ -49,5 +50,5 @@ def as_order(sale: Sale) -> Order:
 
 
 def is_cart(sale: Sale) -> bool:
-    """Whether a cart placed the order. Its key is then secret."""
+    """Whether the order was placed as a cart. Its idempotency key is then a secret credential."""
     return isinstance(sale, Order) and sale.cart

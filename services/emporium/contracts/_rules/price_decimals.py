@@ -22,7 +22,8 @@ def price_rule(decimals: int) -> str:
 
 
 def decimals_in(document: Mapping[str, Any]) -> int:
-    """The value in store.json, a backup's header or `/v1/cluster`. Raises ValueError."""
+    """Read the number of decimal places from store.json, a backup's header or the response of
+    `/v1/cluster`. A document without the field has the default. Raises ValueError."""
     decimals = document.get(_KEY, DEFAULT_DECIMALS)
     if type(decimals) is not int or not 0 <= decimals <= MAX_DECIMALS:
         raise ValueError(f"{_KEY} must be an integer from 0 to {MAX_DECIMALS}")
@@ -30,5 +31,6 @@ def decimals_in(document: Mapping[str, Any]) -> int:
 
 
 def decimals_record(decimals: int) -> dict[str, Any]:
-    """The inverse of `decimals_in`. It omits the default, so released formats do not change."""
+    """The field to add to a document, so that `decimals_in` reads `decimals` from it. The default
+    is omitted, so that such a store's documents stay the same as in earlier releases."""
     return {} if decimals == DEFAULT_DECIMALS else {_KEY: decimals}

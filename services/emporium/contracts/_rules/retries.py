@@ -1,7 +1,8 @@
 """Detects a rejected confirmation or cancellation whose earlier attempt may have succeeded.
 
 Other writes have an idempotency key, so every attempt gets the same outcome. A confirmation or
-cancellation has only the order's state (PROTOCOL 6.3).
+cancellation has no stored outcome. Each attempt is decided by the order's current state, which can
+change between attempts (PROTOCOL 6.3).
 """
 
 from __future__ import annotations
@@ -11,9 +12,11 @@ from emporium.contracts._messages.shop_requests import OrderResult, SettleOrder,
 
 
 def may_hide_success(request: object, response: object) -> bool:
-    """Whether `response` rejects a request of which an earlier attempt may have succeeded. That
-    attempt may have confirmed a hold that has been cancelled since, or may still cancel one
-    once it is confirmed."""
+    """Whether `response` rejects a request of which an earlier attempt may have succeeded.
+
+    There are two cases. If a confirmation finds its hold cancelled, an earlier attempt may have
+    confirmed the hold before the cancellation. If a cancellation with `if_state="confirmed"` finds
+    the order still held, a delayed earlier attempt may yet cancel it after it is confirmed."""
     match request, response:
         case _ConditionalSettle(if_state=required), OrderResult(order=order):
             return (required, order.state) == (CONFIRMED, HELD)

@@ -32,7 +32,8 @@ MAX_OPEN_HOLDS: Final = 250_000
 MAX_ITEMS: Final = 250_000
 MAX_CREATED_ITEMS: Final = 2_000
 MAX_EDITED_ITEMS: Final = 1_000
-# The lines of one customer's orders that `apply` recounts at most (PROTOCOL 6.14).
+# The maximum number of a customer's order lines that `apply` reads to check `limit_per_customer`
+# after a change of `uses` (PROTOCOL 6.14).
 MAX_RECOUNTED_LINES: Final = 100
 
 _ITEM_RANGES: Final = (

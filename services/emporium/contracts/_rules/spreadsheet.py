@@ -1,9 +1,9 @@
 """Escapes CSV text with apostrophes, so that spreadsheets neither evaluate nor convert it.
 
-Quotation marks are not enough. A spreadsheet that assumes semicolons ignores those in
-`1,"a;=1+1;b"`, because they do not start a cell. So an apostrophe also follows each other separator
-that precedes a formula. Text that already looks escaped gets another apostrophe, so that
-`unescaped` restores every text.
+Quotation marks are not enough. A spreadsheet that splits cells at semicolons ignores the quotation
+marks in `1,"a;=1+1;b"`, because they do not start a cell, and evaluates `=1+1`. So an apostrophe is
+also inserted inside the text, between any possible separator and a formula. Text that already looks
+escaped gets another apostrophe, so that `unescaped` restores every text.
 """
 
 from __future__ import annotations
@@ -15,8 +15,10 @@ MONTHS: Final = (
     "jan(?:uary)?|feb(?:ruary)?|mar(?:ch)?|apr(?:il)?|may|june?|july?|aug(?:ust)?"
     "|sep(?:t|tember)?|oct(?:ober)?|nov(?:ember)?|dec(?:ember)?"
 )
-# Where a cell can start, and what makes it a formula. Spaces are too common to escape "a - b",
-# "a = b" or "a -20%", so after a space a sign counts only before a function or a command.
+# `_STARTS` pairs each place where a cell can start with the text that begins a formula there. A
+# space can be a separator too, but ordinary text such as "a - b", "a = b" or "a -20%" should not be
+# escaped. After a space, "=" therefore counts only if no space follows, and another sign only
+# before a function call or a command.
 _AFTER_SEPARATOR: Final = r"""['"\s]*[=+@-]"""
 _STARTS: Final = (
     ("^", r"['\s]*[=+@-]"),
@@ -50,7 +52,8 @@ def without_formulas(text: str) -> str:
 
 
 def as_text(text: str) -> str:
-    """Like `without_formulas`, and also safe from conversion, for text that is imported again."""
+    """Like `without_formulas`, but also escapes text that a spreadsheet would convert to a number,
+    date or truth value. Use it for cells that will be imported again."""
     return f"'{text}" if is_converted(text) else without_formulas(text)
 
 

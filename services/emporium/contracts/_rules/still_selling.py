@@ -1,4 +1,8 @@
-"""Warns that closing a used item, or giving it a sale window, does not stop items that use it."""
+"""Warns about items that stay on sale although an item that they use does not.
+
+For example, taking a hall off sale or giving it a sale window stops only direct orders of the hall.
+The tickets that use the hall still sell.
+"""
 
 from __future__ import annotations
 

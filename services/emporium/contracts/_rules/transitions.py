@@ -45,7 +45,8 @@ LATER_SLOTS: Final = {
     )
     for _, state in TRANSITIONS
 }
-"""The slots of the transitions out of each state, starting with the slot that can occur last."""
+"""For each state, the slots of the transitions out of it, latest first ("released" before
+"confirmed"). The first of these slots that has an event gives the order's current state."""
 
 
 def transition(previous: str, state: str) -> Transition:

@@ -2,7 +2,9 @@
 
 An event has one line for each item whose stock it moves, so stock, totals and limits need not know
 about `uses`. The ordered items come first. Each entry of the attribute `used` has the position of
-an ordered line, the position of a line that it used, and the units.
+an ordered line, the position of a line that it used, and the units. For example, an order of 2
+tickets that each use a seat of a hall has the lines (ticket, 2) and (hall, 2), and the `used` entry
+(0, 1, 2).
 """
 
 from __future__ import annotations
