@@ -1,4 +1,4 @@
-"""`emporium.AsyncClient`. Only its constructor needs the extra `async`."""
+"""`emporium.AsyncClient`. Importing it works without the package's extra `async`."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ class AsyncClient(BaseClient["AsyncTransport"]):
     A cancelled write may have taken effect, so pass your own `request_id` and repeat the call with
     it. If the client generated the key, the logger `emporium.client` reports it in a warning.
 
-    Each loop uses up to 100 connections, besides long polls. Further requests queue, which counts
-    against `deadline_s` or `retry_s`, but not `answer_timeout_s`."""
+    Each loop uses up to 100 connections, besides long polls. Further requests wait in a queue. The
+    wait counts against `deadline_s` or `retry_s`, but not `answer_timeout_s`."""
 
     buy = awaitable(Operations.buy)
     place_order = awaitable(Operations.place_order)
@@ -59,8 +59,8 @@ class AsyncClient(BaseClient["AsyncTransport"]):
         await self.close()
 
     async def close(self) -> None:
-        """Close the connections of the running event loop. Calls retry their requests in flight,
-        and the client stays usable."""
+        """Close the connections of the running event loop. Requests in flight are aborted and then
+        retried, and the client stays usable."""
         await self._transport.close()
 
     def _new_call(self) -> Operations:

@@ -53,7 +53,8 @@ class _Pool:
         return self._open[loop]
 
     async def _own(self, loop: object) -> AsyncGenerator[aiohttp.ClientSession]:
-        """A generator, so that `asyncio.run` closes the session when its loop ends."""
+        """Create and own the loop's session. This is an async generator because `asyncio.run`
+        finalizes those when its loop ends, which closes the session."""
         async with aiohttp.ClientSession(
             connector=aiohttp.TCPConnector(limit=0),
             cookie_jar=aiohttp.CookieJar(unsafe=True),  # also for IP addresses, as in requests
@@ -75,7 +76,8 @@ class AsyncTransport:
     def __init__(self, ca_file: str) -> None:
         self._ca_file, self._pool = ca_file, _Pool()
         self._preparer = new_session("")
-        self._preparer.headers.clear()  # aiohttp knows which encodings it accepts
+        # Let aiohttp set its own default headers, such as the encodings that it can decode.
+        self._preparer.headers.clear()
 
     async def wait(self, pending: Sequence[Any], seconds: float) -> None:
         await asyncio.wait(pending, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
@@ -101,7 +103,8 @@ class AsyncTransport:
     @contextlib.contextmanager
     def request(self, method: str, url: str, **options: Any) -> Iterator[Pending]:
         task = asyncio.create_task(self._send(method, url, options))
-        # Otherwise asyncio logs the error of an abandoned request.
+        # Retrieve the task's exception, so that asyncio does not log it if the request is
+        # abandoned.
         task.add_done_callback(lambda done: done.cancelled() or done.exception())
         try:
             yield task
@@ -147,7 +150,8 @@ class AsyncTransport:
 
 @functools.lru_cache(maxsize=16)
 def _load_context(path: Path, _version: object, *, is_bundle: bool) -> ssl.SSLContext:
-    """Cached, because aiohttp reuses a connection only for the same context object."""
+    """The TLS context for a CA file. It is cached, because aiohttp reuses a connection only for the
+    same context object. `_version` is part of the cache key, so a changed file is read again."""
     if not is_bundle:
         return _tls.connection_context(path)
     if path.is_dir():
@@ -158,8 +162,9 @@ def _load_context(path: Path, _version: object, *, is_bundle: bool) -> ssl.SSLCo
 async def _send_once(
     request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType
 ) -> aiohttp.ClientResponse:
-    """Hides the errors after which aiohttp would repeat a GET or a PUT. If its second connection
-    failed, a delivered request would seem never sent."""
+    """A middleware that stops aiohttp from retrying a GET or a PUT, by changing the error's type.
+    If such a retry failed to connect, the client would conclude that the request was never sent,
+    although the first attempt may have delivered it."""
     try:
         return await send(request)
     except aiohttp.ClientConnectorError:

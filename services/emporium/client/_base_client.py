@@ -35,7 +35,8 @@ class BaseClient(Generic[T]):
           an optional path.
         - `first` is the index of the frontend to start with. By default it is random, but avoids
           frontends that gave this process no response in the last 30 s.
-        - `token` is the operator, manage, sell or read token. Each can do what the later ones can.
+        - `token` is the operator, manage, sell or read token. Each token includes the permissions
+          of those after it in this list.
         - `deadline_s` limits each whole call, including DNS, retries and pagination. 0 means a
           single attempt. A call can pass its own value.
         - `retry_s` limits all attempts of one request if there is no deadline.
@@ -75,7 +76,7 @@ class BaseClient(Generic[T]):
 
 
 def _authorization(token: str) -> str:
-    token = token and token.lstrip("\ufeff").strip()  # it may be the text of a file
+    token = token and token.lstrip("\ufeff").strip()  # text from a file may have a BOM or newline
     if not token:
         return ""
     if unusable := re.search(r"[\r\n]|[^\x01-\xff]", token):

@@ -1,7 +1,7 @@
 """The transport of `Client`: a pool of sessions, each of which serves one request at a time.
 
-The pool has no lock, which a fork could copy while it is held. It relies on the atomic operations
-of a deque, and a session replaces its thread and connections after a fork.
+The pool uses no lock, because a process forked while the lock was held would deadlock. It relies on
+the atomic operations of a deque, and a session replaces its thread and connections after a fork.
 """
 
 from __future__ import annotations

@@ -31,7 +31,7 @@ ANSWER_TIMEOUT_S = 6.0
 """Longer than the frontends' default timeout of 5 s, so that their "outcome unknown" response still
 arrives."""
 MARGIN_S = 1.0
-"""Added to the limit that a frontend reports, for the same reason."""
+"""Added to the request timeout that a frontend reports, so that the frontend times out first."""
 MAX_ANSWER_TIMEOUT_S = 600.0
 DEADLINE_S = 30.0
 PAUSE_S = 0.02
@@ -44,7 +44,8 @@ KEEP_METHOD = (HTTPStatus.TEMPORARY_REDIRECT, HTTPStatus.PERMANENT_REDIRECT)
 
 Taken = TypeVar("Taken")
 _FAILING: ContextVar[Call] = ContextVar("failing")
-"""The call on whose behalf a client's `next_frontend` runs."""
+"""The call that is failing over. The public `next_frontend`, which a subclass may override, has no
+argument for the call, and finds it here."""
 
 
 class Pending(Protocol):
@@ -64,8 +65,8 @@ class Transport(Protocol):
         """Start a request. Leaving the block abandons it, and affects no other request."""
 
     def slot(self, seconds: float, /) -> contextlib.AbstractAsyncContextManager[bool]:
-        """Hold one of the slots that limit concurrent attempts, or give False after `seconds`.
-        Probes and long polls need no slot."""
+        """Hold one of the slots that limit concurrent attempts, or give False after `seconds`. Long
+        polls and queries for a frontend's request timeout need no slot."""
 
     async def wait(self, pending: Sequence[Any], seconds: float) -> None:
         """Wait until one of this transport's futures is done, or the time is over."""
@@ -75,8 +76,9 @@ class Transport(Protocol):
 
 @dataclass(slots=True, repr=False)
 class Shared:
-    """A client's settings, and what its calls have learned. It has no lock, which a fork could
-    copy while it is held; a race between threads costs one attempt."""
+    """A client's settings, and the state that its calls share. It uses no lock, because a process
+    forked while the lock was held would deadlock. A race between threads at worst wastes one
+    attempt."""
 
     urls: Sequence[str]
     current: int  # the frontend at which a call starts
@@ -86,8 +88,9 @@ class Shared:
     retry_s: float
     direct: bool
     ca_file: str
-    extra_s: float = 0.0  # how much longer than usual the store may take
-    next_probe: dict[int, float] = field(default_factory=dict)  # by frontend
+    extra_s: float = 0.0  # added to the time limits if the store reports a long request timeout
+    # The earliest time at which to ask each frontend for its request timeout again.
+    next_probe: dict[int, float] = field(default_factory=dict)
 
 
 class Call:
@@ -125,8 +128,9 @@ class Call:
     async def attempt(
         self, method: str, path: str, request_id: str = "", body: Mapping[str, Any] | None = None
     ) -> tuple[HttpAnswer | None, str]:
-        """Send one request to the current frontend and never repeat it. Returns the response,
-        whoever sent it, or None, and a text that begins with the status or the kind of failure."""
+        """Send one request to the current frontend and never repeat it. Returns the response (None
+        if there was none) and a description that begins with the status or the kind of failure. The
+        response may come from a proxy instead of the store."""
         self.limit(None)
         return await self._queue(method, path, request_id, body)
 
@@ -138,12 +142,12 @@ class Call:
         await (failing if failing.belongs_to(self._shared) else self).move_on(answer)
 
     def belongs_to(self, shared: Shared) -> bool:
-        """Whether this is a call of that client."""
+        """Whether this call was made by the client that owns `shared`."""
         return self._shared is shared
 
     async def fail_over(self, answer: HttpAnswer | None) -> None:
         """Run the client's `next_frontend` with this call's frontend and deadline."""
-        if self._is_queued:  # no frontend has failed
+        if self._is_queued:  # the attempt timed out waiting for a slot, so no frontend has failed
             return
         token = _FAILING.set(self)
         try:
@@ -162,7 +166,8 @@ class Call:
             await self._transport.sleep(min(_pause_s(answer), self._left_s()))
 
     def _advance(self) -> None:
-        """Select the next frontend. Calls that fail together advance the client only once."""
+        """Select the next frontend. If concurrent calls fail at the same frontend, only the first
+        changes the frontend at which the client's new calls start."""
         failed, self.current = self.current, (self.current + 1) % self.frontend_count
         if self._shared.current == failed:
             self._shared.current = self.current
@@ -213,7 +218,9 @@ class Call:
             elif given_up and _retry_after_s(answer) is None:
                 given_up.add(self.current)
             elif answer is not None or self._left_s() or not failure:
-                failure = reason  # an attempt that the deadline cut short explains nothing
+                # The condition keeps the earlier failure if the deadline cut this attempt short,
+                # because that timeout says nothing about the cause.
+                failure = reason
             await self.fail_over(answer)
             if self._single_attempt:
                 break
@@ -239,9 +246,9 @@ class Call:
         body: Mapping[str, Any] | None,
         skipped: Container[int] = (),
     ) -> tuple[HttpAnswer | None, str]:
-        """Wait for a slot, then make an attempt, whose timeout starts only then. The attempt
-        follows any failover during the wait. Otherwise each batch of queued calls would time out at
-        the same frozen frontend."""
+        """Wait for a slot, then make an attempt, whose timeout starts only then. If another call
+        has failed over during the wait, this attempt uses the new frontend too. Otherwise each
+        batch of queued calls would time out at the same frozen frontend."""
         before, self._is_queued = self._shared.current, True
         async with self._transport.slot(self._left_s()) as admitted:
             if not admitted:
@@ -255,7 +262,7 @@ class Call:
     async def _attempt(
         self, method: str, path: str, request_id: str, body: Mapping[str, Any] | None
     ) -> tuple[HttpAnswer | None, str]:
-        if path[:1] not in ("", "/", "?"):  # it would become part of the host
+        if path[:1] not in ("", "/", "?"):  # appended to the URL, it would extend the host name
             raise ValueError(f"the path must start with /, not {path[0]!r}")
         headers = {KEY_HEADER: request_id} if request_id else {}
         frontend = self._shared.urls[self.current]
@@ -293,7 +300,9 @@ class Call:
                     break
                 elsewhere = SessionRedirectMixin().should_strip_auth(response.url, url)  # type: ignore[no-untyped-call]
             except requests.RequestException as error:
-                error.response = redirect  # whoever redirected has seen the request
+                # After a redirect, a server has already seen the request. Attach that response, so
+                # that `never_sent` is false for this error.
+                error.response = redirect
                 raise
             except ValueError as error:  # a malformed Location
                 raise requests.exceptions.InvalidURL(error) from error
@@ -339,15 +348,17 @@ class Call:
         if await done_within(ANSWER_TIMEOUT_S / 2):
             return True
         await self._read_request_timeout(pending, min(ANSWER_TIMEOUT_S / 2, self._left_s()))
-        # In two steps, because another call may still be reading the limit.
+        # Read `extra_s` only after the default timeout has passed. Until then, another call's query
+        # for the frontend's request timeout may still raise it.
         return await done_within(ANSWER_TIMEOUT_S) or await done_within(
             ANSWER_TIMEOUT_S + self._shared.extra_s
         )
 
     async def _read_request_timeout(self, pending: Pending, seconds: float) -> None:
-        """While a slow request is pending, ask the frontend how long it may take. A store with a
-        simulated delay responds to this at once; a frozen frontend does not. Concurrent calls
-        share a probe, so that they do not double the load of a slow store."""
+        """While a slow request is pending, ask the frontend for its request timeout, and set
+        `extra_s` from it. A store that is slow because of a simulated delay responds at once, and
+        gets more time. A frozen frontend does not respond, so the attempt times out as usual.
+        Concurrent calls share one query, so that they do not double the load of a slow store."""
         shared, now = self._shared, time.monotonic()
         if not seconds or now < shared.next_probe.get(self.current, now):
             return

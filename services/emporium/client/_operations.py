@@ -106,7 +106,9 @@ class Operations(Call):
         - `replaces_request_id` is the replaced order's key. A wrong key gives `unknown_order`.
         - `require_on_sale=True` also checks `on_sale` for the lines that the new order keeps.
         - `keep_deadline=True` requires the replaced hold to be open, and does not extend it."""
-        named = None if customer == "" else customer  # the store rejects an id such as 0
+        # Omit only the empty string. Another falsy value, such as 0, is sent so that the store
+        # rejects it instead of placing an anonymous order.
+        named = None if customer == "" else customer
         body = _given(lines=request_lines(lines), customer=named, hold_seconds=hold_seconds)
         body |= sent(keywords(attributes, CART_ATTRIBUTES), CART_ATTRIBUTES)
         judge, key = partial(outcomes.of_cart, body), self._key(request_id)
@@ -242,9 +244,9 @@ class Operations(Call):
     async def availability(
         self, items: str | Iterable[str], deadline_s: float | None = None
     ) -> list[Availability]:
-        """How many units of each item can be bought now. Nothing is reserved. Never skip the retry
-        of an order because of a 0: its first attempt may have taken the last unit. Raises
-        ItemNotFoundError and other StoreErrors."""
+        """How many units of each item can be bought now. Nothing is reserved. Retry an order with
+        an unknown outcome even if 0 units are available, because its first attempt may have taken
+        the last unit. Raises ItemNotFoundError and other StoreErrors."""
         names = [items] if isinstance(items, str) else list(items)
         found: dict[str, object] = {}
         self.limit(deadline_s)
@@ -349,7 +351,8 @@ class Operations(Call):
             if answer is None or _is_transient(answer) or not responses.is_about(answer, path):
                 await self.fail_over(answer)
                 answer = None
-        # Retries do not wait again, which could exceed the deadline in a healthy store.
+        # After a failed long poll, retry without `wait`. A second long poll could exceed the
+        # deadline even in a healthy store.
         answer = answer or await self._answer_to(path_to("/v1/events", **query))
         if answer.status == HTTPStatus.GONE:
             raise CursorInvalidError(responses.detail_of(answer), status=answer.status)
@@ -508,7 +511,9 @@ class Operations(Call):
             if responses.is_invalid(answer):
                 return answer
             named = answer.headers.get(KEY_HEADER, answer.body.get("request_id"))
-            if answer.status in responses.SUCCESS:  # a GET has the same body, but not the key
+            # Require the key in the response. The response to a GET of the item has the same body,
+            # so the body alone does not prove that the write was applied.
+            if answer.status in responses.SUCCESS:
                 return answer if named == key and responses.has_items(answer, path, body) else None
             decided = answer.status in REASONS and responses.is_about(answer, path)
             return answer if not is_open or (decided and named in (key, None)) else None
@@ -563,7 +568,9 @@ def awaitable(
         try:
             return await operation(call, *arguments, **named)
         except BaseException as error:
-            # The cancellation cannot carry the key: `gather` and `TaskGroup` discard it.
+            # Log the generated key, which the caller needs for a safe retry. Attaching it to the
+            # CancelledError would not work, because `gather` and `TaskGroup` discard that
+            # exception.
             if not isinstance(error, Exception) and call.generated_key and call.has_started:
                 logging.getLogger("emporium.client").warning(
                     "a cancelled %s may have taken effect; repeat it only with request_id=%r",
@@ -578,7 +585,8 @@ def awaitable(
 
 def _describe(method: Any, operation: Callable[..., Any], owner: str) -> None:
     update_wrapper(method, operation)
-    del method.__wrapped__  # or `Mock(spec=Client)` would find a coroutine function
+    # With `__wrapped__`, `Mock(spec=Client)` would take a blocking method for a coroutine function.
+    del method.__wrapped__
     vars(method).update(__signature__=inspect.signature(operation))
     method.__module__, method.__qualname__ = "emporium", f"{owner}.{operation.__name__}"
 

@@ -1,9 +1,9 @@
 """Builds the paths of requests, so that no value can change a route.
 
 Quoting is not enough for a segment: HTTP libraries resolve `%2E%2E` like `..`, and the store and
-proxies decode `%2F` before they route. No valid id has such text, so it is replaced with U+FFFD.
-The intended route then rejects the id, and the caller gets its usual result for an invalid id.
-`pathTo` in the web UI's api.js has the same rule.
+proxies decode `%2F` before they route. No valid id consists of dots or contains a URL delimiter, so
+those characters are replaced with U+FFFD. The intended route then rejects the id, and the caller
+gets its usual result for an invalid id. `pathTo` in the web UI's api.js has the same rule.
 """
 
 from __future__ import annotations

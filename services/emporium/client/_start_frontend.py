@@ -1,8 +1,8 @@
 """Chooses the frontend at which a new client starts.
 
-A paused frontend accepts connections, so it costs each client a whole attempt. A random choice
-spreads separate processes over the frontends, and the clients of one process share a list of
-unresponsive frontends.
+A paused frontend accepts connections but never responds, so each client that starts there waits for
+a full timeout. A random choice spreads separate processes over the frontends, and the clients of
+one process share a list of unresponsive frontends.
 """
 
 from __future__ import annotations
@@ -17,8 +17,8 @@ MAX_REMEMBERED: Final = 1_024
 
 
 class StartChooser:
-    """Remembers the frontends that did not respond. It has no lock, which a fork could copy while
-    it is held; a race between threads costs one attempt."""
+    """Remembers the frontends that did not respond. It uses no lock, because a process forked while
+    the lock was held would deadlock. A race between threads at worst wastes one attempt."""
 
     def __init__(self, now_s: Callable[[], float] = time.monotonic) -> None:
         self._now_s = now_s
@@ -29,7 +29,9 @@ class StartChooser:
         now, avoided = self._now_s(), self._avoided_until
         usable = [index for index, url in enumerate(urls) if avoided.get(url, now) <= now]
         chosen = secrets.choice(usable or range(len(urls)))
-        if urls[chosen] in avoided:  # other clients stay away until this client has a response
+        # This client now tests a frontend that failed earlier. Other clients keep avoiding that
+        # frontend until this client gets a response.
+        if urls[chosen] in avoided:
             avoided[urls[chosen]] = now + AVOID_S
         return chosen
 

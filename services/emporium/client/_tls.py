@@ -32,7 +32,8 @@ def verifying_context(ca_file: str | os.PathLike[str]) -> ssl.SSLContext:
 
 
 def connection_context(ca_file: str | os.PathLike[str]) -> ssl.SSLContext:
-    """`verifying_context` during a call. Raises Unverified."""
+    """Like `verifying_context`, for a new connection. Raises Unverified instead of ValueError, so
+    that an unusable CA file counts as a TLS failure of the request."""
     try:
         return verifying_context(ca_file)
     except ValueError as error:
@@ -50,7 +51,8 @@ def trusting(ca_file: str) -> Iterator[None]:
 
 
 def chosen(ca_file: str | os.PathLike[str] | None = None) -> str:
-    """This file or, for None, the default. Empty means no file."""
+    """The CA file to use: `ca_file`, or the default from `trusting` if that is None. An empty
+    string means no CA file."""
     return _defaults[-1] if ca_file is None else os.fspath(ca_file)
 
 

@@ -1,4 +1,4 @@
-"""`unwrap` for the outcomes in which an order exists."""
+"""The `unwrap` method of the outcomes that represent an order: `Order` and `Recorded`."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from emporium.client.errors import NoAnswerError, RejectedError
 class Placed:
     """The base of `Order` and `Recorded`."""
 
-    __slots__ = ("_requested",)  # not a field, so it stays out of `asdict` and the commands' JSON
+    __slots__ = ("_requested",)  # not a field, so it stays out of `asdict` and the CLI's JSON
     if TYPE_CHECKING:
         number: int
         request_id: str

@@ -59,7 +59,8 @@ def is_local(url: str) -> bool:
 def request_options(*, direct: bool, has_token: bool = False) -> dict[str, Any]:
     """Keyword arguments for `requests`. A direct request ignores proxy variables and .netrc, and a
     request with a token ignores .netrc. Unlike `trust_env = False`, this keeps the CA bundle
-    variables. Redirects are left to the caller: requests would read .netrc again for them."""
+    variables. Redirects are left to the caller, because `requests` would read .netrc again for
+    them."""
     options: dict[str, Any] = {"allow_redirects": False}
     if direct:
         options["proxies"] = {"http": "", "https": "", "all": ""}
@@ -69,7 +70,8 @@ def request_options(*, direct: bool, has_token: bool = False) -> dict[str, Any]:
 
 
 def _without_netrc(request: requests.PreparedRequest) -> requests.PreparedRequest:
-    """Any `auth` stops requests from reading .netrc. A login in the URL still applies."""
+    """An `auth` hook that only applies a login from the URL. Passing any hook stops `requests` from
+    reading .netrc."""
     request.prepare_auth(None)
     return request
 

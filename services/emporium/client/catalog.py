@@ -49,9 +49,9 @@ class ReadItem:
 @loads_old_pickles
 @dataclass(frozen=True, slots=True)
 class Availability:
-    """The units that an order of only this item could get, ignoring purchase limits. A 0 has the
-    `reason` `out_of_stock`, `not_on_sale`, `sale_not_started` or `sale_ended`. `may_return` is
-    true if the item is out of stock only because of holds. `price` is in cents."""
+    """The units that an order of only this item could get, ignoring purchase limits. If `available`
+    is 0, `reason` is `out_of_stock`, `not_on_sale`, `sale_not_started` or `sale_ended`.
+    `may_return` is true if the item is out of stock only because of holds. `price` is in cents."""
 
     item: str
     available: int

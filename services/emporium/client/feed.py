@@ -80,7 +80,8 @@ class EventIterator(_Position[EventPage], Iterator[Event]):
     the feed.
 
     Save its `cursor` after handling an event, and pass that as `after` to resume. The cursor
-    advances with the last event of each page, so deduplicate by `Event.id`."""
+    advances only with the last event of each page, so events can repeat after you resume.
+    Deduplicate them by `Event.id`."""
 
     def __next__(self) -> Event:
         while not self._pending:

@@ -1,4 +1,4 @@
-"""The base of `Client`: its connections, and single attempts."""
+"""The base class of `Client`: connection handling, and the methods for a custom retry loop."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ __all__ = [
 
 
 class FrontendPool(BaseClient[BlockingTransport]):
-    """Stays with one frontend until it fails."""
+    """Sends requests to one frontend until that frontend fails, and then to the next."""
 
     attempt = blocking(Operations.attempt)
     next_frontend = blocking(Operations.next_frontend)

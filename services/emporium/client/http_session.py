@@ -33,7 +33,8 @@ class _OpenSockets:
         self._closed = False
 
     def add(self, connected: Any) -> None:
-        """Raises ConnectionAbortedError after `shut_down`, so an abandoned request is not sent."""
+        """Register a connected socket. Raises ConnectionAbortedError after `shut_down`, so an
+        abandoned request is not sent."""
         with self._lock:
             if self._closed:
                 raise ConnectionAbortedError("the request was abandoned")
@@ -46,7 +47,9 @@ class _OpenSockets:
             self._closed = True
             for each in self._sockets:
                 with contextlib.suppress(OSError):
-                    socket.socket.shutdown(each, socket.SHUT_RDWR)  # leaves the TLS state alone
+                    # Bypass `SSLSocket.shutdown`, which would discard the TLS state that another
+                    # thread is using.
+                    socket.socket.shutdown(each, socket.SHUT_RDWR)
 
 
 class _AbortableAdapter(HTTPAdapter):
@@ -109,7 +112,9 @@ _Jobs = queue.SimpleQueue[Callable[[], None] | None]
 def _work(jobs: _Jobs) -> None:
     while job := jobs.get():
         job()
-        del job  # its traceback may refer to the session's owner, which must stay collectable
+        # Drop the finished job before blocking. Its error's traceback may refer to the session's
+        # owner, which could then never be garbage-collected.
+        del job
 
 
 class _SessionWorker:
@@ -120,7 +125,8 @@ class _SessionWorker:
         self.jobs = _Jobs()
         self.stop = weakref.finalize(self, self.jobs.put, None)
         self.stop.atexit = False  # an exit handler may still send requests
-        # A daemon, unlike an executor's thread: a hanging DNS lookup must not delay the exit.
+        # Use a daemon thread instead of an executor, whose threads Python joins at exit. A hanging
+        # DNS lookup must not delay the exit.
         self.thread = threading.Thread(target=_work, args=(self.jobs,), name="http", daemon=True)
         self.thread.start()
 

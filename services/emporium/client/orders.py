@@ -40,7 +40,8 @@ class Order(Placed):
     - With several lines, `item` is empty and `quantity` is their sum.
     - `request_id` and `customer` are empty if the caller may not see them.
     - `repeated` is true if an earlier attempt placed the order, or `cancel` found it cancelled.
-    - `used` has the units that the lines took through `uses`, but only in the orders of events.
+    - `used` has the units that the lines took through `uses`, and is set only in orders from the
+      event feed.
     - `total` is in cents, and times are RFC 3339.
 
     `==` compares only the first five fields, so it ignores the state, customer and lines."""

@@ -1,4 +1,7 @@
-"""The outcomes of order writes. Each `of_` function returns None for an undecided write."""
+"""The outcomes of order writes.
+
+Each `of_` function returns None if the response does not tell the outcome, so the client retries.
+"""
 
 from __future__ import annotations
 

@@ -196,7 +196,8 @@ def is_about(answer: HttpAnswer, path: str, *, any_route: bool = False) -> bool:
         return False
     if problem_of(answer):
         return True
-    # An edition defines its own documents, so only the store's headers identify them.
+    # The bodies of an edition's routes have no known shape, so only these headers show that such a
+    # response comes from the store.
     marked = "X-Request-Id" in answer.headers or "Cache-Status" in answer.headers
     if answer.status != HTTPStatus.OK or "error" in answer.body:
         return marked and bool(detail_of(answer)) and not path.startswith("/v1/")
