@@ -16,7 +16,7 @@ def main() -> int:
     default = signal.getsignal(signal.SIGINT) is signal.default_int_handler
     if default:
         signal.signal(signal.SIGINT, signal.SIG_DFL)
-    gc.disable()  # imports leave little garbage, and collecting it takes a sixth of their time
+    gc.disable()  # garbage collection would take a sixth of the import time, and free little
     from emporium.cli import commands  # noqa: PLC0415 (the imports take the time)
     from emporium.cli import main as cli  # noqa: PLC0415
 

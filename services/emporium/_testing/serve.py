@@ -1,8 +1,8 @@
-"""Runs a role of a temporary shop, or their fork server if no role is given.
+"""Runs one role of a temporary shop or, without arguments, the server that forks those processes.
 
-Cluster time is at least the time in the file `cluster-time` of the replica's data directory. Once
-an entry has that stamp, time continues from it. Only this program reads the file, so no route,
-setting or file can advance the time of a production store.
+Tests can advance the shop's clock: cluster time is at least the time in the file `cluster-time` of
+the replica's data directory. Once a log entry has that timestamp, time continues from it. Only this
+program reads the file, so no route, setting or file can advance the time of a production store.
 """
 
 from __future__ import annotations

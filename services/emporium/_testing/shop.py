@@ -25,12 +25,14 @@ _ROLES: Final = ("frontend", "catalog", "order")
 _PYTHON: Final = (sys.executable, "-P", "-m")
 _VARIABLES: Final = ("EMPORIUM_", "PYTHON", "PATH", "HOME", "LANG", "LC_", "LD_", "DYLD_")
 _WATCHDOG: Final = ("/bin/sh", "-c", 'read -r _ || exec "$@"', "emporium-watchdog")
-"""Runs a command if its input ends without a line, which means that the owner has died."""
+"""A shell that runs the cleanup command if the test process dies. A normal shutdown writes a line
+to its stdin, so an end of input without a line means that the test process is gone."""
 
 
 class _IsolatedLauncher(Launcher):
     def environment(self, endpoint: Endpoint) -> dict[str, str]:
-        """Omit the tests' variables: each distinct environment would start a fork server."""
+        """Pass on only the environment variables that the store needs. Others can differ from test
+        to test, and each distinct environment would start another fork server."""
         variables = super().environment(endpoint)
         return {name: text for name, text in variables.items() if name.startswith(_VARIABLES)}
 
@@ -41,8 +43,9 @@ def running(settings: Mapping[str, str]) -> Iterator[Launcher]:
     with ExitStack() as stack:
         endpoints = stack.enter_context(_reserved_endpoints())
         root = stack.enter_context(tempfile.TemporaryDirectory(prefix="emporium-test-"))
-        # A frontend's cache would compare sale windows with the time before `advance_time`,
-        # and an automatic clock reset would undo it.
+        # `advance_time` changes only the catalog's time. The cache is therefore off, because a
+        # frontend would check cached sale windows against the real time. Clock resets are manual,
+        # because an automatic reset would undo the advance.
         own = {"PRIVATE": "true", "CLOCK_RESET": "manual", **settings}
         plan = Plan(SHOP, "off", endpoints, settings=tuple(own.items()))
         launcher = _IsolatedLauncher(StoreFolder(Path(root)), plan, (*_PYTHON, serve.__name__))
@@ -74,7 +77,7 @@ def advance_time(launcher: Launcher, stamp_ms: int) -> None:
 def _reserved_endpoints() -> Iterator[tuple[Endpoint, ...]]:
     """Reserve ports outside the default ranges. Those suffice for only 12 test processes, and xdist
     starts one per core."""
-    size = len(_ROLES) + 1  # the last port is the lock
+    size = len(_ROLES) + 1  # `PortBlocks` binds the extra port, to lock the range
     ranges = range(ports.LAST, ports.LAST + INTERNAL_OFFSET, size)
     offsets = [use + n for use in (0, INTERNAL_OFFSET, HEALTH_OFFSET) for n in range(len(_ROLES))]
     # Allocate from the top, because preset 002 uses port 30001.
