@@ -20,7 +20,8 @@ needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="becomes another user"
 
 AS_ANOTHER = f"""
 import encodings.idna, encodings.utf_8_sig, os, sys
-from emporium.cli import _archive, main as cli
+from emporium.cli import main as cli
+from emporium.cli._shared import archive
 cli.build_parser(sys.argv[1])
 os.setgroups([])
 os.setgid({NOBODY})

@@ -367,7 +367,9 @@ def test_up_waits_as_long_as_a_migration_advances(monkeypatch):
     steps = [f"migrating {done}" for done in range(10)]
     texts = itertools.chain(steps, itertools.repeat(steps[-1]))
     waiting = readiness.NotReady("frontend-0", "is not ready")
-    monkeypatch.setattr(readiness, "_not_ready", lambda _: (waiting, {"order-0": next(texts)}))
+    monkeypatch.setattr(
+        readiness, "_poll", lambda *_, **__: (waiting, {"order-0": next(texts)}, {})
+    )
     clock = SimpleNamespace(monotonic=itertools.count(step=40).__next__, sleep=lambda _: None)
     monkeypatch.setattr(readiness, "time", clock)
     shown = []

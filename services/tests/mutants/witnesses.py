@@ -28,7 +28,7 @@ PARTS = (
     " sequencer stamps state_transfer states status store_delay tables tracker transfer"
     " visible_sales voters wire"
 ).split()
-PATTERNS = tuple(f"unit/*/test_{part}.py" for part in PARTS)
+PATTERNS = tuple(f"unit/**/test_{part}.py" for part in PARTS)
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,7 +15,7 @@ from tests.mutants.command import CAUGHT, ENDLESS, in_child, limit_time
 from tests.mutants.measures import measures_of
 from tests.mutants.mutations import Mutant, mutants_of
 from tests.mutants.planting import plant
-from tests.mutants.witnesses import ROOMS, Witness, sources
+from tests.mutants.witnesses import PATTERNS, ROOMS, Witness, sources
 from tests.support.parts import Parts
 from tests.support.repository import SERVICES
 
@@ -159,3 +159,8 @@ def test_an_accepted_fault_without_a_reason_is_refused(tmp_path: Path) -> None:
     path.write_text("k\n    why\nk\n    why\n", encoding="utf-8")
     with pytest.raises(ValueError, match="3: there twice: k"):
         accepted.read(path)
+
+
+def test_every_witness_pattern_finds_a_file():
+    """Otherwise a moved test would silently stop detecting mutants."""
+    assert [each for each in PATTERNS if not any((SERVICES / "tests").glob(each))] == []

@@ -51,7 +51,7 @@ def failed(reply):
     [
         "order.service.OrderService._lines",
         "catalog.state_machine.CatalogState.known",
-        "catalog._sale_rule.SaleRule.rejection",
+        "catalog._orders.sale_rule.SaleRule.rejection",
         "catalog.state_machine.CatalogState.copies_of",
     ],
 )
