@@ -57,10 +57,12 @@ jobs:
         with: {terraform_wrapper: false}
       - run: .ci/run
         if: matrix.part == 'ci'
-      - name: Run the part as root, on the local cluster instead of kind
+      - name: Run the part as root, with its own cluster and container engine
         if: matrix.part != 'ci'
         run: |
-          sudo rm -f "$(command -v kind)"
+          sudo systemctl stop docker.socket docker.service
+          sudo ip link delete docker0
+          sudo rm -f "$(command -v kind)" "$(command -v docker)"
           sudo env PATH="$PATH" PYTHON="$PYTHON" .ci/run --part "$PART"
         env: {PART: "${{ matrix.part }}"}
   macos:

@@ -53,6 +53,7 @@ class Checkout:
         for name in ("make", "micromamba", "chromium", "nginx", "npm", "wrk"):
             (programs / name).write_text(MAKE)
             (programs / name).chmod(0o755)
+        (programs / "unshare").symlink_to(shutil.which("true"))
         (programs / "python3").symlink_to(sys.executable)
         for name in "bash cat dirname grep mktemp rm sleep sort tail tee".split():
             (programs / name).symlink_to(shutil.which(name))
