@@ -191,7 +191,7 @@ class Operations(Call):
             if not responses.is_invalid(answer):
                 return judge(answer, request_id.strip())
             if is_open and answer.body.get("request_id") != request_id.strip():
-                return Unknown(request_id, responses.describe(answer), answer.status)
+                return Unknown(request_id, responses.describe(answer), status=answer.status)
             return outcomes.refused(answer, request_id)
 
         outcome: Decision | Refused | Unknown | None

@@ -15,9 +15,12 @@ class StoreError(Exception):
     """The base class of the client's errors. It is raised directly if a read is rejected, or if the
     response is not the store's. `status` is the HTTP status of the store's rejection, or 0."""
 
+    status = 0
+
     def __init__(self, *args: object, status: int = 0) -> None:
         super().__init__(*args)
-        self.status = status
+        if status:  # a subclass may define its own
+            self.status = status
 
 
 class NoAnswerError(StoreError):

@@ -87,7 +87,7 @@ class Unknown:
 
     request_id: str
     reason: str
-    status: int = field(default=0, compare=False, repr=False)
+    status: int = field(default=0, compare=False, repr=False, kw_only=True)
 
     def unwrap(self) -> NoReturn:
         """Raises NoAnswerError, which has the key."""
