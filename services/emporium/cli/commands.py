@@ -71,15 +71,6 @@ _DESCRIBE_ALL: Final = ("completion", "man")
 _WIDTH: Final = 80
 
 
-def _all_modules() -> list[str]:
-    """All command modules, in the sequence of `emporium man`. It follows `--help`, except that
-    `verify` and `export` come before `backup`."""
-    names = list(MODULE_OF)
-    position = names.index("backup")
-    names[position:position] = ["verify", "export"]
-    return list(dict.fromkeys(MODULE_OF[name] for name in names))
-
-
 class CommandSet:
     """Wraps argparse's subparsers, which cannot list commands in groups."""
 
@@ -95,7 +86,7 @@ class CommandSet:
         """Import and register only the module of `command`, because importing all modules takes
         longer than most commands run. `completion`, `man` and unknown commands load all modules."""
         alone = command in MODULE_OF and command not in _DESCRIBE_ALL
-        for module in [MODULE_OF[command]] if alone else _all_modules():
+        for module in [MODULE_OF[command]] if alone else dict.fromkeys(MODULE_OF.values()):
             importlib.import_module(f"emporium.cli.{module}").register(self)
 
     def add_parser(self, name: str, **options: Any) -> argparse.ArgumentParser:

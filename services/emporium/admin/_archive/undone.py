@@ -72,7 +72,6 @@ def _steps(record: LedgerRecord) -> Iterator[tuple[int, str, int]]:
     elif isinstance(change, OrderChange):
         if change.previous:
             yield change.number, change.state, order_attributes(change).replaced_by
-        elif replaced := order_attributes(
-            change
-        ).replaces:  # if an expired hold is replaced, only the new order's row records that
+        elif replaced := order_attributes(change).replaces:
+            # If an expired hold is replaced, only the new order's row records that.
             yield replaced, REPLACED, change.number

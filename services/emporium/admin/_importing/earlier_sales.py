@@ -13,8 +13,9 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import Any, Final
 
+from emporium.admin._items.responses import require_field
 from emporium.client._paths import path_to
-from emporium.client.http_client import Client, ReadItem, StoreError
+from emporium.client.http_client import Client, ReadItem
 from emporium.contracts._rules.attributes import OCCUPANCY_LEVEL
 
 DEDUCT: Final = "deduct_earlier_sales"
@@ -146,9 +147,5 @@ def sales_of(client: Client, names: list[str]) -> Iterator[dict[str, Any]]:
         report = client.get(path_to("/v1/sales", items=",".join(page)))
         if report.get("status") == HTTPStatus.CONFLICT:  # `uses` needs feature level 5
             return
-        if "items" not in report:
-            raise StoreError(
-                f"cannot count the earlier orders: {report.get('detail')}",
-                status=report.get("status", 0),
-            )
+        require_field(report, "items", "cannot count the earlier orders")
         yield from report["items"][: len(page)]

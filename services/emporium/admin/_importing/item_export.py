@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from http import HTTPStatus
 
+from emporium.admin._items.responses import require_field
 from emporium.client._paths import path_to
 from emporium.client.http_client import Client, StoreError
 from emporium.local.errors import LocalError
@@ -20,10 +21,7 @@ def exported_pages(client: Client) -> Iterator[tuple[str, int]]:
                 f"the store cannot export its items: {page.get('detail')}",
                 "upgrade the store, or use `emporium export DIR` on its data directory",
             )
-        if "csv" not in page:
-            raise StoreError(
-                f"cannot export the items: {page.get('detail')}", status=page.get("status", 0)
-            )
+        require_field(page, "csv", "cannot export the items")
         yield page["csv"], page["count"]
         if not page["next"]:
             return

@@ -12,6 +12,7 @@ from itertools import islice
 from typing import Final, NamedTuple
 
 from emporium.admin._items.order_search import Progress, scan
+from emporium.admin._items.responses import require_field
 from emporium.client._paths import path_to
 from emporium.client.http_client import Client, Line, OrderOutcome, Refused, StoreError, Unknown
 from emporium.client.orders import BUY, Order, order_from
@@ -88,11 +89,7 @@ class ItemCancellation:
         found, own = [], {each.order for each in self.removed}
         for order, amount in self._reductions():
             response = self._store.get(path_to("/v1/orders/{}/history", order.number))
-            if "history" not in response:
-                raise StoreError(
-                    f"order {order.number}: {response.get('detail')}",
-                    status=response.get("status", 0),
-                )
+            require_field(response, "history", f"order {order.number}")
             times = {each["state"]: each["at"] for each in response["history"]}
             if CONFIRMED in times:
                 details = times[CANCELLED], order.replaced_by, order.number not in own

@@ -8,8 +8,9 @@ from itertools import islice
 from typing import Any
 
 from emporium.admin._items.item_users import listed, users_of
+from emporium.admin._items.responses import require_field
 from emporium.client._paths import path_to
-from emporium.client.http_client import Client, StoreError
+from emporium.client.http_client import Client
 
 Progress = Callable[[str], None]
 PAGE = 256
@@ -18,10 +19,7 @@ PAGE = 256
 def read_page(store: Client, route: str, **query: object) -> dict[str, Any]:
     """One page of a list of orders. Raises StoreError, also if the query is rejected."""
     page = store.get(path_to(route, **query))
-    if "orders" not in page:
-        raise StoreError(
-            f"cannot list the orders: {page.get('detail')}", status=page.get("status", 0)
-        )
+    require_field(page, "orders", "cannot list the orders")
     return page
 
 

@@ -223,9 +223,8 @@ class SaleRule:
                 reason, line, value, "", item.sale_starts_at, item.sale_ends_at
             )
         if reason == ORDER_STATE:
-            successor = order_attributes(
-                self._book.order(order_attributes(cart).replaces)
-            ).replaced_by
+            replaced = self._book.order(order_attributes(cart).replaces)
+            successor = order_attributes(replaced).replaced_by
             return _ExplainedRejection(reason, line, value, replaced_by=successor)
         return rejection
 

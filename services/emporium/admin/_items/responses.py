@@ -1,0 +1,14 @@
+"""Checks the documents that `Client.get` returns, which may describe an error."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from emporium.client.errors import StoreError
+
+
+def require_field(document: Mapping[str, Any], name: str, context: str) -> None:
+    """Raise the store's error as a StoreError, after `context`, unless the field is present."""
+    if name not in document:
+        raise StoreError(f"{context}: {document.get('detail')}", status=document.get("status", 0))
