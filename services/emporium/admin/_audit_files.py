@@ -44,7 +44,8 @@ def _is_own(directory: Path) -> bool:
 
 
 def read_lines(path: Path, start: int, end: int) -> Iterator[str]:
-    """The audit lines that begin between two offsets, or all those of a compressed file."""
+    """Yield a file's audit lines that begin between the byte offsets `start` and `end`. For a
+    compressed file, `end` is ignored."""
     compressed = path.suffix == ".gz"
     try:
         with gzip.open(path) if compressed else path.open("rb") as file:

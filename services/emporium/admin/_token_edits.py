@@ -11,7 +11,8 @@ from emporium.ops.config._named_tokens import MAX_BYTES, Holder, digests_in
 
 
 def holders_in(store: object, text: str) -> dict[str, Holder]:
-    """The token holders, by lowercase name. Raises LocalError for an invalid line."""
+    """Parse a tokens file, and return its token holders by lowercase name. Raises LocalError for an
+    invalid line."""
     holders, problem = _named_tokens.parse(text)
     if problem:
         raise LocalError(f"{store}, {problem}", "correct or delete that line")
@@ -19,7 +20,7 @@ def holders_in(store: object, text: str) -> dict[str, Holder]:
 
 
 def with_token(store: object, text: str, name: str, role: str, token: str) -> list[str]:
-    """The lines of `text`, and a line for a new token. Raises LocalError."""
+    """Return the lines of `text`, with a line for the new token appended. Raises LocalError."""
     if same := holders_in(store, text).get(name.lower()):
         raise LocalError(f"{same.name} already has a token", "revoke it, or use another name")
     lines = [*text.splitlines(), f"{name} {role} {_named_tokens.digest_of(token)}"]

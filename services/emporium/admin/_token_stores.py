@@ -44,8 +44,9 @@ class TokenFile:
             raise LocalError(f"cannot read {self}: {error}") from None
 
     def change(self, edit: Edit) -> None:
-        """Replace the contents. An existing file keeps its owner and mode. A new file gets those of
-        the operator token's file, so that the store's processes can read it."""
+        """Rewrite the file with the lines that `edit` returns for its current text. An existing
+        file keeps its owner and mode. A new file gets those of the operator token's file, so that
+        the store's processes can read it."""
         models = (self._path, self._path.with_name("operator-token"))
         try:
             directory = os.open(self._path.parent, os.O_RDONLY)
@@ -86,7 +87,8 @@ class TokenSecret:
         return _decoded(self._get())
 
     def change(self, edit: Edit) -> None:
-        """Replace the contents. Retries if the API server reports a concurrent change."""
+        """Rewrite the Secret's token file with the lines that `edit` returns for its current text.
+        Retries if the API server reports a concurrent change."""
         empty = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": self._name}}
         secret = self._get()
         while True:

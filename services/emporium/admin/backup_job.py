@@ -51,7 +51,8 @@ PULLED: Final = SCRATCH_PREFIX
 
 
 class Channel(IntEnum):
-    """The first byte of a message of Kubernetes' `exec`."""
+    """The stream to which a WebSocket message of Kubernetes' `exec` belongs, given by its first
+    byte."""
 
     OUTPUT = 1
     ERRORS = 2
@@ -68,7 +69,7 @@ class Bucket(Protocol):
         """Copy an object into a file."""
 
     def list_objects_v2(self, **named: str) -> dict[str, Any]:
-        """At most 1,000 objects, sorted by their keys."""
+        """List at most 1,000 objects, sorted by their keys."""
 
     def delete_object(self, **named: str) -> object:
         """Delete an object."""
@@ -78,7 +79,8 @@ class InClusterPods:
     """Accesses a store's pods through the API server, with this pod's ServiceAccount."""
 
     def __init__(self, store: str) -> None:
-        """`store` is the prefix of its StatefulSets' names. Raises LocalError outside of a pod."""
+        """`store` is the prefix of the store's StatefulSet names. Raises LocalError outside of a
+        pod."""
         try:
             host, port = (os.environ[f"KUBERNETES_SERVICE_{name}"] for name in ("HOST", "PORT"))
             self.namespace = (ACCOUNT / "namespace").read_text("utf-8")
@@ -109,7 +111,8 @@ class InClusterPods:
             unpack(pod, copied, folder)
 
     def _headers(self) -> dict[str, str]:
-        """Read the token for each request, because Kubernetes rotates it about once an hour."""
+        """Build the Authorization header for the API server. The token is read each time, because
+        Kubernetes rotates it about once an hour."""
         return {"Authorization": f"Bearer {(ACCOUNT / 'token').read_text('utf-8').strip()}"}
 
     def _get(self, path: str) -> dict[str, Any] | None:

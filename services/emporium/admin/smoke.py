@@ -37,7 +37,8 @@ POLL_S: Final = 0.5
 _ARCHIVE_KINDS: Final = ("archive", "archive_lag")
 
 Get = Callable[[str], Any]
-"""The JSON at a path of a frontend. Raises OSError or ValueError."""
+"""A function that fetches a path from a frontend, and returns the decoded JSON. Raises OSError or
+ValueError."""
 IsOutside = Callable[[str, int], bool]
 """Whether a replica, by role and id, reports that its id isn't in the voter set."""
 
@@ -82,8 +83,8 @@ def problems_in(cluster: Mapping[str, Any], outside: IsOutside = never_outside) 
 def _blocking(
     cluster: Mapping[str, Any], outside: IsOutside = never_outside
 ) -> list[HealthProblem]:
-    """The problems that block a rollout. They are diagnosed again from each replica's status,
-    because older frontends report few problems or none."""
+    """List the problems in a `/v1/cluster` response that block a rollout. They are diagnosed again
+    from each replica's status, because older frontends report few problems or none."""
     leaders, health = cluster["leaders"], cluster.get("health", {})
     leaderless = [f"the {role} group has no leader" for role in leaders if not leaders[role]]
     obstacle = "; ".join(leaderless) or health.get("reason", "")
@@ -120,7 +121,8 @@ def wait_until_healthy(get: Get, seconds: float, outside: IsOutside = never_outs
 
 
 def _archive_state(get: Get) -> tuple[str, int | None] | None:
-    """The archive's problem and the time of its verification; None without an archive."""
+    """Return the archive's problems as text, and the time of its last verification in ms since
+    1970. None if the store has no archive."""
     try:
         cluster = get("/v1/cluster")
         for replica in cluster["replicas"]:
@@ -191,7 +193,8 @@ def _check(found: settings.CommonSettings, ports: PublicPorts, until: float) -> 
 
 
 def outside_in(found: settings.CommonSettings) -> IsOutside:
-    """A function that reads the status of a replica at its health port."""
+    """Build an `IsOutside` function, which asks a replica at its health port whether it is outside
+    the voter set."""
 
     def outside(role: str, replica: int) -> bool:
         status = read_status(str(found.health(role)[replica]), ANSWER_S)

@@ -46,7 +46,8 @@ class Frontends:
     token_file: str = ""  # for error messages
 
     def status(self) -> dict[str, Any]:
-        """The feature level and the processes that block the next level. Raises LocalError."""
+        """Fetch the store's feature level, and the processes that block the next level. Raises
+        LocalError."""
         return self._request("GET", "/v1/cluster/upgrade")
 
     def finalize(self, wait_s: float, progress: Callable[[str], object]) -> dict[str, Any]:
@@ -93,7 +94,8 @@ class Frontends:
                 yield name, response
 
     def _request(self, method: str, path: str) -> dict[str, Any]:
-        """The response of the first frontend that runs this release or a later one."""
+        """Send a request to each frontend in turn, and return the response body of the first
+        frontend that runs this release or a later release."""
         problems: list[str] = []
         for name, response in self.responses_to(method, path, problems):
             if response.body.get("supported_feature_level", 0) >= levels.NEWEST:

@@ -100,7 +100,7 @@ class Group:
         return [], reason
 
     def match(self, count: int, seconds: float) -> list[int]:
-        """Make the replicas below `count` the voters, and no others. Returns their ids. Raises
+        """Make the replicas with ids below `count` the only voters. Returns their ids. Raises
         VoterChangeError."""
         deadline = time.monotonic() + seconds
         voters: list[int] = []

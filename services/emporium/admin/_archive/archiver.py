@@ -82,7 +82,7 @@ class Archiver:
 
     def sync(self, *, is_last: bool = False, copied: Callable[[], None] = lambda: None) -> bool:
         """Copy everything that is committed. After each object, report to the catalog and call
-        `copied`. False after a failure."""
+        `copied`. Returns False after a failure."""
         if is_last:
             self._searched, self._is_stopping = 0, True
         try:
@@ -113,7 +113,8 @@ class Archiver:
         return True
 
     def copy(self) -> bool:
-        """Write at most one object. True if the archive is up to date. Raises LocalError."""
+        """Write at most one archive object. Returns whether the archive is now up to date. Raises
+        LocalError."""
         known = self._tip
         last = _EVERY_ROW if self._reads_ahead else 0
         page = self._source(ReadRows(known.last if known else 0, last))
@@ -135,8 +136,9 @@ class Archiver:
             return False
 
     def _switch(self, page: RowPage, branch: int) -> History:
-        """Reset the position, and return the group's first existing branch from number `branch` on,
-        or else a new branch. Numbers can be missing, because branches may have been moved."""
+        """Forget the last archived row, and return the catalog group's first existing branch from
+        number `branch` on, or else a new branch. Numbers can be missing, because branches may have
+        been moved."""
         own = [each for each in History.all(self._objects) if each.belongs_to(page.group)]
         numbers = (each.branch for each in own if each.branch >= branch and each.any_key())
         branch = min(numbers, default=branch)
@@ -178,7 +180,8 @@ class Archiver:
         return header.last >= page.length
 
     def _continuation(self, end: End, page: RowPage) -> Header:
-        """The header that the next object follows."""
+        """Return the header of the last archived row, after which the next object begins. For an
+        empty history, build a header without rows."""
         tip, unmarked, self._unmarked = end.tip, self._unmarked, None
         if tip is None:
             origin = Origin(page.began, page.length, page.inherited, page.reset_row)
@@ -210,7 +213,8 @@ class Archiver:
                 raise
 
     def maintain(self) -> Iterator[None]:
-        """Test the target, look for other stores, and run `Maintenance`, yielding when that does.
+        """Test the target, check whether other stores write to it, and verify the history with
+        `Maintenance.run`. Yields regularly, so that the caller can pause or cancel the work.
         Failures are reported with the next `sync`."""
         history, tip = self.history, self._tip
         if not history or not tip or not self.is_uploading:
@@ -283,7 +287,8 @@ class Archiver:
 
     @property
     def verified(self) -> int:
-        """The log time of the last successful check of the current history, or 0."""
+        """When the current history was last verified, or 0. The value is in log time, which a clock
+        reset does not move."""
         own = self._maintenance
         return own.verified if own and own.history == self.history else 0
 
@@ -365,7 +370,7 @@ def _is_current(tip: Header, page: RowPage) -> bool:
 
 
 def _as_of(page: RowPage, header: Header, before: Header) -> Header:
-    """Set the header's timestamps. Markers are sorted by `written`, so that field must increase
-    even if the clock does not."""
+    """Return `header` with the timestamps of `page`. Markers are sorted by `written`, so that field
+    must increase even if the clock does not."""
     complete = page.now if header.last >= page.length else 0
     return replace(header, written=max(before.written + 1, page.log_time), complete=complete)

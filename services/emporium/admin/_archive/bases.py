@@ -61,7 +61,8 @@ class Maintenance:
         self._say, self._damaged = say, damaged
         self._read: dict[str, _Read] = {}  # by the key prefix of each run
         self._base = self._read_since = 0
-        self.verified = 0  # the log time at which the last successful check began
+        # When the last successful check began, in log time, which a clock reset does not move.
+        self.verified = 0
 
     def run(self, tip: Header) -> Iterator[None]:
         """Verify the rows up to `tip`, and take or prune base backups if that is due. Yields after
@@ -124,7 +125,8 @@ class Maintenance:
         return read.row
 
     def _resume(self, run: Run, previous: str, last: int) -> _Read:
-        """Where to continue reading: objects are read again only if their listing has changed."""
+        """Return the position at which the verification of `run` continues. It starts over after
+        the row `previous` only if the listing of the verified objects has changed."""
         known = self._read.get(run.prefix) or _Read(previous)
         digest, digest_of_known = hashlib.sha256(), hashlib.sha256()
         for entry in takewhile(lambda each: each[0] <= last, run.entries(number_of(previous))):

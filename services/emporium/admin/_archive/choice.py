@@ -44,8 +44,9 @@ class Survey:
         )
 
     def choose(self, name: str, until: int, warn: Say) -> str:
-        """The history called `name`, or else the store's history at the time `until` (0: at the
-        end). Warns of each other history that is newer or has other rows. Raises LocalError."""
+        """Return the name of the history to restore: `name` if it is given, or else the store's
+        history at the time `until` (0: at the end of the archive). Warns of each other history that
+        is newer or has other rows. Raises LocalError."""
         names = self.names()
         if name:
             doubt = "" if name in self.tips else f"there is no readable history {name!r}"
@@ -67,8 +68,8 @@ class Survey:
         return name
 
     def rivals(self, name: str, began: int) -> list[str]:
-        """The other histories that have changes, and whose stores were still running after the time
-        `began`.
+        """List the histories, other than `name`, that have changes, and whose stores were still
+        running after the time `began`.
 
         A history that `name` continues is excluded if it ended before a clock reset, because times
         before and after a reset are not comparable.
@@ -82,8 +83,8 @@ class Survey:
         ]
 
     def continuation(self, name: str) -> str:
-        """Among the history `name` and all later histories, the first that includes every change of
-        the others. Empty if they conflict, or if a history is unreadable."""
+        """Among the history `name` and all later histories, return the first that includes every
+        change of the others. Empty if they conflict, or if a history is unreadable."""
         names = list(self.tips)
         if name not in names or self.doubts.keys() - self.tips.keys():
             return ""
@@ -105,8 +106,8 @@ class Survey:
         return f"{name}: {', '.join(filter(None, [*facts, self.doubts.get(name)]))}"
 
     def _current(self, until: int) -> tuple[str, str]:
-        """The history that the store most likely had at the time `until`, and any reason to doubt
-        that choice."""
+        """Return the history that the store most likely had at the time `until`, and any reason to
+        doubt that choice."""
         tips = self.tips
         used = [name for name, tip in tips.items() if tip.is_used or self._may_be_cut(name)]
         begun = [name for name in used if not until or _may_have_begun(tips[name], until)]

@@ -27,7 +27,8 @@ class HttpsConnections:
         weakref.finalize(self, _close, idle)
 
     def get(self, public: Address, path: str, token: str) -> tuple[int, dict[str, Any]]:
-        """Like `ask_json`. Raises NotServing."""
+        """Send a GET request to the HTTPS port of the process at `public`, and return the
+        response's status and JSON body. Raises NotServing."""
         address = public.shifted(self._offset)
         try:
             if line := self._idle.pop(address, None):

@@ -87,7 +87,7 @@ class Header(msgspec.Struct, frozen=True):
 
     @property
     def complete_until(self) -> int:
-        """The rows up to `last` have every change that was acknowledged before this time."""
+        """The time before which every acknowledged change is in the rows up to `last`."""
         return max(self.complete or 0, self.stamp) or self.origin.time
 
     @property
@@ -129,7 +129,8 @@ class Run:
         self.objects.put(self.key(header.last - len(rows) + 1), encode(header, rows))
 
     def key(self, first: int = 0) -> str:
-        """The key of the object that begins with this row, or of `latest`."""
+        """The key of the object that begins with row `first`, or of the `latest` object if `first`
+        is 0."""
         return f"{self.prefix}/{f'{first:012d}' if first else 'latest'}{_SUFFIX}"
 
     def firsts(self, after: int = 0) -> Iterator[int]:
@@ -154,7 +155,8 @@ class Run:
         return None
 
     def tip(self, known: Header | None = None) -> Header | None:
-        """The newest readable header of the objects after `known`, or else `known`."""
+        """Return the run's newest readable header. Only objects after the header `known` (default:
+        `latest`) are searched, and `known` is returned if none is readable."""
         known = known or self.latest()
         firsts = deque(self.firsts(known.last if known else 0), CONNECTIONS)
         return next(filter(None, map(self._header, reversed(firsts))), known)
@@ -175,8 +177,9 @@ class Run:
             raise MissingObject(self.objects, self.key(first))
 
     def read(self, previous: str, last: int) -> Iterator[list[str]]:
-        """The rows after the row `previous` (empty: from row 1), with their hash chain verified,
-        up to the end of the object that has row `last`. Objects may overlap. Raises BadObject."""
+        """Yield the rows after the row `previous` (empty: from row 1), with their hash chain
+        verified, up to the end of the object that has row `last`. Objects may overlap. Raises
+        BadObject."""
         done, cause = number_of(previous), None
         later = self.firsts(done)
         firsts = list(islice(later, 1))
@@ -203,7 +206,8 @@ class Run:
         self.objects.delete(map(self.key, chain(self.firsts(), [0])))
 
     def download(self, firsts: Iterable[int]) -> Iterator[tuple[int, bytes | None]]:
-        """The objects that begin with these rows, read ahead concurrently."""
+        """Yield each row number in `firsts` with the bytes of the object that begins there, or None
+        if it is missing. Later objects are prefetched concurrently."""
         with ThreadPoolExecutor(CONNECTIONS) as pool:
             started = ((first, pool.submit(self.objects.get, self.key(first))) for first in firsts)
             ahead = deque(islice(started, CONNECTIONS))
@@ -264,7 +268,7 @@ def _checking(objects: Objects, key: str) -> Iterator[None]:
 
 
 def encode(header: Header, rows: Sequence[str]) -> bytes:
-    """The contents of an object."""
+    """Serialize an object's header and rows as gzipped JSON lines."""
     text = "\n".join([msgspec.json.encode(header).decode(), *rows, ""])
     return gzip.compress(text.encode(), compresslevel=1, mtime=0)
 
@@ -289,7 +293,7 @@ class History:
         return [History(objects, name) for name in objects.names("") if _HISTORY.fullmatch(name)]
 
     def belongs_to(self, group: str) -> bool:
-        """Whether it is a branch of this group."""
+        """Whether this history is a branch of the catalog group with the id `group`."""
         return self.name.startswith(f"{group[:16]}-")
 
     @property
@@ -299,7 +303,7 @@ class History:
 
     @property
     def ledger(self) -> Run:
-        """The run that grows with the store."""
+        """The run to which the archiver appends newly committed rows."""
         return Run(self.objects, f"{self.name}/ledger")
 
     def base(self, rows: int) -> Run:
@@ -319,7 +323,8 @@ class History:
         return f"{self.name}/markers/{header.written // HOUR_MS:07d}/{name}"
 
     def markers(self, since: int = 0) -> Iterator[str]:
-        """The keys of the markers from the hour of this time on. Raises StorageError."""
+        """Yield the keys of the markers written in or after the hour that contains `since`. Raises
+        StorageError."""
         hours = self.objects.names(f"{self.name}/markers", f"{since // HOUR_MS - 1:07d}z")
         for hour in filter(str.isdecimal, hours):
             yield from self.markers_in(f"{self.name}/markers/{hour}")
@@ -330,7 +335,8 @@ class History:
         return (f"{prefix}/{name}" for name in names)
 
     def any_key(self) -> str:
-        """The key of an object in one of its runs, or an empty string. Raises StorageError."""
+        """Return the key of any ledger or base backup object of this history; empty if none exists.
+        Raises StorageError."""
         runs = (self.ledger, *self.bases().values())
         keys = (f"{run.prefix}/{name}" for run in runs for name in self.objects.names(run.prefix))
         return next((key for key in keys if key.endswith(_SUFFIX)), "")

@@ -71,8 +71,8 @@ def archiving(launcher: Launcher, like: str, say: Say) -> Iterator[None]:
 
 
 def place_end(target: str, folder: StoreFolder, warn: Say) -> bool:
-    """Give the archive's last position to a stopped store's catalog replicas, so that they can
-    detect a rollback. Returns whether the archive has a history of this store."""
+    """Write the number and hash of the last archived row to a stopped store's catalog replicas, so
+    that they can detect a rollback. Returns whether the archive has a history of this store."""
     replicas = sorted(folder.root.glob("replicas/catalog-[0-9]"))
     return place_proofs(target, replicas, warn)
 

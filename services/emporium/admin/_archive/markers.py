@@ -71,7 +71,8 @@ def follow_end(history: History, known: Header) -> End:
 
 
 def mark(history: History, header: Header, old: End) -> list[str]:
-    """Record that the history reaches `header`. Returns the keys that the caller should delete."""
+    """Record that the history reaches `header`. Returns the keys of the older markers, which the
+    caller should delete."""
     key, data = history.marker_key(header), encode(header, ())
     history.objects.put(key, data)
     latest, hour = old.latest, header.written // HOUR_MS

@@ -85,7 +85,8 @@ def archiving(
 
 
 def _check(archiver: Archiver, is_cancelled: Callable[[], bool]) -> bool:
-    """Whether one round of maintenance finishes without a problem."""
+    """Run one round of the archiver's maintenance, and return whether it finished without a
+    problem."""
     before = archiver.checks
     any(is_cancelled() for _ in archiver.maintain())
     return archiver.checks > before and not archiver.problem

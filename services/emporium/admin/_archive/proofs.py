@@ -113,7 +113,8 @@ def _proofs(histories: list[History]) -> list[RowProof]:
 
 
 def _with_source(objects: Objects, proofs: list[RowProof]) -> list[RowProof]:
-    """Set each proof's `source` to the history to restore, unless the operator has to choose."""
+    """Set each proof's `source` to the history from which the lost rows should be restored. The
+    proofs are returned unchanged if that history cannot be determined."""
     with contextlib.suppress(LocalError):
         first = proofs[0].witness.partition("@")[0] if proofs else ""
         if first and (source := Survey(objects).continuation(first)):

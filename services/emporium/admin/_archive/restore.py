@@ -66,7 +66,7 @@ class Restored:
         return self.tips[self.history.name]
 
     def summary(self) -> str:
-        """What the backup has, and what it omits."""
+        """Describe the orders that the backup contains, and the archived rows that it omits."""
         part, orders = self.backup.catalog, self.backup.orders("catalog")
         text = f"History {self.history.name}: {plural(orders, 'order')}, hash chain verified"
         text += f", last change at {time_text(part.stamp)}." if part.stamp else "."
@@ -220,9 +220,10 @@ def _pages(
     undone: list[str],
     later: IO[str],
 ) -> Iterator[list[str]]:
-    """The verified rows up to the last whose time is at most `until`. `undone` gets warnings about
-    the omitted rows. Rows with a later time are buffered in the file `later`, because a subsequent
-    clock reset can move the time back before `until`, and they must then be restored too."""
+    """Yield pages of verified rows, up to the last row whose time is at most `until`. `undone` gets
+    warnings about the omitted rows. Rows with a later time are buffered in the file `later`,
+    because a subsequent clock reset can move the time back before `until`, and they must then be
+    restored too."""
     stamp = first_later = newest = 0
     try:
         for rows in pages:
@@ -265,7 +266,7 @@ def _count_until(rows: list[str], until: int) -> int:
 
 
 def _drained(file: IO[str]) -> Iterator[list[str]]:
-    """The file's rows in pages. It is empty afterwards."""
+    """Yield the rows in `file` in pages, and then truncate the file."""
     file.seek(0)
     while rows := [line[:-1] for line in islice(file, PAGE_ROWS)]:
         yield rows
@@ -274,8 +275,9 @@ def _drained(file: IO[str]) -> Iterator[list[str]]:
 
 
 def _all_pages(history: History, tip: Header, doubt: str, warn: Say) -> Iterator[list[str]]:
-    """Every row, from the newest base backup and the ledger after it. The rows of a bad object are
-    taken from another base backup or from the ledger, if possible. Raises BadObject."""
+    """Yield all rows of a history in pages, from the newest base backup and the ledger after it.
+    The rows of a bad object are taken from another base backup or from the ledger, if possible.
+    Raises BadObject."""
     # Objects after `tip` have no readable header, but still show that more rows existed.
     end = max(history.ledger.firsts(tip.last), default=tip.last)
     if tip.complete is not None:

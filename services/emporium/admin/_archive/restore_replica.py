@@ -55,7 +55,8 @@ _PENDING: Final = "init-pending"
 """A marker file. It is created in a volume that has no store, and removed by the first later run
 that finds a store there."""
 _SHUTDOWN_S: Final = 17
-"""A peer that still responds after this long was not merely shutting down."""
+"""How long to wait before asking the peers a second time whether they belong to a group. A peer
+that still responds then was not merely shutting down."""
 _REJOINS: Final = "Not restoring: the store is running, and this replica recovers from its peers."
 _RECONCILE: Final = (
     'later changes are lost; follow "What your backend must reconcile" in docs/operating/restore.md'

@@ -64,7 +64,7 @@ class CatalogLeader:
 
     def __call__(self, query: ReadRows) -> RowPage:
         """Send the query to each replica until the leader responds. Raises NoLeader."""
-        # The leader accepts only a single line of limited length as the problem.
+        # Shorten the problem's text, because the leader accepts only one line of limited length.
         problem = in_a_line(query.problem)[:MAX_PROBLEM]
         query = replace(query, problem=problem, counted=self._counted.get(query.archiver, 0))
         reasons = []
@@ -118,7 +118,7 @@ def _continuing(page: RowPage, history: History, row: int, chain: str) -> RowPag
 def next_object(
     source: Source, history: History, tip: Header, last: int, first_page: RowPage | None = None
 ) -> tuple[Header, list[str]]:
-    """The header and rows of the archive object that follows `tip` and ends at or before row
+    """Fetch the header and rows of the archive object that follows `tip` and ends at or before row
     `last`. It never splits the rows of one Raft log entry, so that a restore never has half of an
     item batch or of a replacement. A `first_page` that is already read must begin after `tip`.
     Raises OtherHistory."""
@@ -145,7 +145,7 @@ def next_object(
 
 
 def _in_whole_entries(rows: Sequence[str]) -> int:
-    """The number of rows, without those of the last Raft log entry, which may have more rows on the
+    """Count the `rows`, without those of the last Raft log entry, which may have more rows on the
     next page.
 
     A row's last field is the index of its entry. The rows that a group started with all have index

@@ -36,7 +36,8 @@ ADVICE: Final = {  # cancellations come first, because they free units that the 
 
 
 def undone_changes(omitted: Iterable[list[str]]) -> Iterator[str]:
-    """Warnings about these pages of rows, which follow the restored rows."""
+    """Yield warnings about the restored orders whose later changes are lost. `omitted` has the
+    pages of ledger rows after the restore point."""
     fates = _fates(record for rows in omitted for record in decode_rows(rows))
     for fate, advice in ADVICE.items():
         if numbers := [number for number, each in fates.items() if each == fate]:

@@ -31,8 +31,9 @@ def verify_archive(
     history: str = "",
     every_object: bool = False,
 ) -> list[Finding]:
-    """The findings about each history, or only `history`. The last finding says whether a restore
-    with the same options succeeds. Raises LocalError if the archive cannot be reached."""
+    """Check every history, or only `history`, and return the findings. The last finding says
+    whether a restore with the same options succeeds. Raises LocalError if the archive cannot be
+    reached."""
     progress(f"reading {objects.url}")
     survey, findings, restorable = Survey(objects), [], set()
     names, chosen = survey.names(), ""
@@ -62,7 +63,8 @@ def _wrong(name: str, detail: str) -> Finding:
 
 
 def _replay(survey: Survey, name: str, until: int, progress: Progress) -> list[Finding]:
-    """Whether the history can be restored, followed by the warnings of that restore."""
+    """Restore the history `name` to a temporary directory. Returns a finding with the outcome,
+    followed by a failed finding for each warning."""
     if name not in survey.tips:
         return [_wrong(name, survey.doubts[name])]
     warnings: list[str] = []

@@ -47,8 +47,9 @@ class BucketIndex:
             self._records.setdefault(name, []).append(key)
 
     def others(self, store: str, new: str) -> dict[str, Position | None]:
-        """The ledger's end in each backup of a store except `new`; None where it is unknown. A
-        backup without a record is downloaded once. Raises boto3's errors."""
+        """Map the name of each of the store's backups, except `new`, to the length and last hash of
+        its ledger, or to None if those are unknown. A backup without a record is downloaded once.
+        Raises boto3's errors."""
         known: dict[tuple[str, int], Position | None] = {}
         for key, _ in self._list(f"{self._prefix}{FOLDER}{store}-"):
             match = RECORD.fullmatch(key.removeprefix(self._prefix + FOLDER))

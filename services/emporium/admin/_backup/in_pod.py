@@ -85,8 +85,8 @@ def _add_note(tar: tarfile.TarFile, name: str, text: str) -> None:
 
 
 def _is_readable(folder: Path) -> bool:
-    """Whether all files can be read. A read error in the middle of the tar would also lose the
-    replica's current journal."""
+    """Whether all files of the quarantined journal in `folder` can be read. A read error in the
+    middle of the tar would also lose the replica's current journal."""
     try:
         for name in COPIED:
             with contextlib.suppress(FileNotFoundError), (folder / name).open("rb") as file:

@@ -64,11 +64,12 @@ class Objects(Protocol):
         """Write or replace an object."""
 
     def entries(self, prefix: str, after: str = "") -> Iterator[tuple[str, str]]:
-        """The objects and prefixes directly below `prefix` that sort after `after`, in order. Each
-        name comes with a version string that changes when the object is replaced or truncated."""
+        """List the objects and prefixes directly below `prefix` that sort after `after`, in order.
+        Each name comes with a version string that changes when the object is replaced or
+        truncated."""
 
     def names(self, prefix: str, after: str = "") -> Iterator[str]:
-        """The names of `entries`."""
+        """Like `entries`, but without the version strings."""
         return (name for name, _ in self.entries(prefix, after))
 
     def delete(self, keys: Iterable[str]) -> None:
@@ -173,8 +174,9 @@ def _temporary_beside(path: Path, retries: int = 20) -> tuple[int, str]:
 
 
 def s3_client(timeout_s: float, attempts: int) -> Any:
-    """A new client, which the caller closes. Credentials, region and endpoint come from boto3's
-    standard sources, unless keys are mounted. Raises boto3's errors, OSError and ValueError."""
+    """Create a boto3 S3 client, which the caller must close. Credentials, region and endpoint come
+    from boto3's standard sources, but key files in `S3_KEYS_DIRECTORY` take precedence. Raises
+    boto3's errors, OSError and ValueError."""
     import boto3  # noqa: PLC0415 - importing it would slow every command
     from botocore.config import Config  # noqa: PLC0415
 
@@ -248,7 +250,9 @@ class _Bucket(Objects):
 
     @contextlib.contextmanager
     def _s3(self, key: str, *expected: str) -> Iterator[Any]:
-        """The client. Raises StorageError, or _Expected for one of these error codes."""
+        """Yield the boto3 client for a request about `key`, and convert the request's errors to
+        StorageError. An S3 error code that is listed in `expected` raises the subclass
+        _Expected."""
         from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
 
         client = None

@@ -87,7 +87,8 @@ class Pods:
     context: str = ""  # empty for the current context
 
     def command(self, *words: str) -> list[str]:
-        """The command line of kubectl for this namespace."""
+        """Build a kubectl command line with the arguments `words`, for this namespace and
+        context."""
         context = [f"--context={self.context}"] if self.context else []
         return [self.kubectl, "--namespace", self.namespace, *context, *words]
 
@@ -98,7 +99,8 @@ class Pods:
         return found
 
     def selector(self, *more: str) -> str:
-        """The label selector of the pods of the four roles and `more`. Raises LocalError."""
+        """Build a label selector for the release's frontend, cache, catalog and order pods, and for
+        the pods of the components in `more`. Raises LocalError."""
         labels = self.statefulset("frontend")["spec"]["selector"]["matchLabels"]
         roles = ",".join(("frontend", "cache", "catalog", "order", *more))
         return ",".join(
@@ -139,8 +141,8 @@ class Pods:
             time.sleep(POLL_S)
 
     def place(self, statefulset: dict[str, Any], number: int, state: IO[bytes]) -> str:
-        """Write a bootstrap state into the volume of a stopped replica. Returns a status message.
-        Raises LocalError."""
+        """Write a new group's initial `state` into the volume of a stopped replica. Returns a
+        status message. Raises LocalError."""
         state.seek(0)
         with self._waiting(waiting_pod(statefulset, number)) as name:
             done = self._run_in(name, "place", source=state)
@@ -154,7 +156,8 @@ class Pods:
             self._run_in(pod, *(["newest"] if name is None else ["read", name]), out=file)
 
     def backups(self) -> list[str]:
-        """A line for each backup in the CronJob's volume, oldest first. Raises LocalError."""
+        """List the name and size of each backup in the CronJob's volume, oldest first. Raises
+        LocalError."""
         with self._backup_volume() as pod:
             return self._run_in(pod, "list").splitlines()
 
@@ -207,8 +210,8 @@ class Pods:
         out: IO[bytes] | None = None,
         about: str = "",
     ) -> str:
-        """The output of a kubectl command with the input `given` or `source`; empty when it goes to
-        `out`. Raises LocalError."""
+        """Run kubectl with the text `given` or the file `source` as its input. Returns its output,
+        or an empty string if the output goes to the file `out`. Raises LocalError."""
         try:
             with tempfile.TemporaryFile() as text:
                 text.write(given.encode())
@@ -332,7 +335,8 @@ def _waiting(template: dict[str, Any], name: str) -> dict[str, Any]:
 
 
 def _setting(statefulset: dict[str, Any], name: str, default: str | None = None) -> str:
-    """A setting of a group's pods. Raises LocalError if it is absent and has no default."""
+    """Read the environment variable `EMPORIUM_<name>` from a StatefulSet's pod template. Raises
+    LocalError if it is absent and has no default."""
     container = statefulset["spec"]["template"]["spec"]["containers"][0]
     for variable in container.get("env", []):
         if variable["name"] == f"EMPORIUM_{name}":
@@ -419,8 +423,8 @@ def pull_checked(pods: Source, folder: StoreFolder) -> Iterator[tuple[str, bool]
 
 
 def _mark_unless_lost(pods: Source, name: str, target: Path, error: LocalError) -> str:
-    """Write `NOT_PULLED` in place of a journal, unless its volume claim was deleted. Returns the
-    end of the status message."""
+    """Write `NOT_PULLED` in place of a journal, unless its volume claim was deleted. Returns a
+    clause for the status message that says whether the journal counts as lost."""
     try:
         lost = not pods.claim(f"{pods.store}-{name}")
     except LocalError:  # unknown: the volume may still exist
@@ -433,9 +437,9 @@ def _mark_unless_lost(pods: Source, name: str, target: Path, error: LocalError) 
 
 
 def place(pods: Pods, folder: StoreFolder) -> Iterator[str]:
-    """Write the bootstrap states that `restore` or `force-new` made into the volumes. Yields a
-    status message for each step. Stops the groups before and starts them after. Raises LocalError,
-    and then the groups stay stopped."""
+    """Write the new groups' initial (bootstrap) states, which `restore` or `force-new` has prepared
+    in `folder`, into the volumes. Yields a status message for each step. Stops the groups before
+    and starts them after. Raises LocalError, and then the groups stay stopped."""
     parts = starting_states(folder)
     sets = {role: pods.statefulset(role) for role in parts}
     for role, states in parts.items():

@@ -2,7 +2,7 @@
 
 A backup may be deleted only if the new backup's ledger extends its ledger, that is, has the same
 chain hash after the same number of rows. After a total loss or a restore, the backups that it does
-not extend may hold orders that exist nowhere else. They are kept, as do unreadable backups, and do
+not extend may hold orders that exist nowhere else. They are kept, as are unreadable backups, and do
 not count towards `keep`.
 """
 
@@ -24,7 +24,8 @@ from emporium.ops.errors import JournalError
 
 MAX_HEADER_BYTES: Final = 1 << 20
 MAX_DOCUMENT_BYTES: Final = 16 << 20
-"""Backups of versions 1 and 2 are read whole, which must not exhaust the pod's memory."""
+"""The size limit for backups of versions 1 and 2. They are loaded in full, so a larger file counts
+as unreadable rather than exhausting the pod's memory."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,8 +45,9 @@ class BackupLedger:
     row_texts: RowTexts
 
     def extends(self, others: Iterable[Position]) -> set[Position]:
-        """A set that includes each of `others` whose ledger is a prefix of this ledger, or equal to
-        it. Reads the rows at most once. Raises LocalError."""
+        """Find the positions in `others` at which a prefix of this ledger, or the whole ledger,
+        ends. The returned set may also contain other positions of this ledger. Reads the rows at
+        most once. Raises LocalError."""
         shorter = {each.length for each in others if 0 < each.length < self.end.length}
         found = {self.end}
         # A backup with an empty ledger has no orders to lose, so it counts as a prefix even if its
@@ -68,7 +70,7 @@ def is_backup_of(store: str, name: str) -> bool:
 
 
 def read_ledger(path: Path) -> BackupLedger | None:
-    """Verify a backup, line by line. Returns None if it is unreadable."""
+    """Verify a backup line by line, and return its ledger. Returns None if it is unreadable."""
     try:
         with path.open("rb") as file:
             first = file.readline(MAX_HEADER_BYTES).decode(errors="replace")

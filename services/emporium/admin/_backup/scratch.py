@@ -17,7 +17,8 @@ SCRATCH_PREFIX: Final = ".pulled-"
 
 @contextlib.contextmanager
 def scratch_in(folder: Path) -> Iterator[Path]:
-    """A new directory, locked while this process uses it. Raises OSError."""
+    """Create a temporary directory in `folder`, and keep it locked during the `with` block. Raises
+    OSError."""
     with tempfile.TemporaryDirectory(dir=folder, prefix=SCRATCH_PREFIX) as name, locked(Path(name)):
         yield Path(name)
 

@@ -123,7 +123,7 @@ class StoreBackup:
         return self.order if role == "order" else self.catalog
 
     def lines(self, role: str, progress: Progress) -> Iterator[str]:
-        """The lines of one group's part."""
+        """Serialize one group's part of the backup file, line by line."""
         part = self.part(role)
         return backup_lines(part, _counted(self.row_texts(role), part, progress))
 
@@ -231,7 +231,8 @@ def _survey(folder: StoreFolder, role: str, replicas: int, damaged: set[str]) ->
 def _choose(
     folder: StoreFolder, groups: dict[str, GroupSurvey], warn: Callable[[str], object]
 ) -> tuple[dict[str, History], list[History]]:
-    """Each group's part of the most complete history, and the histories that contradict it."""
+    """Choose the journals to back up. Returns, by role, the journal that supplies the most complete
+    history, and a list of the journals with committed rows that the backup will lack."""
     catalogs, orders = groups["catalog"].histories, groups["order"].histories
     candidates = [*catalogs, *orders]
     # If the catalog has a majority, a quarantined journal is used only if it extends the current
@@ -409,7 +410,8 @@ def read_store_backup(path: Path, progress: Progress) -> StoreBackup:
 
 
 def _read_parts(path: Path) -> dict[str, Backup]:
-    """The first line of each group's part. Raises JournalError and ValueError."""
+    """Decode the first line of each group's part of a backup file, which has its snapshot. Raises
+    JournalError and ValueError."""
     lines, parts = read_lines(path), {}
     next(lines)
     for role in ROLES:
@@ -422,7 +424,8 @@ def _read_parts(path: Path) -> dict[str, Backup]:
 
 
 def _texts_of(path: Path, role: str) -> Iterator[str]:
-    """The rows of one group's part. If it is corrupt, raises JournalError at its end."""
+    """Yield one group's ledger rows from a backup file. If they are corrupt, raises JournalError
+    after the last row."""
     lines = read_lines(path)
     next(lines)
     for each in ROLES:
@@ -477,15 +480,17 @@ def checked_modes(found: dict[str, str]) -> dict[str, str]:
 
 
 def _date(text: object) -> str:
-    """The date of a backup, in the form of `write_store_backup`. Raises ValueError."""
+    """Return a backup's `made` field, after checking that it looks like a date. Raises
+    ValueError."""
     if not isinstance(text, str) or not re.fullmatch(r"[0-9T :.+-]{10,40}", text):
         raise ValueError("invalid date")
     return text
 
 
 def _head(path: Path) -> dict[str, Any]:
-    """The JSON object in the first line of a file; a file of version 2 is one object.
-    Raises LocalError with an explanation if the file is not a supported backup."""
+    """Read a backup's header, which is the JSON object in its first line. In version 2, the whole
+    file is one JSON object. Raises LocalError with an explanation if the file is not a supported
+    backup."""
     try:
         if not stat.S_ISREG(path.stat().st_mode):
             raise LocalError(f"{path}: not a regular file")

@@ -24,8 +24,9 @@ def reviewed(
     set_stock: bool,
     skip_invalid: bool,
 ) -> tuple[ItemFile, list[str]]:
-    """The file and the `ids` of its rows, without the rows and values that must not be imported.
-    Those are reported in `file.invalid` and `warnings`. Raises LocalError."""
+    """Remove the rows and values that must not be imported, and report them in `file.invalid` and
+    `warnings`. Returns the filtered file, and the item id of each remaining row. Raises
+    LocalError."""
     split = repeated_lines(file)
     unknown, column = UnknownIds([*ids, *file.inactive], stored), file.columns.get("price", "")
     choice = f"if customers pay {column}, pass --column price={shlex.quote(column)}"
@@ -64,8 +65,8 @@ def reviewed(
 
 
 def reject(file: ItemFile, causes: Mapping[int, str], *, skip_invalid: bool) -> None:
-    """Report the rows on these lines as invalid. Raises LocalError unless `skip_invalid` is set and
-    valid rows remain."""
+    """Record rows as invalid. `causes` maps their line numbers to error messages. Raises LocalError
+    unless `skip_invalid` is set and valid rows remain."""
     file.invalid |= {at: CellError(FileCell("", at, ""), cause) for at, cause in causes.items()}
     valid = len(file.items) - len(causes)
     if causes and not (skip_invalid and valid):
@@ -90,7 +91,8 @@ class UnknownIds:
         return self._by_title.get(title.casefold(), "")
 
     def cause(self, name: str, title: str, advice: str) -> str:
-        """The error for the row. It has the `advice` only if the item seems to be new."""
+        """Build the error message for a row with the unknown id `name`. The message suggests a
+        stored item that the row may mean, or gives `advice` if there is no such item."""
         if meant := self.converted.original(name, "") or self.namesake(title):
             return _duplicates(name, meant)
         return f"the store has no item {name}; {advice}"

@@ -40,8 +40,8 @@ class Forecast:
         return list({**self.moved, **self.kept})
 
     def notice(self, used: Mapping[str, Any]) -> str:
-        """What staff must know about a used item, if anything. `used` has its stored fields,
-        overlaid with those that are written."""
+        """Return a warning about the change's effect on a used item, or an empty string. `used` has
+        that item's stored fields, updated with the values that will be written."""
         name = used["item"]
         if used.get("capacity") is not None:
             return overfull({**used, "occupied": (used.get("occupied") or 0) + self.moved[name]})
@@ -67,8 +67,9 @@ class Forecast:
 
 
 def forecast(client: Client, uses: Mapping[str, Mapping[str, int]]) -> Forecast:
-    """The effect of giving existing items these `uses`. Below feature level 6, it assumes that
-    their orders were placed under the current `uses`. Raises StoreError."""
+    """Predict the effect on earlier orders of giving existing items these `uses`. Below feature
+    level 6, it assumes that their orders were placed under the current `uses`. Raises
+    StoreError."""
     result = Forecast(level_of(client))
     for entry in sales_of(client, list(uses)):
         item = entry["item"]
@@ -93,15 +94,15 @@ def level_of(client: Client) -> int:
 
 
 def capacity_advice(name: str) -> str:
-    """Advice on giving a capacity to an item such as a hall. The advice is conditional, because a
-    used item may also be a product in a bundle. Such an item should keep a plain stock, since its
-    sold units leave the store."""
+    """Return a hint that suggests giving a capacity to an item such as a hall. The advice is
+    conditional, because a used item may also be a product in a bundle. Such an item should keep a
+    plain stock, since its sold units leave the store."""
     command = f"emporium edit-item {name} --capacity N"
     return f"if {name} is a room, run `{command}`, where N counts all its seats, sold or not"
 
 
 def overfull(item: Mapping[str, Any]) -> str:
-    """The warning for an item with these fields, if it exceeds its capacity."""
+    """Return a warning if orders occupy more than the item's capacity, or else an empty string."""
     capacity, occupied = item.get("capacity"), item.get("occupied") or 0
     if capacity is None or occupied <= capacity:
         return ""
@@ -117,7 +118,7 @@ def is_room(item: ReadItem | None) -> bool:
 
 
 def deducted(item: ReadItem) -> int:
-    """The units that have left the item's stock for earlier orders."""
+    """The number of units that the store has deducted from the item's stock for earlier orders."""
     return item.deducted_units or 0
 
 

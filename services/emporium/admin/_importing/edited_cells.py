@@ -64,13 +64,15 @@ def version_of(item: ReadItem, ordered: int, revision: str = "", occupied: int =
 
 class _Row(NamedTuple):
     line: int
-    record: RowRecord | None  # None unless it is intact and belongs to this item
+    # None unless the row's record is intact and belongs to this item.
+    record: RowRecord | None
     edited: dict[str, Any]
 
 
 class Edits:
-    """The edits of an export. `values` has what to write to each existing item, and is empty for a
-    file without records. `versions` has the edited items as they were compared."""
+    """Finds the cells that were edited in an exported file. `values` has the fields to write to
+    each existing item, and is empty for a file without records. `versions` has each edited item's
+    state in the store at the time of the comparison."""
 
     def __init__(self, file: ItemFile, *, set_stock: bool) -> None:
         self._file, self._set_stock = file, set_stock
@@ -172,8 +174,8 @@ class Edits:
     def _merge_stock(
         self, row: _Row, record: RowRecord, version: Version, values: dict[str, Any]
     ) -> str:
-        """Add an edited stock to `values`, or return its conflict. Holds are temporary, so only
-        sales, refunds and restocks conflict."""
+        """Add an edited stock to `values`, or return a message that explains why it conflicts with
+        the store. Holds are temporary, so only sales, refunds and restocks conflict."""
         item, new = version.item, row.edited["stock"]
         added, unsold = new - record.stock, item.stock + item.held
         if row.edited.get("capacity") is not None:

@@ -12,7 +12,8 @@ from emporium.local.errors import LocalError
 
 
 def exported_pages(client: Client) -> Iterator[tuple[str, int]]:
-    """The parts of the file, each with its number of items. Raises StoreError and LocalError."""
+    """Yield the CSV text of the item export page by page, each with its number of items. Raises
+    StoreError and LocalError."""
     after = None
     while True:
         page = client.get(path_to("/v1/item-export", after=after))

@@ -169,8 +169,8 @@ class ItemImport:
 def _corrections(
     batch: Sequence[ItemWrite], results: Sequence[ReadItem]
 ) -> Iterator[dict[str, Any]]:
-    """The requests that remove any stock above the file's count. Stock is sent as a difference, so
-    two concurrent imports can both add it."""
+    """Yield follow-up requests that remove any stock above the file's count. Stock is sent as a
+    difference, so two concurrent imports can both add it."""
     for write, result in zip(batch, results, strict=True):
         if write.before and "stock" in write.values:
             stock = max(0, write.values["stock"] + write.before.held - result.held)
@@ -179,8 +179,8 @@ def _corrections(
 
 
 def _first_batch(steps: Sequence[Step], max_items: int) -> Sequence[Step]:
-    """The steps (groups of writes that must be atomic) for the next request: always the first, and
-    as many more as fit. A request either creates or updates items, never both."""
+    """Select the steps (groups of writes that must be atomic) for the next request: always the
+    first, and as many more as fit. A request either creates or updates items, never both."""
     size = count = 0
     for index, step in enumerate(steps):
         count += len(step)

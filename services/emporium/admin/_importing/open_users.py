@@ -17,8 +17,9 @@ _KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES if each.name i
 def open_users(
     stored: Mapping[str, ReadItem], written: Mapping[str, Mapping[str, Any]]
 ) -> Iterator[tuple[list[str], str]]:
-    """Yield each warning with the ids of the items that it concerns. `written` has the new field
-    values of each item, in the API's JSON form."""
+    """Yield a warning for items that stay on sale although an item that they use does not, together
+    with the ids of the items concerned. `written` has the new field values of each item, in the
+    API's JSON form."""
     changed = {name: values for name, values in written.items() if RULES & values.keys()}
     if not changed:
         return
@@ -36,7 +37,8 @@ def open_users(
 def after_write(
     client: Client, item: ReadItem, fields: Mapping[str, Any], *, is_new: bool = False
 ) -> list[str]:
-    """The warnings after `fields` were written to an item. Fields that are None are ignored."""
+    """Return the warnings of `open_users` after `fields` were written to a single item. Fields that
+    are None are ignored."""
     values = {name: getattr(item, name) for name in RULES if fields.get(name) is not None}
     try:
         if item.uses and values:

@@ -72,7 +72,8 @@ class OrderEffects:
         ]
 
     def _fields(self, name: str) -> dict[str, Any]:
-        """The stored fields, overlaid with those that are written."""
+        """Return the stored fields of the item `name`, updated with the values that the import
+        writes."""
         fields = asdict(self._stored[name]) if name in self._stored else {"item": name, "stock": 0}
         if name in self._converted:
             fields["occupied"] = self._converted[name].occupied

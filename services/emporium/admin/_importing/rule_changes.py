@@ -1,4 +1,4 @@
-"""The warnings of an import about the titles and sale rules that it changes."""
+"""Builds an import's warnings about the titles and sale rules that it changes."""
 
 from __future__ import annotations
 

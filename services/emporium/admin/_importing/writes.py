@@ -18,8 +18,8 @@ class ItemWrite(NamedTuple):
     before: ReadItem | None = None
 
     def request(self) -> dict[str, Any]:
-        """The item in a batch request. Stock is sent as a difference where the API allows it, so
-        that units sold since the comparison do not return to the stock."""
+        """Build this item's entry in a batch request. Stock is sent as a difference where the API
+        allows it, so that units sold since the comparison do not return to the stock."""
         fields = {"item": self.item, **self.values}
         difference = fields["stock"] - self.before.stock if self.before and "stock" in fields else 0
         if 0 < abs(difference) <= QUANTITY_LIMIT:
@@ -29,7 +29,7 @@ class ItemWrite(NamedTuple):
 
 
 class Returning(NamedTuple):
-    """An item whose sold units may be sold again. Unknown numbers are None."""
+    """An item whose sold units the import may put on sale again. Unknown quantities are None."""
 
     item: str
     ordered: int | None  # sold or held before the import

@@ -70,7 +70,8 @@ class QueryUnsupported(DigestUnavailable):
 
 
 def fetch_digest(name: str, address: str, token: str) -> dict[str, Any]:
-    """The response of the replica `name` at `address`. Raises DigestUnavailable."""
+    """Fetch and decode `/v1/digest` from the replica `name` at `address`. Raises
+    DigestUnavailable."""
     digest = _fetch(name, f"{base_url(address)}/v1/digest", token, "digest")
     if isinstance(digest.get("items"), str):
         digest["items"] = json.loads(digest["items"] or "{}")
@@ -78,8 +79,9 @@ def fetch_digest(name: str, address: str, token: str) -> dict[str, Any]:
 
 
 def fetch_summary(name: str, address: str, token: str, rows: Sequence[int]) -> StateSummary:
-    """The replica's response to AskSummary. Raises DigestUnavailable, or its subclass
-    QueryUnsupported for an older release."""
+    """Fetch a replica's state digests. An order replica also reports a digest of its item totals
+    after each of the ledger `rows` that it has applied recently. Raises DigestUnavailable, or its
+    subclass QueryUnsupported for an older release."""
     url = f"{base_url(address)}/v1/digest?summary={','.join(map(str, rows))}"
     found = _fetch(name, url, token, "digests")
     fields = [found.get(field) for field in StateSummary.__struct_fields__]

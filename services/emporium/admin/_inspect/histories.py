@@ -72,7 +72,8 @@ class History:
         return "/" in self.log.name
 
     def is_in(self, state: ReplayedState) -> bool:
-        """Whether `state` has all the committed rows. Raises DamagedState."""
+        """Whether the ledger of `state` has all committed rows of this history. Raises
+        DamagedState."""
         return state.has_sales(self.rows, self.chain)
 
 
@@ -100,8 +101,8 @@ def _commit_index(log: ReplicaLog) -> int:
 
 
 def overruled(logs: Sequence[ReplicaLog], majority: Sequence[ReplicaLog]) -> list[str]:
-    """The replicas that have halted over a conflict, or have a committed entry that the newest log
-    of their `majority` lacks. Only a rolled-back disk can cause that."""
+    """List the replicas that have halted because of conflicting histories, or that have a committed
+    entry which the newest log in `majority` lacks. Only a rolled-back disk can cause that."""
     names = {log.name for log in logs if os.path.lexists(Path(log.report.path).with_name(CONFLICT))}
     for log in majority:
         newest, index = max(majority, key=lambda each: each.last_position), _commit_index(log)
@@ -113,8 +114,8 @@ def overruled(logs: Sequence[ReplicaLog], majority: Sequence[ReplicaLog]) -> lis
 
 
 def conflict_in(histories: Sequence[History], replicas: Sequence[str]) -> str:
-    """Describe how committed histories conflict, if they do. `replicas` is the result of
-    `overruled`."""
+    """Describe how committed histories conflict, if they do. `replicas` names the replicas whose
+    committed entries conflict with a later leader's log (see `overruled`)."""
     if histories:
         best = most_complete(histories)
         if forked := [each for each in histories if not each.is_in(best.state)]:
@@ -137,9 +138,10 @@ def includes(log: ReplicaLog, other: ReplicaLog) -> bool:
 def find_evidence(
     folder: StoreFolder, logs: Sequence[ReplicaLog], show_rows: Progress | None = None
 ) -> tuple[list[ReplicaLog], set[str]]:
-    """The untrusted and quarantined journals of the replicas with these `logs`, whether readable or
-    not, and the replicas that were rolled back to a group that an operator has since replaced.
-    `show_rows` is as in `read_log`."""
+    """Read the untrusted and quarantined journals of the replicas with these `logs`. Returns those
+    journals, readable or not, and the names of the replicas that were rolled back to a group that
+    an operator has since replaced. If the progress callback `show_rows` is given, every ledger row
+    is verified too."""
     paths, groups, superseded = {}, {}, set[str]()
     for log in logs:
         directory = folder.replica(log.name)
@@ -162,7 +164,7 @@ def find_evidence(
 
 
 def replayable(role: str, logs: Iterable[ReplicaLog]) -> Iterator[History]:
-    """The histories of those journals that yield a state."""
+    """Replay each journal and yield its history, skipping journals that cannot be replayed."""
     for log in logs:
         with contextlib.suppress(LocalError):
             yield History.of(log, salvage(role, log))

@@ -24,8 +24,8 @@ from emporium.storage._proofs_file import read_proofs
 
 
 def lacking_source(folder: StoreFolder, logs: Sequence[ReplicaLog], state: ReplayedState) -> str:
-    """The replica or archive history with the most rows that `state` lacks; empty if no proof shows
-    a missing row. `logs` are the catalog's journals. Raises LocalError."""
+    """Name the replica or archive history with the most rows that `state` lacks; empty if no proof
+    shows a missing row. `logs` are the catalog's journals. Raises LocalError."""
     proofs = Proofs()
     for log in logs:
         try:
@@ -38,7 +38,8 @@ def lacking_source(folder: StoreFolder, logs: Sequence[ReplicaLog], state: Repla
 
 
 def recovery_from(folder: StoreFolder, source: str, archive: str = "") -> str:
-    """The advice for rows that no disk in `folder` has."""
+    """Tell the operator how to recover rows that no disk in `folder` has. `source` names the
+    replica or archive history that has them."""
     if not is_history(source):
         return f"bring back the directory of {source}; {PROCEDURE}"
     command = f"restore {shlex.quote(archive)}" if archive else "restore"

@@ -1,4 +1,4 @@
-"""All orders of a ledger in their final states, and the table of their details."""
+"""Reads all orders of a ledger in their final states, and formats them for order_details.csv."""
 
 from __future__ import annotations
 
@@ -87,14 +87,14 @@ class OrderHistory:
         return [each for each in LATER_ORDER_ATTRIBUTES if each.name in self._set]
 
     def times(self, order: Order) -> list[str]:
-        """The order's cells in `TIME_COLUMNS`."""
+        """Format the order's confirmation and cancellation times as the cells of `TIME_COLUMNS`."""
         confirmed, cancelled = (each[order.number] for each in self._times.values())
         if order.number <= self._sale_count:
             confirmed = order.stamp
         return [time_text(each) if each else "" for each in (confirmed, cancelled)]
 
     def pages(self) -> Iterator[list[Order]]:
-        """The orders by ascending number."""
+        """Yield all orders in their final states, in pages, by ascending order number."""
         for page in self._records():
             yield [self._order(each) for each in page if places_order(each)]
 
@@ -141,9 +141,9 @@ def detail_lines(
     keys: bool = False,
     times: Callable[[Order], Sequence[str]] = lambda _: (),
 ) -> str:
-    """A row of `DETAILS` for each line of each order, followed by a cell for each optional order
-    attribute in `later`. Idempotency keys are secret, so they follow only with `keys`. The `times`
-    come last."""
+    """Format a CSV row of `DETAILS` for each line of each order. Each row continues with the
+    optional order attributes in `later`, the secret idempotency key (only if `keys` is set), and
+    the cells that `times` returns."""
     rows = []
     for order in orders:
         expiry = time_text(order.expires_at) if order.state in (HELD, EXPIRED) else ""

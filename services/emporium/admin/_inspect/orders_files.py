@@ -21,7 +21,7 @@ GROWING_VERSIONS = 4
 def compare_orders_files(
     folder: StoreFolder, names: list[str], file: str, *, running: bool
 ) -> list[Finding]:
-    """`compare_files` for these replicas of a store that `up` has made."""
+    """Compare the order CSV files of the replicas `names`, in a store created by `emporium up`."""
     paths = {name: output_directory(folder.output, name) / file for name in names}
     return compare_files(paths, file, running=running)
 

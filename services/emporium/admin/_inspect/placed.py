@@ -41,8 +41,8 @@ def is_placed(folder: StoreFolder, logs: list[ReplicaLog]) -> bool:
 def check_placed(
     folder: StoreFolder, role: str, logs: list[ReplicaLog], scratch: Path, progress: Progress
 ) -> tuple[list[Finding], ReplayedState | None]:
-    """The findings about one group, and the first intact state among its replicas. That state may
-    read its rows from a file in the directory `scratch`."""
+    """Verify and compare the placed states of a group's replicas. Returns the findings, and the
+    first intact state. That state may read its rows from a file in the directory `scratch`."""
     findings, rules, first = [], [], None
     alike: dict[tuple[str, int | None], list[str]] = {}
     for log in logs:
@@ -70,7 +70,7 @@ def check_placed(
 def _read(
     directory: Path, role: str, log: ReplicaLog, scratch: Path, progress: Progress
 ) -> tuple[Backup, RowsOfFile]:
-    """The placed snapshot and its verified rows. Raises JournalError."""
+    """Load a replica's placed snapshot, and verify its ledger rows. Raises JournalError."""
     path = directory / RESTORED_ROWS
     if exists(directory / JOURNAL):  # the first start has turned the rows into a journal
         path = directory / JOURNAL

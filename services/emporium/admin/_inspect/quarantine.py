@@ -56,8 +56,8 @@ def outline(directory: Path, connect: Connect) -> Outline:
 def quarantined(
     directory: Path, connect: Connect, *, interrupted: bool = False
 ) -> tuple[list[Outline], set[str]]:
-    """The quarantined journals that are not superseded, oldest first, and the ids of the superseded
-    groups.
+    """Return the quarantined journals that are not superseded, oldest first, and the ids of the
+    superseded groups.
 
     Pass `interrupted` if a `force-new` is unfinished. The state that it has written to `restore`
     may then be incomplete, so it supersedes nothing yet.

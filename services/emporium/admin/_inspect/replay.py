@@ -161,7 +161,8 @@ class ReplayedState:
         )
 
     def row_texts(self) -> Iterator[str]:
-        """The state's rows, converted for use by a new group. Raises DamagedState."""
+        """Yield the state's ledger rows as text, in the form that a new group starts from. Raises
+        DamagedState."""
         rows, done = self.machine.rows, 0
         with reading(self.name):
             while page := rows.after(done, rows.length, _PAGE_ROWS, PAGE_CHARACTERS):
@@ -198,8 +199,9 @@ def read_log(name: str, folder: Path, show_rows: Progress | None = None) -> Repl
 
 
 def replay(role: str, log: ReplicaLog, upto: int = 0) -> ReplayedState:
-    """The state after entry `upto` (0: the last). Raises DamagedState, UnsupportedState,
-    FailedEntry, and LocalError when the journal has a gap before that entry."""
+    """Replay a journal, and return the state after entry `upto` (0: the last entry). Raises
+    DamagedState, UnsupportedState, FailedEntry, and LocalError when the journal has a gap before
+    that entry."""
     upto = upto or log.report.last_index
     contents = log.contents
     if contents is None and log.report.problems:
@@ -282,8 +284,8 @@ def voter_changes(log: ReplicaLog) -> Voters:
 
 
 def logs_of_voters(logs: Iterable[ReplicaLog], voters: VoterList) -> list[ReplicaLog]:
-    """The logs that belong to voters. The incarnation must match too, because a replica that has
-    lost its disk keeps its id, but not its data."""
+    """Select the logs of the replicas in `voters`. The incarnation must match too, because a
+    replica that has lost its disk keeps its id, but not its data."""
     return [log for log in logs if (log.replica, log.report.incarnation) in voters]
 
 

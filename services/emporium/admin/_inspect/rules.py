@@ -28,8 +28,8 @@ _SHOWN: Final = 20
 
 
 def broken_rules(catalog: CatalogState | str, *, count_orders: bool = False) -> list[str]:
-    """What is wrong with the items of a catalog or its snapshot, and how to correct it. The ledger
-    is read only with `count_orders`, to recount the units that orders occupy. A long list ends with
+    """Describe each invalid item of a catalog or its snapshot, and how to correct it. The ledger is
+    read only with `count_orders`, to recount the units that orders occupy. A long list ends with
     the number of further problems."""
     if isinstance(catalog, str):
         head, catalog = catalog, CatalogState()
@@ -78,7 +78,8 @@ def _overfull(item: Item) -> str:
 
 
 def cut_batch(ledger: Ledger, row: int) -> str:
-    """A warning if this row may be only the first part of an item batch; otherwise empty.
+    """Return a warning if ledger row `row` may be only the first part of an item batch, or else an
+    empty string.
 
     A batch is split only when a row is full, and the JSON of a full row is longer than half of
     `ROW_CHARACTERS`.

@@ -110,7 +110,8 @@ class StandaloneFolder(StoreFolder):
     dialect: str = ""
 
     def description(self) -> dict[str, Any]:
-        """The equivalent of a store.json. Raises LocalError for a single replica."""
+        """Describe the store with the fields of a store.json. Raises LocalError for a single
+        replica."""
         if self.single:
             raise LocalError(
                 f"{self.root} holds only {min(self.directories)}, but both groups are needed",
@@ -171,7 +172,8 @@ def replica_directories(root: Path) -> list[Path]:
 
 
 def find_standalone(root: Path) -> StandaloneFolder | None:
-    """The replicas in `root`; None without any. Raises LocalError if they aren't of one store."""
+    """Find and identify the replicas' data directories in `root`. Returns None if there are none.
+    Raises LocalError if they do not belong to one store."""
     directories: dict[str, Path] = {}
     expected = {f"{role}-0" for role in GROUPS}
     editions: set[str] = set()
@@ -219,7 +221,8 @@ def _placed_voters(data: Path, role: str) -> list[str]:
 
 
 def _identify(data: Path) -> tuple[ServiceRecord, list[str]]:
-    """The replica's record, corrected by its journal, and the names of its group's voters."""
+    """Identify the replica in the directory `data`. Returns its service.json, corrected with the
+    values in its journal, and the names of its group's voters."""
     record = _record(data)
     record.name = record.name or data.name
     log = read_log(record.name, data)

@@ -14,8 +14,9 @@ from emporium.storage.sqlite_access import connect_read_only
 
 
 def outdated(groups: Mapping[str, str], superseded: set[str]) -> set[str]:
-    """The replicas in a superseded group, provided that another replica is in a current group.
-    `groups` has the group id of each replica."""
+    """Name the replicas whose group id is in `superseded`, the groups that an operator has
+    replaced. The result is empty unless another replica is in a current group. `groups` has the
+    group id of each replica."""
     successors = {*groups.values()} - superseded - {""}
     return {name for name, group in groups.items() if group in superseded and successors}
 

@@ -36,7 +36,7 @@ since, so a store must never start from these copies."""
 
 @dataclass(frozen=True)
 class GroupSurvey:
-    """The histories on the disks of one group."""
+    """The committed ledger history of each journal that was replayed for one group."""
 
     histories: list[History]  # the next leader's history comes first, unless `no_majority` is set
     evidence: list[ReplicaLog]
@@ -74,7 +74,7 @@ def is_pulled(folder: StoreFolder) -> bool:
 
 
 def remedy(folder: StoreFolder) -> str:
-    """The advice for a store that lacks committed rows."""
+    """Tell the operator which commands recover a store that lacks committed rows."""
     if is_pulled(folder):
         return (
             "delete no volume; scale the catalog to 0, then run `emporium pods pull`, `emporium"
@@ -89,8 +89,9 @@ def remedy(folder: StoreFolder) -> str:
 def history_findings(
     folder: StoreFolder, logs: Mapping[str, list[ReplicaLog]], archive: str = ""
 ) -> list[Finding]:
-    """Findings for conflicts, for committed rows that the catalog lacks, and for each quarantined
-    journal that could not be checked. The advice names the `archive`, if one is given."""
+    """Compare the journals of both groups. Returns findings for conflicting histories, for
+    committed rows that the catalog lacks, and for each quarantined journal that could not be
+    checked. If a finding recommends a restore, its command names `archive`."""
     if is_placed(folder, logs["catalog"]):
         return []
     try:

@@ -57,8 +57,9 @@ def table_of(
     like: str = "",
     decimals: int = 2,
 ) -> tuple[str, Iterator[str]]:
-    """The relative path of a replica's table, and its text in chunks, replayed from the journal.
-    `like` is the store's course design. Raises LocalError, also while iterating."""
+    """Replay a replica's journal, and return the relative path of its CSV file of items or orders,
+    and that file's text in chunks. `like` is the store's course design. Raises LocalError, also
+    while iterating."""
     state = _state_of(folder, name)
     if state.failure:
         raise state.failure
@@ -66,7 +67,8 @@ def table_of(
 
 
 def _state_of(folder: StoreFolder, name: str) -> ReplayedState:
-    """The most complete state in a replica's directory."""
+    """Replay a replica's current and quarantined journals, and return the state with the most
+    committed orders."""
     role, log = name.partition("-")[0], read_log(name, folder.replica(name))
     evidence = [each for each in find_evidence(folder, [log])[0] if not includes(log, each)]
     evidence.sort(key=lambda each: each.last_position, reverse=True)
@@ -85,7 +87,9 @@ def _tables_of(
     details: bool,
     decimals: int,
 ) -> list[tuple[str, Iterator[str]]]:
-    """The edition's table, then the order details if there are any or `details` is set."""
+    """Return the relative path and text of each CSV file for one replica. The edition's table of
+    items or orders comes first. An order replica also gets order_details.csv, if it has a cart or a
+    cancellation, or if `details` is set."""
     name = state.name
     role, _, number = name.partition("/")[0].partition("-")
     if isinstance(state.machine, CatalogState):

@@ -87,8 +87,8 @@ def read_logs(
 def read_groups(
     folder: StoreFolder, names: dict[str, list[str]], progress: Progress, *, every_row: bool
 ) -> dict[str, list[ReplicaLog]]:
-    """The journals of both groups. The order group's are read first, so that the catalog's ledger
-    includes all their orders even while the store sells."""
+    """Read and check the journals of both groups. The order journals are read first, so that the
+    catalog's ledger includes all their orders even while the store sells."""
     logs = {
         role: read_logs(folder, names[role], progress, every_row=every_row)
         for role in ("order", "catalog")
@@ -98,14 +98,15 @@ def read_groups(
 
 
 def fetching_rows(replicas: Iterable[Endpoint]) -> dict[str, str]:
-    """The progress of each replica that is still fetching rows from its peers. Such a replica has
-    no journal yet, or a journal without a state."""
+    """Map each replica that is still fetching ledger rows from its peers to a progress message.
+    Such a replica has no journal yet, or a journal without a state."""
     found = {each.name: fetches(status_of(each)) for each in replicas}
     return {name: how_far for name, how_far in found.items() if how_far}
 
 
 def check_journals(logs: list[ReplicaLog]) -> list[Finding]:
-    """A finding for each journal, and one for the items in the newest catalog journal."""
+    """Check each journal, and the items in the newest catalog journal. Returns a finding for each
+    check."""
     findings, rules = {}, None
     for log in sorted(logs, key=lambda each: each.last_position, reverse=True):
         findings[log.name], items = _check_journal(log, with_items=rules is None)

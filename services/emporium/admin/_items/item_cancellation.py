@@ -65,11 +65,12 @@ class ItemCancellation:
         self.remaining: dict[int, str] = {}  # why an order still has the items
 
     def plan(self) -> list[Removal]:
-        """What `apply` would remove."""
+        """List the units and the amount that `apply` would remove from each order."""
         return [self._removal(each) for each in self._orders if self._is_due(each)]
 
     def apply(self, level: int) -> None:
-        """Change the orders. Holds come first, because they could still be paid."""
+        """Remove the items from the orders. `level` is the store's feature level. Holds come first,
+        because they could still be paid."""
         if not self._holds_only:  # orders may have been placed since the plan was made
             self._orders += self._list(self._orders[-1].number if self._orders else 0)
         due = sorted(filter(self._is_due, self._orders), key=lambda each: each.state != HELD)
@@ -84,8 +85,8 @@ class ItemCancellation:
             }
 
     def refunds(self) -> list[Refund]:
-        """All refunds that are due for the items, including those that this run did not cause. This
-        run's refunds come last, and each part is sorted by time."""
+        """All refunds that are due for the items, including those that this run did not cause.
+        Earlier refunds come first and this run's refunds last, both sorted by cancellation time."""
         found, own = [], {each.order for each in self.removed}
         for order, amount in self._reductions():
             response = self._store.get(path_to("/v1/orders/{}/history", order.number))
@@ -97,8 +98,8 @@ class ItemCancellation:
         return sorted(found, key=lambda each: (not each.earlier, each.cancelled_at, each.order))
 
     def _reductions(self) -> Iterator[tuple[Order, int]]:
-        """The orders that were cancelled, or replaced by an order that spends less on the items.
-        Each comes with the amount by which its total fell."""
+        """Yield the orders that were cancelled, or replaced by an order that spends less on the
+        items. Each comes with the amount by which its total fell."""
         known = {each.number: each for each in self._orders}
         cancelled = [each for each in self._orders if each.state == CANCELLED]
         for done, order in enumerate(cancelled):

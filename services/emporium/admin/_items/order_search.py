@@ -17,7 +17,7 @@ PAGE = 256
 
 
 def read_page(store: Client, route: str, **query: object) -> dict[str, Any]:
-    """One page of a list of orders. Raises StoreError, also if the query is rejected."""
+    """Fetch one page of orders from `route`. Raises StoreError, also if the query is rejected."""
     page = store.get(path_to(route, **query))
     require_field(page, "orders", "cannot list the orders")
     return page
@@ -45,8 +45,8 @@ def scan(
 
 
 def indirect_orders(store: Client, items: Sequence[str]) -> dict[str, str]:
-    """For each of `items` whose stock other items use, a warning that a search omits the orders of
-    those other items. Raises StoreError, also for an unknown item."""
+    """For each of `items` whose stock other items use, return a warning that a search omits the
+    orders of those other items. Raises StoreError, also for an unknown item."""
     known = [store.lookup(item).item for item in items]
     users = users_of(known, store.items() if known else ())
     return {
@@ -59,7 +59,7 @@ def indirect_orders(store: Client, items: Sequence[str]) -> dict[str, str]:
 def newest_orders(
     store: Client, count: int, filters: dict[str, str], progress: Progress
 ) -> list[dict[str, Any]]:
-    """The newest orders, newest first. Raises StoreError."""
+    """Fetch the `count` newest orders that match `filters`, newest first. Raises StoreError."""
     if filters.get("customer"):  # `/v1/ledger` has this filter only from feature level 5 on
         return list(deque(scan(store, filters, progress), maxlen=count))[::-1]
     query = filters | {"limit": str(PAGE if any(filters.values()) else min(PAGE, count))}

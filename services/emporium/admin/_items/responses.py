@@ -9,6 +9,7 @@ from emporium.client.errors import StoreError
 
 
 def require_field(document: Mapping[str, Any], name: str, context: str) -> None:
-    """Raise the store's error as a StoreError, after `context`, unless the field is present."""
+    """Raise StoreError unless `document` has the field `name`. The message is `context`, followed
+    by the store's error detail."""
     if name not in document:
         raise StoreError(f"{context}: {document.get('detail')}", status=document.get("status", 0))

@@ -15,7 +15,8 @@ from emporium.ops.errors import SettingsError
 
 
 def preset_environment(design: str) -> dict[str, str]:
-    """The environment of a process of that course design, without its role and id."""
+    """Build the environment variables that all processes of the course design `design` share. They
+    do not include a process's role and id."""
     edition = find_edition(designs()[design], design)
     lines = [(each.role, each.host, each.port, each.where) for each in edition.processes]
     endpoints = with_third_voters(config_endpoints(lines), lambda _host, _port: True)
@@ -41,7 +42,8 @@ def check_settings(
 ) -> settings.Settings:
     """Validate the settings of a process before it starts. Raises CommandLineError.
 
-    `options` maps environment variables to the options that the error message names instead.
+    `options` maps environment variables to command-line options, so that an error message names the
+    option rather than the variable.
     """
     try:
         return settings.read(environ, role)

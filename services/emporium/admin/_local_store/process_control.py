@@ -81,5 +81,6 @@ def stop_supervisor(launcher: Launcher, supervisor: processes.ProcessKey) -> Non
         time.sleep(processes.POLL_S)
     if processes.runs(supervisor):
         raise LocalError(f"`emporium up` (pid {supervisor.pid}) did not stop in time")
-    if launcher.folder.run_file.exists():  # `up` was killed while it stopped the others
+    # `up` was killed while it was stopping the store's processes.
+    if launcher.folder.run_file.exists():
         launcher.stop()

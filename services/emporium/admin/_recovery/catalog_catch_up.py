@@ -42,7 +42,7 @@ from emporium.replication.rows import PAGE_ROWS, Rows
 
 
 def records(ledger: Ledger, after: int, last: int) -> Iterator[LedgerRecord]:
-    """The records in the rows above `after`, up to `last`."""
+    """Yield the decoded ledger rows with the numbers `after + 1` to `last`."""
     return chain.from_iterable(_pages(ledger, after, last))
 
 
@@ -53,8 +53,8 @@ def _pages(ledger: Ledger, after: int, last: int) -> Iterator[tuple[LedgerRecord
 
 
 def catalog_from_baseline(ledger: Ledger, *, sells_within_stock: bool) -> CatalogState | None:
-    """A catalog with the items of the ledger's baseline and no rows, from which `catch_up` can
-    rebuild the whole state. None if the ledger has no complete baseline."""
+    """Build a catalog with the items of the ledger's baseline and no rows, from which `catch_up`
+    can rebuild the whole state. None if the ledger has no complete baseline."""
     end = ledger.find(event_keys.BASELINE_END)
     if end is None:
         return None

@@ -54,8 +54,9 @@ class _AlreadyReplaced(LocalError):
 def make_plan(
     folder: StoreFolder, role: str, store: dict[str, Any], progress: Progress = lambda _: None
 ) -> ForceNewPlan:
-    """Read the journals that are left. `store` is the store.json. Raises LocalError if the store
-    is running, a journal cannot be read, or the group is healthy or cannot be recovered."""
+    """Read the surviving journals, and plan a new group for `role` without writing anything.
+    `store` is the store.json. Raises LocalError if the store is running, a journal cannot be read,
+    or the group is healthy or cannot be recovered."""
     check_stopped(folder)
     try:
         order = read_remains(folder, "order", int(store["order"]), progress)
@@ -105,7 +106,7 @@ def force_new(plan: ForceNewPlan, progress: Progress = lambda _: None) -> list[s
 
 
 def _conflict(catalog: Remains, order: Remains) -> str:
-    """How the disks contradict each other; empty if they do not."""
+    """Describe how the replicas' disks contradict each other; empty if they do not."""
     histories = [*catalog.histories, *order.histories]
     if conflict := conflict_in(histories, catalog.overruled + order.overruled):
         return conflict
@@ -218,7 +219,8 @@ def _has_majority(group: Remains, hint: str) -> LocalError:
 
 
 def _next(folder: StoreFolder, catalog: Remains, order: Remains) -> str:
-    """The next step for a store in which the named group needs no replacement."""
+    """Tell the operator what to do next, when the group passed to `force-new` needs no
+    replacement."""
     if not _is_complete(catalog, order):
         return f"the catalog needs recovery; run {folder.command(RECOVER_CATALOG)}"
     if order.survivors and not order.starts:

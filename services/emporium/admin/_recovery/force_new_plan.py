@@ -13,7 +13,8 @@ from emporium.local.folder import StoreFolder
 
 @dataclass(frozen=True)
 class ForceNewPlan:
-    """A new group of `role`, before anything is changed."""
+    """Describes how the group of `role` would be replaced. `chosen` is the journal from which the
+    new group starts."""
 
     folder: StoreFolder
     role: str

@@ -21,7 +21,8 @@ _COUNTED = {"catalog": "sale", "order": "order"}
 
 
 def explain(plan: ForceNewPlan) -> list[str]:
-    """The plan in sentences. Those that require action begin with WARNING."""
+    """Describe the plan for the operator, as a list of messages. Messages that require action begin
+    with WARNING."""
     left = ", ".join(
         f"{log.name} up to entry {log.report.last_index} of epoch {log.report.last_epoch}"
         for log in plan.logs
@@ -60,7 +61,8 @@ def explain(plan: ForceNewPlan) -> list[str]:
 
 def _proven_losses(plan: ForceNewPlan) -> Iterator[str]:
     source = lacking_source(plan.folder, plan.logs, plan.state) if plan.role == "catalog" else ""
-    # If the source is a replica with a conflicting history, `explain` already warns about it.
+    # `source` has committed rows that the new catalog lacks. If it is a replica with a conflicting
+    # history, `explain` already warns about it.
     if source and (is_history(source) or not plan.conflict):
         yield (
             f"WARNING: the new catalog would sell without the changes of {source_text(source)}."

@@ -46,7 +46,7 @@ from emporium.storage.row_table import RowsOfFile
 
 @dataclass(frozen=True)
 class UnfinishedRun:
-    """An interrupted replacement. Without a `source`, no journal was quarantined yet."""
+    """An interrupted run of `force-new`. If `source` is None, it has quarantined no journal yet."""
 
     folder: StoreFolder
     role: str
@@ -56,8 +56,8 @@ class UnfinishedRun:
     with_orders: bool = False
 
     def finish(self) -> list[str]:
-        """Give the state to the other replicas. Returns a status message for each.
-        Raises LocalError."""
+        """Copy the bootstrap state from `source` to all replicas of the group. Returns a status
+        message for each. Raises LocalError."""
         check_stopped(self.folder)
         paths = _directories(self.folder, self.role, int(self.store[self.role]))
         # Rewrite the source's directory last, because it may have the only copy of the state.
@@ -70,7 +70,8 @@ class UnfinishedRun:
 
 
 def unfinished(folder: StoreFolder, role: str) -> UnfinishedRun | None:
-    """The interrupted replacement of this group, if there is one. Raises LocalError."""
+    """Return the interrupted `force-new` run for the group of `role`, or None. Raises
+    LocalError."""
     if forced_role(folder) != role:
         return None
     store = _store(folder)

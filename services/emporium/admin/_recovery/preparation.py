@@ -17,7 +17,9 @@ def prepare_force_new(
     describe: Callable[[StoreFolder], dict[str, Any]],
     progress: Progress,
 ) -> tuple[list[str], Callable[[], list[str]]]:
-    """The explanation, and the function that replaces the group or finishes an interrupted run."""
+    """Return the lines that describe the planned recovery, and a function that performs it. That
+    function either replaces the group or finishes an interrupted run. `describe` reads the
+    store.json of a data directory."""
     unfinished = new_group.unfinished(folder, role)
     if unfinished is not None and unfinished.source is not None:
         text = (

@@ -77,9 +77,9 @@ def longest_orders(order: Remains) -> Survivor | None:
 
 
 def recover_orders(order: Remains, catalog: ReplayedState | None) -> Recovered:
-    """The state of the newest order journal, extended by any later rows on the other order disks.
-    Those rows are not added if `catalog` has them, because the new group then fetches them. Raises
-    LocalError if no journal is usable."""
+    """Build a new order group's state from the newest order journal, and any later rows on the
+    other order disks. Those rows are not added if `catalog` has them, because the new group then
+    fetches them. Raises LocalError if no journal is usable."""
     if not order.histories:
         raise _no_journal(order, "start the store; it rebuilds the orders from the catalog")
     newest = order.histories[0]
@@ -106,8 +106,9 @@ def recover_orders(order: Remains, catalog: ReplayedState | None) -> Recovered:
 def recover_catalog(
     catalog: Remains, order: Remains, sells_within_stock: Callable[[], bool]
 ) -> Recovered:
-    """The newest catalog state that agrees with the most complete history, plus all later rows.
-    Raises LocalError if the disks belong to different stores or the items are unknown."""
+    """Build a new catalog's state: take the newest state that agrees with the most complete
+    history, and apply all later ledger rows to it. Raises LocalError if the disks belong to
+    different stores or the items are unknown."""
     _require_one_store(catalog, order)
     copies = [*_copies(order.histories), *order.transfers, *catalog.transfers]
     reference = _reference(copies, [*catalog.histories, *order.histories])
@@ -140,7 +141,8 @@ def _copies(survivors: Iterable[Survivor | History]) -> list[LedgerCopy]:
 
 
 def _reference(copies: list[LedgerCopy], histories: list[History]) -> LedgerCopy | None:
-    """The longest committed copy that includes the most complete history."""
+    """Choose the reference: the longest committed copy of the ledger that includes the most
+    complete history."""
     if not histories:
         return max(copies, key=lambda copy: copy.ledger.length, default=None)
     best = most_complete(histories)
@@ -151,7 +153,7 @@ def _reference(copies: list[LedgerCopy], histories: list[History]) -> LedgerCopy
 
 
 def _contradicting(copies: Iterable[LedgerCopy], *ledgers: Ledger) -> tuple[str, ...]:
-    """The replicas whose copy differs from any of the ledgers in a row that both have."""
+    """Name the replicas whose ledger differs from one of `ledgers` in a row that both have."""
     names = (
         copy.name
         for copy in copies
@@ -161,7 +163,8 @@ def _contradicting(copies: Iterable[LedgerCopy], *ledgers: Ledger) -> tuple[str,
 
 
 def _longest(copies: Iterable[LedgerCopy], own: Ledger, *others: Ledger) -> LedgerCopy | None:
-    """The longest copy that extends `own` and includes the `others`."""
+    """Return the longest of `copies` that is longer than `own`, and has `own` and each of `others`
+    as a prefix. None if there is no such copy."""
     extending = [
         copy
         for copy in copies
@@ -192,8 +195,8 @@ def _agreeing(catalog: Remains, reference: LedgerCopy | None) -> Survivor | None
 
 
 def _rewound(history: History, reference: Ledger) -> Survivor | None:
-    """The state before the first entry that contradicts the reference; None if a snapshot covers
-    that entry."""
+    """Return a catalog journal's state before its first entry that contradicts `reference`, or its
+    final state if none does. None if a snapshot covers that entry."""
     log, ledger = history.log, history.state.sales
     row = first_difference(ledger, reference)
     if not row:

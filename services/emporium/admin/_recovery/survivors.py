@@ -108,7 +108,7 @@ class Remains:
 
     @property
     def states(self) -> tuple[Survivor, ...]:
-        """The survivors, or the prepared state that has replaced them."""
+        """The group's current states: only `prepared` if it is set, and otherwise `survivors`."""
         return self.survivors if self.prepared is None else (self.prepared,)
 
     @property
@@ -212,7 +212,8 @@ def _continued(role: str, survivors: list[Survivor], corrupt: History) -> Iterat
 
 
 def _check(path: Path, progress: Progress) -> ReplicaLog:
-    """Check every row, so that a corrupt journal is never preferred to an intact one."""
+    """Read the journal in `path` and verify every ledger row, so that a corrupt journal is never
+    preferred to an intact journal."""
     progress(f"checking {path.name}")
     log = read_log(path.name, path, lambda text: progress(f"checking {path.name}: {text}"))
     if log.report.unsupported:
@@ -229,7 +230,8 @@ def _members(logs: Sequence[ReplicaLog], group: str) -> list[ReplicaLog]:
 
 
 def _group_of(logs: Sequence[ReplicaLog]) -> str:
-    """The id of the only group, or of the one that can elect a leader; otherwise empty."""
+    """Return the group id that the usable `logs` share. If they belong to several groups, return
+    the id of the group that can elect a leader. Empty if there is no such group."""
     groups = sorted(_groups(logs))
     if len(groups) == 1:
         return groups[0]
@@ -237,7 +239,8 @@ def _group_of(logs: Sequence[ReplicaLog]) -> str:
 
 
 def _replay(role: str, log: ReplicaLog, group: str) -> tuple[ReplicaLog, ReplayedState | None]:
-    """The log, marked as corrupt if it cannot be replayed, and its state."""
+    """Replay a journal, and return it with its state. The state is None if the journal is unusable
+    or not of `group`. If the replay fails, the returned journal is marked as corrupt."""
     if defect(log) or log.report.group != group:
         return log, None
     try:

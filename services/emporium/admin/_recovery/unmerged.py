@@ -35,7 +35,8 @@ class Unmerged:
     decimals: int
 
     def save(self, progress: Progress) -> str:
-        """Write the file durably, and return a status message. Raises LocalError."""
+        """Durably write these orders to the CSV file `path`, and return a status message. Raises
+        LocalError."""
         with reading(self.copy.name):
             history = OrderHistory(self.copy.ledger, progress)
             write_orders(self.path, history, self.numbers, self.decimals)
@@ -50,7 +51,8 @@ class Unmerged:
 def find_unmerged(
     folder: StoreFolder, ledger: Ledger, copies: Iterable[LedgerCopy], decimals: int
 ) -> tuple[Unmerged, ...]:
-    """The longest copy of each history with orders that `ledger` lacks."""
+    """Find the orders in `copies` that the recovered `ledger` lacks. Returns one `Unmerged` for
+    each diverging history, based on that history's longest copy."""
     directories = (folder.output / f"unmerged-{number}" for number in itertools.count(1))
     directory = next(path for path in directories if not os.path.lexists(path))
     known, found = [ledger], list[Unmerged]()
