@@ -38,7 +38,7 @@ class Certificates:
         self._files = CertificateFiles("internal", named, key, load)
 
     def context(self, *, connecting: bool) -> ssl.SSLContext:
-        """The context of the next handshake."""
+        """Return the TLS context for a new handshake, after reloading any changed files."""
         acceptor, connector = self._files.refresh()
         return connector if connecting else acceptor
 

@@ -198,7 +198,7 @@ class ConnectionManager:
         return self._stream(role, replica) is not None
 
     def streams(self) -> tuple[Stream, ...]:
-        """The streams that are up."""
+        """Return the outgoing streams that are currently connected."""
         return tuple(filter(None, [connector.stream for connector in self._connectors.values()]))
 
     def dropped(self) -> int:
@@ -275,7 +275,7 @@ CONNECTS_TO = {
 
 
 def credentials_from(settings: CommonSettings) -> Credentials:
-    """The secrets and TLS contexts of the settings."""
+    """Build this process's handshake credentials from the secrets and TLS files in `settings`."""
     certificates = None
     if tls := settings.tls:
         files = (tls.cert_file, tls.key_file, tls.ca_file)

@@ -52,8 +52,8 @@ class FaultControl:
         return None
 
     def report(self, streams: tuple[Stream, ...]) -> None:
-        """Report to the frontends while faults are active, and once more after the last fault
-        ends."""
+        """Send the list of active faults to each frontend in `streams`. When the last fault ends,
+        one empty list is sent, and then nothing more."""
         active = self._table.active or self._table.disk_delay_ms > 0
         if active or self._reported:
             self._reported = active

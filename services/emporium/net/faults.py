@@ -120,7 +120,7 @@ class FaultTable:
         return self.describe_links() + (disk if delay_ms else [])
 
     def describe_links(self) -> list[dict[str, object]]:
-        """The active rules."""
+        """Return the active link fault rules as JSON objects."""
         return [
             {
                 "from": sender,
@@ -139,7 +139,8 @@ class FaultTable:
         return rule is not None and rule.cut
 
     def plan(self, to: str, sender: str = "") -> tuple[float, ...]:
-        """The delay in ms of each delivery of a frame: two if duplicated, and none if lost."""
+        """Decide how one frame to `to` is delivered. Returns a delay in ms for each delivery: two
+        delays if the frame is duplicated, and none if it is lost."""
         rule = self._rule(sender or self.own, to)
         if rule is None:
             return _AT_ONCE
@@ -189,7 +190,7 @@ class Delayer:
         self._running = False
 
     def later(self, delay_ms: float, action: Callable[[], object]) -> None:
-        """Call `action` after `delay_ms`, unless too many wait already."""
+        """Call `action` after `delay_ms`, or drop it if `MAXIMUM_DELAYED` actions already wait."""
         with self._changed:
             if len(self._waiting) >= MAXIMUM_DELAYED:
                 return

@@ -81,7 +81,7 @@ class Versions:
 
 
 def spoken() -> Versions:
-    """The message versions of this program."""
+    """Return the range of message versions that this release supports."""
     return Versions(wire.NEWEST_MESSAGE_VERSION, wire.OLDEST_MESSAGE_VERSION)
 
 
@@ -110,7 +110,7 @@ class Introduction(Record, frozen=True):
 
 
 class Welcome(Record, frozen=True):
-    """The acceptor's own proof, under the secret that it chose."""
+    """The acceptor's last handshake frame, which proves that it knows the secret too."""
 
     proof: str
 
@@ -185,7 +185,7 @@ def split_push(messages: tuple[object, ...]) -> list[Push]:
 
 
 def unpack(body: bytes) -> object:
-    """The record in a body. Raises FrameError."""
+    """Decode the record in a frame body. Raises FrameError."""
     try:
         return wire.decode(body)
     except wire.WireError as error:
@@ -193,14 +193,15 @@ def unpack(body: bytes) -> object:
 
 
 def plain_frame(record: object) -> bytes:
-    """A frame of the handshake: length and body, without a MAC."""
+    """Encode `record` as a handshake frame, which has a length and a body but no MAC."""
     body = pack(record)
     return _LENGTH.pack(len(body)) + body
 
 
 def plain_record(body: bytes, kind: type[Handshake], own: Versions) -> Handshake:
-    """The handshake record in `body`. The versions are checked first, because the other fields may
-    have changed with them. Raises FrameError, also for `Rejected`."""
+    """Decode the handshake record of class `kind` in `body`. Its message versions are checked
+    first, because an unsupported version may have different fields. Raises FrameError, also if the
+    record is `Rejected`."""
     _check_version(body, own)
     record = unpack(body)
     if isinstance(record, Rejected):
@@ -211,7 +212,7 @@ def plain_record(body: bytes, kind: type[Handshake], own: Versions) -> Handshake
 
 
 def body_length(prefix: bytes | bytearray, bound: int = MAXIMUM_BODY_BYTES) -> int:
-    """The length in the first 4 bytes of a frame. Raises FrameError above the bound."""
+    """Read the body length from a frame's first 4 bytes. Raises FrameError above `bound`."""
     length: int = _LENGTH.unpack_from(prefix)[0]
     if length > bound:
         raise FrameError(f"a frame of {length} bytes exceeds the limit of {bound}")
@@ -303,7 +304,7 @@ def _same(left: str, right: str) -> bool:
 
 
 def session_key(secret: bytes, challenge: Challenge, introduction: Introduction) -> bytes:
-    """The key of one connection."""
+    """Derive the key for one connection's MACs from the secret and both handshake records."""
     return bytes.fromhex(_proof(secret, "session", challenge, introduction))
 
 

@@ -74,13 +74,15 @@ def gathers_all() -> bool:
 
 
 def gather_until(schedule: Callable[[Callable[[], None]], object] | None) -> None:
-    """Batch in an event loop's thread. `schedule` is the loop's `call_soon`, or None to stop."""
+    """Start batching in an event loop's thread, or stop if `schedule` is None. `schedule` is the
+    loop's `call_soon`, so each batch is sent in the loop's next iteration."""
     _flush()
     _thread.bodies, _thread.schedule = None if schedule is None else {}, schedule
 
 
 def joined(bodies: Sequence[bytes]) -> Iterator[bytes]:
-    """The records in order, in frame bodies of at most `BATCH_BYTES` or of a single record."""
+    """Join encoded records, in order, into frame bodies of at most `BATCH_BYTES`. A larger record
+    gets its own frame body."""
     first = size = 0
     for position, body in enumerate(bodies):
         size += len(body) + 1

@@ -88,7 +88,7 @@ class InternalServer:
         self._thread.start()
 
     def streams(self) -> tuple[Stream, ...]:
-        """The streams that are up."""
+        """Return the incoming streams that are authenticated and still connected."""
         return self._streams
 
     def close(self) -> None:
@@ -140,7 +140,8 @@ class InternalServer:
                 self._reject(handshake)
 
     def _run_once(self, listener: socket.socket) -> None:
-        """One iteration: new connections, received bytes, expired handshakes."""
+        """Wait for socket activity, then accept a new connection, advance the handshakes that are
+        ready, and close the handshakes that have expired."""
         waits = [(each.plain_at - SYSTEM.now_ms()) / 1000 for each in self._handshakes.all()]
         for key, _ in self._selector.select(min(CHECK_S, *waits) if waits else None):
             if key.fileobj is listener:

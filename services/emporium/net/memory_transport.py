@@ -89,7 +89,7 @@ class MemoryTransport:
         self._network.members[self._own] = self._deliver
 
     def close(self) -> None:
-        """Leave the network: from now on a probe is refused."""
+        """Leave the network, so that other members' probes find this replica down."""
         self._network.members.pop(self._own, None)
 
     def send(self, replica: int, message: object) -> None:
@@ -99,8 +99,9 @@ class MemoryTransport:
         self._network.carry(self._own, to, lambda queue: queue(_received(text)))
 
     def probe(self, replica: int) -> None:
-        """Deliver `Probed` at once. The probe is refused if the member is absent, unless a
-        partition hides its absence."""
+        """Simulate a connection attempt to `replica`, and deliver the result (`Probed`) at once.
+        The connection is refused if the replica has left the network, unless a partition drops the
+        attempt."""
         to = Peer(self._own.role, replica)
         cut = self._network.faults.cuts(str(to), str(self._own))
         self._deliver(Probed(replica, refused=not cut and to not in self._network.members))
@@ -115,7 +116,7 @@ class MemoryTransport:
                 self._network.carry(self._own, peer, lambda queue: queue(Seen(heartbeat)))
 
     def publish(self, vitals: Vitals) -> None:
-        """Send to every other member."""
+        """Send this replica's periodic health report to every other member of the network."""
         clock = self._network.clock
         for peer in tuple(self._network.members):
             if peer != self._own:

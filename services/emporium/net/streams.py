@@ -49,7 +49,7 @@ class Credentials:
     """The oldest message version that a replica's feature level allows at the moment."""
 
     def allowed_versions(self) -> frames.Versions:
-        """The message versions for a new connection."""
+        """Return the message versions that this process supports and its feature level allows."""
         return frames.Versions(self.versions.newest, max(self.versions.oldest, self.min_version()))
 
 
@@ -258,7 +258,8 @@ class Stream:
         self._backlogged.notify()
 
     def _drain(self) -> None:
-        """The writer thread: it starts with the first backlog and ends with the stream."""
+        """Send the queued bytes until the stream closes. This runs in the writer thread, which
+        starts when bytes are first queued."""
         while not self.closed:
             with self._backlogged:
                 while not self._backlog and not self.closed:
@@ -349,7 +350,7 @@ class StreamChanged(Protocol):
     """A callback for when a stream is established or lost."""
 
     def __call__(self, stream: Stream, *, up: bool) -> None:
-        """Must not block."""
+        """Handle a stream that was established (`up`) or lost. This must not block."""
 
 
 def tune(connection: socket.socket) -> None:

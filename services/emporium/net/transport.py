@@ -77,7 +77,7 @@ Deliver = Callable[[object], bool]
 
 
 class Transport(Protocol):
-    """The methods that the driver uses."""
+    """The interface through which a replica's driver sends messages to other processes."""
 
     def send(self, replica: int, message: object) -> None:
         """Send to a replica of the group, in an envelope."""
@@ -86,7 +86,7 @@ class Transport(Protocol):
         """Test whether the replica's port refuses connections, and deliver `Probed`."""
 
     def broadcast(self, heartbeat: Heartbeat) -> None:
-        """Send to the group and to the other processes that need it."""
+        """Send the heartbeat to this replica's group, and to the other processes that need it."""
 
     def notify(self, holder: str, message: object) -> None:
         """Send to a lease holder."""
@@ -117,7 +117,7 @@ class Identity:
     group: Callable[[], str]
 
     def wrap(self, message: object) -> Envelope:
-        """The message in this replica's envelope."""
+        """Wrap `message` in an `Envelope` that names this replica as the sender."""
         return Envelope(self.group(), self.own.replica, self.incarnation, message)
 
 
@@ -161,7 +161,7 @@ class StreamTransport:
         copy_rows: Callable[[CopyRows, Callable[[CopiedRows], object]], None] = lambda *_: None,
     ) -> None:
         """`listen` is (host, internal port). The addresses of this role in `connections` define the
-        group. `copy_rows` reads and sends one part of a bulk copy."""
+        group. `copy_rows` sends a batch of ledger rows to a peer that has lost its journal."""
         self.connections = connections
         self.misplaced = 0  # counts messages of an unexpected type or sender
         self._identity = identity

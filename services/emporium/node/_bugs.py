@@ -30,7 +30,7 @@ def prefetch_safely(prefetch: Callable[[list[Any]], None], requests: list[Any]) 
 
 
 def describe(error: Exception, frames: int = 1) -> str:
-    """The error and its innermost frames, in one line."""
+    """Describe the error in one line, with the locations of its innermost stack frames."""
     stack = reversed(traceback.extract_tb(error.__traceback__, -frames))
     places = ", ".join(f"{PurePath(each.filename).name}:{each.lineno}" for each in stack)
     return f"{error!r:.200} at {places}"

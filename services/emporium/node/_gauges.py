@@ -37,8 +37,9 @@ _DRIFTING = ("commit", "disk_free_bytes", "archive_lag_seconds", "archive_lag_ro
 
 
 def disk_space(directory: str) -> dict[str, int]:
-    """The status fields of the directory's file system; none if it cannot be measured. Blocks that
-    are reserved for root do not count as free. It may block, so no step or request calls it."""
+    """Return status fields with the journal's size, and the total and free space of the directory's
+    file system. The result is empty if the space cannot be measured. Blocks that are reserved for
+    root do not count as free. This may block, so no step or request calls it."""
     try:
         usage = shutil.disk_usage(directory)
     except OSError:
@@ -128,8 +129,8 @@ def _condition(
     if "missing_orders" in fields and version >= PROOFS_VERSION:
         return CatalogCondition(**fields, copying_peers=peers)
     if fields.pop("missing_orders", "") and status.get("leading"):
-        # An older frontend does not know `missing_orders`. This field makes it report that the
-        # store cannot sell.
+        # An older frontend does not know `missing_orders`. Setting `can_commit` to False makes that
+        # frontend report that the store cannot sell.
         fields["can_commit"] = False
     return ReplicaCondition(**fields, copying_peers=peers)
 

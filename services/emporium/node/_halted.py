@@ -36,7 +36,8 @@ _log = logs.logger("driver")
 
 
 class HaltedReplica:
-    """Holds the locked data directory and the internal port."""
+    """Stands in for a replica that has halted, keeping its data directory locked and its internal
+    port open."""
 
     def __init__(
         self,
@@ -67,7 +68,7 @@ class HaltedReplica:
         self.transport.start()
 
     def __str__(self) -> str:
-        """The reason and the remedy."""
+        """Explain why the replica has halted, and what an operator should do."""
         if self.kind == UNTRUSTED_JOURNAL:
             return (
                 f"halted until a leader can replace its journal: {self.reason}. If all replicas run"

@@ -32,6 +32,7 @@ STEP_MS: Final = 10.0
 the credit is not interrupted, so the credit can become negative."""
 SHARE: Final = 0.25
 """The fraction of time that all kinds together may use while orders are arriving."""
+# Small orders count as still arriving for this long after the last small order.
 SELLING_MS: Final = 1_000.0
 MAX_DEBT_MS: Final = 250.0
 """Limits a negative credit. Otherwise a pause of the process during a request would count as work,
@@ -111,7 +112,8 @@ class Shares:
         return len(kind.waiting) >= MAX_WAITING or context.now - kind.waiting[0][0] > MAX_WAIT_MS
 
     def run(self, context: Context, name: type, work: Callable[[], object]) -> None:
-        """Do a part of a request now, or when its kind has credit again."""
+        """Run `work`, a part of a request of class `name`, and charge its time to that class. If
+        the class has no credit or has queued work, `work` is queued instead."""
         kind = self._kinds.get(name) or self._kinds.setdefault(name, _Kind())
         if kind.waiting or kind.credit_ms <= 0:
             kind.waiting.append((context.now, work))
@@ -132,9 +134,10 @@ class Shares:
     # --- large writes ---
 
     def in_turn(self, context: Context, lines: int, steps: Callable[[], Steps]) -> Steps:
-        """Run a write of more than `SMALL_LINES` lines or items, or reject it before it begins.
-        While small orders arrive, later large writes then wait for a pause that is proportional to
-        this write's duration and size."""
+        """Run the handler `steps` of a write with more than `SMALL_LINES` lines or items once it
+        gets a turn. If the queue is full or the wait too long, reject the write as overloaded.
+        While small orders arrive, the write is followed by a pause in which no large write starts.
+        The pause is proportional to the write's duration and size."""
         if self._turns or context.now < self._turn_at(lines):
             if self._waiting_lines + lines > self._max_lines:
                 return HeldReply(Overloaded())

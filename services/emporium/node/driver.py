@@ -101,7 +101,7 @@ class DrivenNode(Protocol):
         """The latest time at which the next step must run."""
 
     def status(self) -> dict[str, Any]:
-        """The node's status."""
+        """Return the status fields of the consensus core and the service."""
 
 
 class Writable(Protocol):
@@ -126,7 +126,8 @@ class Meter(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class DriverSettings:
-    """`step_events` is the largest number of events that share a step, and therefore one fsync."""
+    """The driver's limits and timing. `step_events` is the largest number of events that share a
+    step, and therefore one fsync."""
 
     step_events: int = 1_024
     heartbeat_interval_ms: float = 250.0
@@ -311,7 +312,7 @@ class Driver:
         return bool(self._unhurried) and any(map(self._node.awaits, self._unhurried.copy()))
 
     def _run(self) -> None:
-        """The driver's own thread."""
+        """Run the loop of the driver's own thread: step the node if needed, then sleep."""
         while not self._stopping.is_set():
             with self._stepping:
                 # A reader may have done the work while this thread waited for the lock.
@@ -431,7 +432,7 @@ class Driver:
             events += self._large.take()
 
     def _next_due(self) -> float:
-        """When to step without an event, in ms of the clock."""
+        """Return the monotonic time in ms at which a step must run even if no event arrives."""
         due = min(self._node.wake_at(), self._stepped_at + LONGEST_WAIT_MS)
         return min(due, self._call_deadlines[0][0]) if self._call_deadlines else due
 
@@ -507,7 +508,7 @@ class Driver:
             self._meter.sync(took_ms / 1000)
 
     def _repeat_heartbeats(self, transport: Transport) -> None:
-        """The thread that repeats a leader's last heartbeat during a long step."""
+        """Repeat a leader's last heartbeat during long steps. This runs in its own thread."""
         interval_ms = self._settings.heartbeat_interval_ms
         longest_ms = REPEATING_TIMEOUTS * self._settings.failure_timeout_ms
         while self._leading.wait() and not self._stopping.wait(interval_ms / 1000):

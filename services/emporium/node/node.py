@@ -132,7 +132,8 @@ class Prefetching(ABC):
 
     @abstractmethod
     def prefetch(self, context: Context, events: Sequence[object]) -> None:
-        """Called before the events are handled, if there are several."""
+        """Read ahead the ledger rows that `events` will need. The node calls this before it handles
+        the events, if the step has more than one."""
 
 
 class GroupMember(ABC):
@@ -172,7 +173,8 @@ class Node(Timed, GroupMember, HasProofs):
     def __init__(
         self, core: Core, service: Service, stopwatch: Callable[[], float] = float
     ) -> None:
-        """`stopwatch` returns ms. It decides only how work is spread over steps (`_shares.py`)."""
+        """`stopwatch` returns a time in ms. The service measures its work with it, only to decide
+        which requests to defer to later steps (`_shares.py`)."""
         self.core, self.service, self.stopwatch = core, service, stopwatch
         self.now, self.proofs = core.replica.now, core.proofs
         self._prefetching = service if isinstance(service, Prefetching) else None
@@ -283,7 +285,7 @@ class Node(Timed, GroupMember, HasProofs):
         return min(self.core.wake_at(), self.service.wake_at())
 
     def status(self) -> dict[str, object]:
-        """Return the core's status, the role's, and how many replies are held."""
+        """Return the status fields of the core and the service, and the number of held replies."""
         held = {"held_replies": len(self._held)}
         offset = {"clock_offset_seconds": round(self.core.time.offset_ms / 1000, 3)}
         status = {**self.core.status(), **offset, **self.service.status(), **held}

@@ -116,7 +116,7 @@ Handler: TypeAlias = Callable[[Context, Request], HeldReply | Steps]
 
 
 class _Shares(Protocol):
-    """See `_shares.Shares`."""
+    """The scheduler that limits each request class's time per step (`_shares.Shares`)."""
 
     def overloaded(self, context: Context, name: type) -> bool: ...
     def run(self, context: Context, name: type, work: Callable[[], object]) -> None: ...
@@ -218,7 +218,8 @@ class PendingRequests:
             self._shares.tick(context, self)
 
     def wake_at(self) -> float:
-        """The next monotonic wake-up time in ms, which may be a completed request's deadline."""
+        """Return the monotonic time in ms at which `tick` must run next. It may be needlessly
+        early, because the deadlines of completed requests are removed lazily."""
         step = min([until for _, until in self._for_step]) if self._for_step else math.inf
         if self._shares is not None:
             step = min(step, self._shares.wake_at())

@@ -87,8 +87,8 @@ LOOK_AGAIN_MS = 10.0
 LOOK_FOR_ROWS_MS = 250.0
 _SYNC_MARKER_MS = 1_000.0
 ANSWER_GRACE_MS = 100.0
-"""The service itself responds at the deadline. The request thread waits this much longer for that
-response."""
+"""How long a request thread keeps waiting after the request's deadline, so that it receives the
+timeout response that the service sends at the deadline."""
 
 _log = logs.logger("driver")
 Machine = TypeVar("Machine", bound=StateMachine)
@@ -96,7 +96,7 @@ Machine = TypeVar("Machine", bound=StateMachine)
 
 @dataclass(frozen=True, slots=True)
 class Running:
-    """The parts that `shutdown` drops and `recover` rebuilds."""
+    """The components of a running replica, which `shutdown` drops and `recover` rebuilds."""
 
     folder: DataFolder
     driver: Driver
@@ -383,9 +383,8 @@ class ReplicaHandle:
             waiter.answer(None, ())
 
     def recover(self, timeout_ms: float = RECOVER_MS) -> None:
-        """Fault hook: read the journal again, catch up, and return when it serves.
-
-        Raises NotServing when that takes longer."""
+        """Fault hook: restart the replica from its journal, and wait until it serves requests.
+        Raises NotServing if that wait exceeds `timeout_ms`."""
         started = self._clock.now_ms()
         self.start()
         if not self.wait_until(lambda status: bool(status.get("serving")), timeout_ms):
@@ -393,8 +392,8 @@ class ReplicaHandle:
             raise errors.NotServing(f"The replica did not recover within {waited:.0f} ms.")
 
     def require_started(self) -> None:
-        """Raise NotServing during startup. While rows are being copied, a fault hook would block
-        for minutes, and then stop the replica just after it has started."""
+        """Raise NotServing during startup. Without this check, a fault hook would block for minutes
+        while rows are being copied, and then stop the replica just after it has started."""
         if self.starting:
             raise errors.NotServing(f"This replica is {self.starting}.")
 

@@ -48,7 +48,8 @@ FEWEST: Final = 2 * PART_ROWS
 """The minimum number of rows for a bulk copy. Below it, normal state transfer is as fast."""
 PART_MS: Final = 5_000.0
 PATIENCE_MS: Final = 60_000.0
-"""After this long without a usable part, the copy is abandoned for the slower state transfer."""
+"""After this long without a usable batch of rows (a "part"), the bulk copy is abandoned for the
+slower state transfer."""
 REST_MS: Final = 10.0
 _log = logs.logger("rows")
 
@@ -62,7 +63,7 @@ def lacks_many(status: Mapping[str, Any]) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class _Source:
-    """A replica that has rows."""
+    """A peer from which rows can be copied, with its group id and its number of rows."""
 
     replica: int
     group: str
@@ -128,7 +129,7 @@ def _find_sources(connections: ConnectionManager, replicas: list[int]) -> deque[
 
 
 class _Parts:
-    """The part requests in flight, which go to one source at a time."""
+    """Requests the rows in batches ("parts"), from one source replica at a time."""
 
     def __init__(
         self, copy: RowCopy, connections: ConnectionManager, sources: deque[_Source]
@@ -168,7 +169,8 @@ def _copy(
     sources: deque[_Source],
     progress: Progress,
 ) -> bool:
-    """Whether all rows were copied. Raises FatalError, ValueError, OSError, sqlite3.Error."""
+    """Copy the rows from `sources` into a new file at `path`. Returns False if no usable part
+    arrives for `PATIENCE_MS`. Raises FatalError, ValueError, OSError and sqlite3.Error."""
     began = received = SYSTEM.now_ms()
     last = min(each.rows for each in sources)
     with contextlib.closing(RowCopy(path, keys_of, sources[0].group, last)) as copy:

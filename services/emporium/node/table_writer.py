@@ -67,7 +67,7 @@ class TableFile(Protocol):
 
 
 class ItemsFile:
-    """The file of a catalog replica."""
+    """The CSV file with a catalog replica's items."""
 
     def __init__(self, path: Path, table: Table, decimals: int = 2) -> None:
         self._path, self._table, self._decimals = path, table, decimals

@@ -219,7 +219,7 @@ class TracedNode:
 
 
 def _keep(table: dict[Any, Any], key: object, value: object) -> None:
-    """Add to a bounded table."""
+    """Store `value` under `key`, first evicting the oldest entry if `table` has `MOST` entries."""
     if len(table) >= MOST:
         del table[next(iter(table))]
     table[key] = value

@@ -8,8 +8,8 @@ from typing import BinaryIO
 
 
 def run_script(path: str, source: BinaryIO, *arguments: str) -> tuple[int, bytes, str]:
-    """The exit status (negative for a signal), output and error output of a script that reads
-    `source` as its standard input. Raises OSError."""
+    """Run the script at `path` with `source` as its standard input. Returns its exit status
+    (negative for a signal), standard output and standard error. Raises OSError."""
     # -P keeps the script's directory out of `sys.path`, where its files could shadow other modules.
     command = [sys.executable, "-P", path, *arguments]
     done = subprocess.run(command, stdin=source, capture_output=True, check=False)  # noqa: S603

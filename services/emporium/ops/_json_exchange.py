@@ -31,7 +31,7 @@ def exchange_json(
 def get_body(
     host: str, port: int, path: str, timeout_s: float, token: str = ""
 ) -> tuple[int, bytes]:
-    """The status and body of one GET; (0, b"") without a response."""
+    """Send a GET request, and return the status and body, or (0, b"") if there is no response."""
     line = http.client.HTTPConnection(host, port, timeout=timeout_s)
     with closing(line), suppress(OSError, http.client.HTTPException):
         line.request("GET", path, headers={"Authorization": f"Bearer {token}"} if token else {})

@@ -18,7 +18,7 @@ _ERASE: Final = "\r\x1b[K"
 
 
 class ProgressLine:
-    """The progress of one job. A failure to write it is ignored."""
+    """Shows the progress of one job on standard error, ignoring write errors."""
 
     _is_drawn: ClassVar[bool] = False  # all jobs of a process share the terminal's last line
 
@@ -59,7 +59,8 @@ class ProgressLine:
 
 
 def _terminal_columns() -> int:
-    """The width of standard error, or 0 if it cannot replace a line."""
+    """Return the width of standard error's terminal, or 0 if standard error is not a terminal that
+    can redraw a line."""
     if sys.stderr and os.environ.get("TERM") != "dumb":
         with contextlib.suppress(OSError, ValueError):
             return os.get_terminal_size(sys.stderr.fileno()).columns or 80
@@ -73,8 +74,8 @@ def _write(text: str) -> None:
 
 
 def write_unbuffered(stream: TextIO, text: str) -> None:
-    """Write directly to the descriptor. After an error, text left in the stream's buffer would fail
-    again at exit, and change the exit code."""
+    """Write `text` directly to the stream's file descriptor. A failed buffered write would leave
+    text in the buffer, whose flush at exit would fail again and change the exit code."""
     try:
         descriptor = stream.fileno()
     except io.UnsupportedOperation:

@@ -21,7 +21,7 @@ def decoded(data: bytes) -> str:
 
 
 def evident_encoding(data: bytes) -> str:
-    """The encoding that the first bytes reveal, otherwise empty."""
+    """Detect the encoding from a byte order mark or UTF-16's zero bytes; empty if unknown."""
     for marks, encoding in _MARKS:
         if data.startswith(marks):
             return encoding

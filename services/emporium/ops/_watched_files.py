@@ -16,8 +16,9 @@ _watched: weakref.WeakValueDictionary[str, WatchedFiles[Any]] = weakref.WeakValu
 
 
 class WatchedFiles(Generic[T]):
-    """The last good `value` that `load` read from some files. `problem` says why their present
-    content is not in use, and is otherwise empty. Thread-safe."""
+    """Keeps in `value` the last successful result of `load`, and reloads it when a file changes.
+    `problem` says why the files' present content is not in use, and is otherwise empty.
+    Thread-safe."""
 
     def __init__(
         self, what: str, paths: Sequence[str], load: Callable[[], T], fallback: T | None = None
@@ -33,7 +34,7 @@ class WatchedFiles(Generic[T]):
         _watched[what] = self
 
     def refresh(self) -> T:
-        """The value, loaded again if a file has changed or the last attempt failed."""
+        """Call `load` if a file has changed or the last load failed, and return `value`."""
         with self._lock:
             seen = self._identities()
             if seen != self._seen or self.problem:
@@ -54,13 +55,14 @@ class WatchedFiles(Generic[T]):
 
 
 def problems() -> dict[str, str]:
-    """The `problem` of everything that this process watches, as of its last refresh."""
+    """Return the last reload error of each `WatchedFiles` in this process, by its name (`what`). An
+    empty string means no error."""
     references = _watched.valuerefs()  # a copy, because another thread may add files
     return {each.what: each.problem for reference in references if (each := reference())}
 
 
 def identity(path: Path) -> tuple[int, ...]:
-    """A value that changes with the file; empty if there is none."""
+    """Return a fingerprint that changes whenever the file does; empty if `stat` fails."""
     try:
         stat = path.stat()
     except OSError:

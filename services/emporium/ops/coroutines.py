@@ -109,7 +109,7 @@ class Wakeup:
         self._dispatcher.resolve(self._future)
 
     async def wait(self, timeout_ms: float | None = None) -> bool:
-        """Whether the signal came in time."""
+        """Wait until `set` is called. Returns False on timeout."""
         if timeout_ms is None:
             return await self._future
         self._dispatcher.timeouts.add(self._future, timeout_ms)
@@ -125,7 +125,8 @@ def _resolve(future: asyncio.Future[bool], *, result: bool = False) -> None:
 
 
 def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
-    """The coroutine's result. Raises RuntimeError if it would block the event loop."""
+    """Run the coroutine to completion in this thread, and return its result. Raises RuntimeError if
+    the coroutine suspends, which happens only on the event loop's thread."""
     try:
         coroutine.send(None)
     except StopIteration as end:

@@ -103,13 +103,14 @@ class RequestError(EmporiumError):
         return self
 
     def settling(self, request_id: str) -> Self:
-        """Mark this rejection as the outcome of an idempotency key, not of one attempt only."""
+        """Mark this rejection as the final outcome of the idempotency key `request_id`, rather than
+        the failure of a single attempt."""
         self.request_id = request_id
         return self
 
     def members(self) -> dict[str, str | int]:
-        """The idempotency key, if this rejection is its final outcome, and the additional
-        fields."""
+        """Return the problem document's extra fields: the fields given to `with_members`, and the
+        idempotency key if this rejection is that key's final outcome."""
         key = {"request_id": self.request_id} if self.request_id else {}
         return {**key, **dict(self._members)}
 

@@ -14,7 +14,7 @@ from typing import Final
 
 JOURNAL: Final = "journal.sqlite"
 RESTORE: Final = "restore"
-"""In a replica's directory: the backup from which a new group begins."""
+"""A file in a replica's directory, with the header of the backup from which a new group forms."""
 REJOIN: Final = "rejoin"
 """A file in a replica's directory. It records that the group has formed before, so the replica must
 rejoin that group instead of forming a new group."""
@@ -22,7 +22,8 @@ CONFLICT: Final = "conflict"
 """A file in a replica's directory. It records that the journal has committed entries that the group
 has lost."""
 HIGH_WATER_MARK: Final = "high-water-mark"
-"""In a replica's directory: the durability marker."""
+"""A file in a replica's directory: the durability marker, which reveals whether the journal has
+lost transactions."""
 FORMAT_1_MARKER: Final = "mark"
 """The name of the durability marker in journal format 1, until the journal is migrated."""
 PATH_BYTES: Final = 504
@@ -56,9 +57,9 @@ def replace_file(path: Path, text: str, like: os.stat_result | None = None) -> N
 
 
 def replace_lines(path: Path, texts: Iterable[str], like: os.stat_result | None = None) -> None:
-    """Replace a file atomically and durably, readable by its owner only. It is first written under
-    a unique name, which is removed after an error. Raises OSError, and any error of `texts`. With
-    `like`, it gets that file's owner and mode instead."""
+    """Replace a file atomically and durably with the concatenated `texts`. The new file is first
+    written under a unique name, which is removed after an error. It gets the owner and mode in
+    `like`, and by default only its owner can read it. Raises OSError, and any error of `texts`."""
     handle, name = tempfile.mkstemp(prefix=".emporium-", dir=path.parent)
     temporary = Path(name)
     try:

@@ -18,7 +18,7 @@ _log = logs.logger("lifecycle")
 
 
 class Lifecycle:
-    """The registered actions of one process."""
+    """Holds and runs the shutdown actions of one process."""
 
     def __init__(self) -> None:
         self._shutting_down = threading.Event()

@@ -42,5 +42,5 @@ def show_everything() -> None:
 
 
 def plural(count: int, noun: str, nouns: str = "") -> str:
-    """`1 order`, `2 orders`."""
+    """Format a count with its noun, as in `1 order` or `2 orders`. `nouns` overrides the plural."""
     return f"{count} {noun}" if count == 1 else f"{count} {nouns or f'{noun}s'}"

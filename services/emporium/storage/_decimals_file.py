@@ -19,7 +19,7 @@ DECIMALS_FILE: Final = "price-decimals"
 
 
 def stored_decimals(directory: Path) -> int | None:
-    """The recorded value, if any. Raises JournalError."""
+    """Read the recorded number of decimal places; None if there is no file. Raises JournalError."""
     path = directory / DECIMALS_FILE
     try:
         text = path.read_text("utf-8", "replace").strip()
@@ -33,7 +33,7 @@ def stored_decimals(directory: Path) -> int | None:
 
 
 def record_decimals(directory: Path, decimals: int) -> None:
-    """Write the value durably. Raises JournalError."""
+    """Record the number of decimal places durably. Raises JournalError."""
     try:
         replace_file(directory / DECIMALS_FILE, f"{decimals}\n")
     except OSError as error:

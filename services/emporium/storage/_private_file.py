@@ -23,7 +23,7 @@ def is_marked_private(directory: Path) -> bool:
 
 
 def record_private(directory: Path, *, private: bool) -> None:
-    """Create or delete the file. Raises JournalError."""
+    """Create the marker file if `private`, and otherwise delete it. Raises JournalError."""
     try:
         if not private:
             (directory / PRIVATE_FILE).unlink(missing_ok=True)
@@ -34,7 +34,8 @@ def record_private(directory: Path, *, private: bool) -> None:
 
 
 def keep_private(directory: Path, *, private: bool) -> None:
-    """Check and record a starting replica's setting. Raises SettingsError and JournalError."""
+    """Record whether a starting replica is private. Raises SettingsError if a private store's
+    pending restore would start as public, and JournalError."""
     if not private and is_marked_private(directory) and exists(directory / RESTORE):
         raise SettingsError(
             "the restored store is private; set EMPORIUM_PRIVATE=true on every process, or delete"

@@ -42,7 +42,7 @@ from emporium.storage.sqlite_access import check_version, connect_read_only, ret
 
 FORMAT, VERSION = "emporium-backup", 3
 VERSIONS = tuple(formats.backup for formats in levels.FORMATS.values())
-"""All supported versions share one layout. The version follows the feature level of the state."""
+"""The supported backup format versions, one per feature level. They all share one file layout."""
 LONGEST_LINE = 1 << 30
 """The maximum line length in characters. The catalog's size bounds a snapshot, and the request size
 bounds a row, so no valid backup has a longer line."""
@@ -172,7 +172,7 @@ def read_lines(path: Path) -> Iterator[str]:
 
 @dataclass(frozen=True, slots=True)
 class JournalReport:
-    """The contents of a journal and its problems. Without `problems` it is intact."""
+    """The result of verifying a journal: a summary of its contents, and any problems found."""
 
     path: str
     problems: tuple[str, ...]
@@ -199,7 +199,7 @@ class JournalReport:
 
 
 def verify_journal(path: Path) -> JournalReport:
-    """`read_journal`, without the contents."""
+    """Verify a journal as `read_journal` does, and return only the report."""
     return read_journal(path)[0]
 
 
@@ -268,7 +268,8 @@ def _check_journal(
 
 
 def _read(path: Path, show_rows: Progress | None, keys_of: KeysOf) -> rows.Contents:
-    """Raises Corrupt, JournalError for a newer format, and sqlite3.Error."""
+    """Open the journal read-only, and return its verified contents. Raises Corrupt, JournalError
+    for a newer format, and sqlite3.Error."""
     check_version()
     with contextlib.closing(connect_read_only(path)) as connection:
         connection.execute("PRAGMA cell_size_check = ON")

@@ -280,7 +280,8 @@ class DataFolder:
             self._marker_changed = True
 
     def sync_marker(self) -> None:
-        """Sync the recorded commit to disk, ignoring errors. Any thread may call this."""
+        """Sync the durability marker if `mark_committed` has changed it, ignoring errors. Any
+        thread may call this."""
         if self._marker_changed:
             self._marker_changed = False
             with contextlib.suppress(OSError):

@@ -33,7 +33,8 @@ _COMMIT = re.compile(rb"committed ([0-9]+) ([0-9a-f]+)\n")
 
 @dataclass(frozen=True, slots=True)
 class Slot:
-    """The state of the journal when the slot was written."""
+    """One record of the durability marker: the journal's incarnation, transaction count and
+    vote."""
 
     incarnation: str
     counter: int
@@ -41,7 +42,7 @@ class Slot:
     candidate: int
 
     def encode(self) -> bytes:
-        """The bytes of the slot: text, checksum, padding."""
+        """Encode the slot as a line of text with a checksum, padded to `SLOT_BYTES`."""
         text = f"{_PREFIX} {self.incarnation} {self.counter} {self.voted_epoch} {self.candidate}"
         return f"{text} {checksum(text)}\n".encode().ljust(SLOT_BYTES)
 
@@ -122,7 +123,7 @@ class HighWaterMark:
         sync_file(self._path)
 
     def write(self, state: JournalState) -> None:
-        """Write the older slot: consecutive counters use different slots."""
+        """Record `state` in the older slot. Consecutive transaction counters alternate slots."""
         _write(self._file, slot_of(state).encode(), state.counter % 2 * SLOT_BYTES)
 
     def write_commit(self, index: int, chain: str) -> None:

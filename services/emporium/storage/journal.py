@@ -253,8 +253,8 @@ class Journal:
         return contents
 
     def close(self) -> None:
-        """Close the files; a second call does nothing. Errors are ignored, because earlier ones
-        were raised already."""
+        """Close the journal's files; a second call does nothing. Errors from closing are ignored,
+        because any failed write has already raised its own error."""
         connection, self._connection = self._connection, None
         log, self._wal, self._files = self._wal, None, None
         if log is not None:

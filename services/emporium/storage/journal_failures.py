@@ -146,7 +146,8 @@ def unavailable(action: str, error: Exception, path: Path) -> JournalError:
 
 
 def writing_failed(error: Exception, path: Path) -> JournalError:
-    """The fatal error of a failed write. An OSError comes from the durability marker."""
+    """Return the fatal error for a failed write, and poison the journal after a device error or
+    corruption. An OSError comes from writing the durability marker, not from SQLite."""
     if is_full(error, path):
         return DiskFull(f"no space left for the journal in {path.parent}: {error}")
     device_failed = error_code(error) in (*_LOST_WRITE, sqlite3.SQLITE_IOERR_READ)
@@ -156,7 +157,8 @@ def writing_failed(error: Exception, path: Path) -> JournalError:
 
 
 def reading_failed(error: Exception, path: Path) -> JournalError:
-    """The fatal error of a failed read while the replica runs."""
+    """Return the fatal error for a running replica's failed read, and poison the journal if the
+    read found corruption."""
     if is_corruption(error):
         return poisoned("reading", error, path)
     return unavailable("read", error, path)

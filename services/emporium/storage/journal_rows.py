@@ -33,7 +33,8 @@ from emporium.replication.messages import Entry, Snapshot
 from emporium.storage import row_table
 
 FORMAT_VERSION = levels.FORMATS[levels.BASE].journal
-"""The format of an empty journal. It rises with the feature level (`write_version`)."""
+"""The format version of a new journal. `write_version` raises a journal's version with the feature
+level."""
 _LEVEL_OF_FORMAT = {formats.journal: level for level, formats in levels.FORMATS.items()}
 
 BOOTSTRAP, SNAPSHOT = "bootstrap entry", "snapshot"
@@ -103,7 +104,7 @@ class JournalState:
 
     @property
     def voted_for(self) -> VotedFor:
-        """The vote in the core's form."""
+        """The stored vote, as the `VotedFor` record that the consensus core uses."""
         return VotedFor(self.voted_epoch, self.candidate)
 
     def values(self) -> tuple[str, int, int, int, int, str, int, str, str, int]:
@@ -138,7 +139,7 @@ class Contents:
     version: int = FORMAT_VERSION
 
     def durable(self) -> Durable:
-        """The durable state for the core's start."""
+        """Convert the contents to the `Durable` record from which the consensus core starts."""
         return Durable(
             incarnation=self.state.incarnation,
             voted_for=self.state.voted_for,
@@ -150,7 +151,7 @@ class Contents:
 
 
 def checksum(*values: object) -> str:
-    """16 hex digits over the values and their lengths."""
+    """Return a hash of the values and their lengths, as 16 hex digits."""
     joined = "".join([f"{len(text)}:{text}" for text in map(str, values)])
     return hashlib.blake2b(joined.encode(), digest_size=8).hexdigest()
 
@@ -162,13 +163,13 @@ def entry_checksum(index: int, epoch: int, kind: str, command: str, chain: str) 
 
 
 def entry_row(entry: Entry) -> tuple[object, ...]:
-    """The row of an entry."""
+    """Convert a log entry to a row of the `entries` table, including its checksum."""
     row = (entry.index, entry.epoch, entry.kind, entry.command, entry.chain)
     return (*row, entry_checksum(*row))
 
 
 def document_row(name: str, record: Entry | Snapshot) -> tuple[str, str, str]:
-    """The row of the bootstrap entry or the snapshot."""
+    """Convert the bootstrap entry or the snapshot to a row of the `documents` table."""
     text = wire.encode(record)
     return name, text, checksum(name, text)
 
@@ -258,7 +259,7 @@ def _read_state(connection: sqlite3.Connection) -> JournalState:
 
 
 def _read_document(connection: sqlite3.Connection, name: str, index: int) -> object:
-    """The bootstrap entry or the snapshot; None when there is none."""
+    """Read and verify the document `name` (the bootstrap entry or the snapshot); None if absent."""
     query = "SELECT text, checksum FROM documents WHERE name = ?"
     rows = connection.execute(query, (name,)).fetchall()
     if not rows:
@@ -278,7 +279,7 @@ def _check_document_names(connection: sqlite3.Connection) -> None:
 
 
 def _read_sections(connection: sqlite3.Connection) -> dict[str, str]:
-    """All sections, by name."""
+    """Read and verify the snapshot's separately stored parts, and return their texts by name."""
     texts = {}
     for name, text, found in connection.execute("SELECT name, text, checksum FROM sections"):
         if found != checksum(name, text):
@@ -288,7 +289,7 @@ def _read_sections(connection: sqlite3.Connection) -> dict[str, str]:
 
 
 def _read_entries(connection: sqlite3.Connection, state: JournalState) -> tuple[Entry, ...]:
-    """All entries. Each must follow the one before it, so that a lost one is noticed."""
+    """Read and verify all log entries. Each must follow its predecessor, which reveals any gap."""
     entries: list[Entry] = []
     index, chain = state.base_index, state.base_chain
     for row in connection.execute(READ_ENTRIES):

@@ -146,7 +146,7 @@ class _Contents:
 
 
 class _Rows:
-    """A `replication.rows.RowTable` over the process's view, including unsynced writes."""
+    """A `replication.rows.RowTable` over an open journal's ledger rows, synced or not."""
 
     def __init__(self, contents: _Contents) -> None:
         self._rows, self._keys = contents.rows, contents.keys
@@ -206,7 +206,7 @@ class MemoryJournal:
     # --- methods for the driver ---
 
     def open(self) -> Durable:
-        """The verified contents of the disk. Raises Corrupt, as the journal on disk does."""
+        """Verify and return the simulated disk's contents. Raises Corrupt, as `Journal` does."""
         if self._poisoned:
             raise Corrupt(f"the journal is poisoned ({self._poisoned})")
         if not self.made and self._marked is not None:
@@ -235,7 +235,7 @@ class MemoryJournal:
         return _Rows(self._now)
 
     def write(self, persist: Persist) -> None:
-        """One transaction. Raises JournalError; the journal is then closed."""
+        """Write one transaction. Raises JournalError, after which the journal is closed."""
         contents = self._now
         if contents is None:
             raise JournalError("the journal isn't open")
@@ -266,7 +266,7 @@ class MemoryJournal:
         self._committed = committed
 
     def close(self) -> None:
-        """The process ends gracefully: everything reaches the disk."""
+        """Close the journal as in a graceful exit, making all transactions durable."""
         self.sync()
         self._now = None
 
@@ -350,7 +350,8 @@ class MemoryJournal:
             self._poisoned = error.detail
 
     def repair(self) -> None:
-        """Simulate `_poisoned.repair`: `open` then accepts the journal if it has lost nothing."""
+        """Clear the poisoned flag that `fail` has set, as the repair at startup does. `open` then
+        accepts the journal if it has lost no transaction."""
         self._poisoned = ""
 
     def _contents(self) -> _Contents:

@@ -246,8 +246,8 @@ def placed_lines(folder: Path, role: str) -> Iterator[str]:
 
 
 def restore_bootstrap(backup: Backup, table: RowTable) -> str:
-    """The text for `CoreSettings.data`, from which the state machine of a new group starts. Raises
-    JournalError when the journal's `table` lacks the rows."""
+    """Return the initial data of a restored group (`CoreSettings.data`): JSON with the backup's
+    snapshot. Raises JournalError if the journal's `table` lacks the backup's rows."""
     if table.last < backup.ledger_length:
         raise JournalError(
             f"restored rows are missing: the journal has {table.last} of {backup.ledger_length};"

@@ -158,8 +158,9 @@ class RowCopy:
         return self._written.row
 
     def ask(self, ahead: int = 0) -> CopyRows | None:
-        """The request for the next part, skipping `ahead` parts that are in flight. None if nothing
-        remains, or if the request depends on the contents of those parts."""
+        """Build the request for the next part, skipping `ahead` parts that are in flight. Returns
+        None if nothing remains. Also returns None for a part of the index while other parts are in
+        flight, because its start is known only once they have arrived."""
         place = self._taken
         row = place.row + ahead * self._part_rows
         if place.end or (ahead and (place.key is not None or row >= self.last)):

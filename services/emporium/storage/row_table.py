@@ -53,7 +53,8 @@ Progress = Callable[[str], None]
 
 _PRIME: Final = 8_388_593  # below 2^23: a checksum takes three bytes
 _KEY_CHECKSUM = f"(hash % {_PRIME} + number) % {_PRIME}"
-"""Detects any single-byte change, and is faster in SQLite than a stronger checksum."""
+"""The SQL expression for an index entry's checksum. It detects any single-byte change, and is
+faster in SQLite than a stronger checksum."""
 TABLE = f"""
 CREATE TABLE IF NOT EXISTS rows (
     number INTEGER PRIMARY KEY, text TEXT NOT NULL, checksum INTEGER NOT NULL
@@ -82,7 +83,7 @@ SELECT * FROM (
     {_ENTRY} WHERE (hash, number) > (:hash, :number) ORDER BY hash, number LIMIT :above
 )
 """  # noqa: S608
-"""The index entries on both sides of a position, whatever their hash."""
+"""Selects the index entries just before and after (`:hash`, `:number`), whatever their hash."""
 _MAYBE_PRESENT = f"""
 WITH wanted(value) AS (VALUES {{}}) SELECT value FROM wanted WHERE (
     SELECT checksum IS NOT {_KEY_CHECKSUM} FROM row_keys WHERE hash < value
@@ -220,7 +221,8 @@ class SqliteRows(BulkLookups):
         return found
 
     def absent(self, keys: Sequence[str]) -> list[str]:
-        """The keys for which `find` would return nothing and raise nothing."""
+        """Return the `keys` that are certainly not in the index. A key next to a corrupt index
+        entry is omitted, so that `find` reports the corruption."""
         hashes = tuple(map(key_hash, keys))
         doubtful: set[int] = set()
         for first in range(0, len(hashes), _A_LOOKUP):
@@ -229,7 +231,8 @@ class SqliteRows(BulkLookups):
         return [key for key, hashed in zip(keys, hashes, strict=True) if hashed not in doubtful]
 
     def newest(self, keys: Sequence[str], last: int) -> list[int]:
-        """The highest row number up to `last` for each secondary key; see `_NEWEST`."""
+        """Return the highest row number up to `last` for each secondary key: 0 if there is none,
+        and -1 if an adjacent index entry is corrupt."""
         hashes = tuple(map(secondary_hash, keys))
         found: dict[int, int] = {}
         for first in range(0, len(hashes), _A_LOOKUP):
@@ -317,8 +320,8 @@ class RowsOfFile:
 
     @cached_property
     def _connection(self) -> sqlite3.Connection:
-        """The connection stays open, because opening a journal that no process uses reads its
-        entire write-ahead log."""
+        """Open the journal read-only at first use. The connection then stays open, because opening
+        a journal that no process uses reads its entire write-ahead log."""
         try:
             connection = connect_read_only(self._path)
         except (sqlite3.Error, OSError) as error:

@@ -13,7 +13,7 @@ from emporium.ops.clock import SYSTEM
 from emporium.ops.errors import JournalError
 
 MIN_VERSION = (3, 36, 0)
-"""The first version whose default build has `serialize`, which `row_copy` needs."""
+"""The first SQLite version whose default build has `serialize`, which `row_copy` needs."""
 BUSY_TIMEOUT_MS = 30_000.0
 _RETRY_MS = 10.0
 _CONTENTION = (sqlite3.SQLITE_BUSY, sqlite3.SQLITE_LOCKED, sqlite3.SQLITE_PROTOCOL)

@@ -26,7 +26,8 @@ _DIGEST: Final = re.compile(r"[0-9a-fA-F]{64}")
 
 
 class Holder(NamedTuple):
-    """The owner of a token. Only a named token has a `digest`."""
+    """The owner of a token. `digest` is the token's hash, and is empty for a token that is not from
+    the file of named tokens."""
 
     name: str
     role: str
@@ -59,7 +60,7 @@ def read_text(path: Path) -> str:
 
 
 def digests_in(text: str) -> set[str]:
-    """The hashes outside comments, also those in invalid lines."""
+    """Return all token hashes in the file's text, including invalid lines but not comments."""
     return set(_DIGEST.findall(re.sub(r"#.*", "", text).lower()))
 
 

@@ -1,4 +1,7 @@
-"""The environment variable for `--data`. It is not a setting, and services ignore it."""
+"""Names the environment variable that selects a store's directory, as the option `--data` does.
+
+The variable is not a setting, and the store's services ignore it.
+"""
 
 from typing import Final
 

@@ -22,16 +22,17 @@ def read_tokens(path: str | Path) -> list[str]:
 
 
 def token_to_send(path: str | Path, content: bytes = b"") -> str:
-    """The token that every process accepts; empty for an empty file. A user may have added notes to
-    a copy of the file, so if any lines look like generated tokens, the other lines are ignored.
-    Raises OSError and UnicodeError."""
+    """Read the token that a client should send, which during a rotation is the old token. It is
+    empty for an empty file. A user may have added notes to a copy of the file, so if any lines look
+    like generated tokens, the other lines are ignored. Raises OSError and UnicodeError."""
     lines = uncommented_lines(path, content)
     generated = [line for line in lines if is_long_word(line) and line[0] != "#"]
     return "".join(_tokens_in(generated or lines)[-1:])
 
 
 def rejection_hint(path: str) -> str:
-    """Advice after status 401. `path` is the token file, or empty if no token was sent."""
+    """Return advice for a user whose request got status 401. `path` is the token file, or empty if
+    no token was sent."""
     if path:
         return f"the token in {path} was rejected; pass another with --token-file FILE"
     return "pass the token with --token-file FILE"

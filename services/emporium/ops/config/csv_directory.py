@@ -15,5 +15,5 @@ def output_directory(output: Path, name: str) -> Path:
 
 
 def csv_directory(data: Path) -> Path:
-    """The directory used by a replica that has no output directory."""
+    """Return the CSV directory within `data`, for a replica that has no output directory."""
     return data / "csv"

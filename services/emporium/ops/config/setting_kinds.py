@@ -49,7 +49,7 @@ def default_port(role: str, replica: int) -> int:
 
 
 def default_addresses(role: str, count: int, host: str = "127.0.0.1") -> tuple[Address, ...]:
-    """The addresses of `count` replicas on one machine."""
+    """Return the default public addresses of `count` processes of `role`, all on `host`."""
     return tuple(Address(host, default_port(role, replica)) for replica in range(count))
 
 
@@ -64,7 +64,7 @@ class Kind(Generic[T]):
 
 
 def whole(low: int, high: int) -> Kind[int]:
-    """An integer from `low` to `high`."""
+    """Return a value type that accepts an integer from `low` to `high`."""
     form = r"-?[0-9]{1,15}" if low < 0 else r"[0-9]{1,15}"
 
     def parse(text: str) -> int:
@@ -76,7 +76,7 @@ def whole(low: int, high: int) -> Kind[int]:
 
 
 def choice(*words: str) -> Kind[str]:
-    """One of a few words."""
+    """Return a value type that accepts any one of `words`."""
 
     def parse(text: str) -> str:
         if text not in words:
@@ -87,14 +87,14 @@ def choice(*words: str) -> Kind[str]:
 
 
 def _parse_flag(text: str) -> bool:
-    """true or false, 1 or 0, yes or no."""
+    """Parse a boolean, written as true or false, 1 or 0, or yes or no."""
     return {"true": True, "1": True, "yes": True, "false": False, "0": False, "no": False}[
         text.lower()
     ]
 
 
 def _parse_ordinal(text: str) -> int:
-    """A number, or a pod's name that ends in one: catalog-2 is 2."""
+    """Parse a process id from a number, or from a pod name that ends in it, such as catalog-2."""
     match = re.fullmatch(r"(?:[a-z0-9][a-z0-9.-]*-)?([0-9]{1,4})", text)
     if match is None:
         raise ValueError(text)
@@ -102,7 +102,7 @@ def _parse_ordinal(text: str) -> int:
 
 
 def file(allowed: str) -> Kind[str]:
-    """The path of an existing file, or an empty string."""
+    """Return a value type that accepts the path of an existing file, or an empty string."""
 
     def parse(text: str) -> str:
         if text and not Path(text).is_file():
@@ -133,10 +133,11 @@ def _is_comment(line: str) -> bool:
 
 
 def secret_lines(most: int) -> Kind[tuple[str, ...]]:
-    """A path, parsed into the file's 1 to `most` secrets. An empty path yields no secrets."""
+    """Return a value type that takes a path, and reads 1 to `most` secrets from that file. An empty
+    path yields no secrets."""
 
     def parse(path: str) -> tuple[str, ...]:
-        """Raises ValueError (including UnicodeError) and OSError."""
+        """Read the file's secrets. Raises ValueError (including UnicodeError) and OSError."""
         if not path:
             return ()
         lines = tuple(uncommented_lines(path))
@@ -163,14 +164,14 @@ PEER_SECRETS: Final = Kind(_parse_peer_secrets, secret_lines(2).allowed, "FILE")
 
 
 def _parse_data_dir(text: str) -> str:
-    """A directory in which the journal's path is short enough for SQLite."""
+    """Accept a data directory only if the journal's path in it is short enough for SQLite."""
     if not text or not fits(Path(text)):
         raise ValueError(text)
     return text
 
 
 def _name(form: str, allowed: str) -> Kind[str]:
-    """A string that matches the regular expression `form`."""
+    """Return a value type that accepts strings that match the regular expression `form`."""
 
     def parse(text: str) -> str:
         if not re.fullmatch(form, text):
@@ -181,14 +182,14 @@ def _name(form: str, allowed: str) -> Kind[str]:
 
 
 def _parse_host(text: str) -> str:
-    """A host name or IP address. An IPv6 address loses its brackets and gets its short form."""
+    """Parse a host name or IP address. An IPv6 address loses its brackets and is shortened."""
     if text.startswith("[") and text.endswith("]"):
         return str(ipaddress.IPv6Address(text[1:-1]))
     return str(ipaddress.IPv6Address(text)) if ":" in text else text
 
 
 def _parse_address(text: str) -> Address:
-    """host:port, an IPv6 host in brackets."""
+    """Parse host:port, where an IPv6 host must be in brackets."""
     match = re.fullmatch(r"(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9._-]+):([0-9]{1,5})", text)
     if match is None or not 1 <= int(match.group(2)) <= LAST_PORT:
         raise ValueError(text)
@@ -196,7 +197,7 @@ def _parse_address(text: str) -> Address:
 
 
 def _parse_addresses(text: str) -> tuple[Address, ...]:
-    """Distinct, comma-separated addresses."""
+    """Parse comma-separated addresses, rejecting duplicates."""
     addresses = tuple(_parse_address(part.strip()) for part in text.split(","))
     if len(set(addresses)) != len(addresses):
         raise ValueError(text)
@@ -212,7 +213,7 @@ def _parse_failing_store(text: str) -> tuple[int, ...]:
 
 
 def _parse_host_names(text: str) -> tuple[str, ...]:
-    """Host names or IP addresses without ports, separated by commas."""
+    """Parse comma-separated host names or IP addresses, which must have no ports."""
     names = tuple(part.strip().lower().rstrip(".") for part in text.split(",")) if text else ()
     if not all(re.fullmatch(r"[a-z0-9._-]{1,253}|\[[0-9a-f:.]+\]", name) for name in names):
         raise ValueError(text)
@@ -279,7 +280,7 @@ class Setting(Generic[T]):
 
     @property
     def variable(self) -> str:
-        """The name in the environment."""
+        """The name of this setting's environment variable."""
         return PREFIX + self.name
 
 

@@ -56,6 +56,7 @@ ROLES: Final = ("frontend", "cache", "catalog", "order", "client")
 MODES: Final = ("primary-backup", "leader", "raft")
 CONNECTED_TO: Final = ("catalog", "order", "cache")  # the roles that others open streams to
 LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
+# As the restock interval, this value means that the edition's own interval applies.
 AS_THE_EDITION: Final = -1
 WAITERS_KEPT_FREE: Final = 2  # threads kept free to respond while all others wait (PROTOCOL 5.1)
 # The patterns of setting names for each `Setting.scope`, which says how `emporium up` treats a
@@ -117,7 +118,7 @@ def _on_in_shop(meaning: str, *, optional: bool = False) -> bool:
 
 
 def settings_of(record: type) -> dict[str, Setting[object]]:
-    """The settings of a record by field."""
+    """Return the `Setting` definition of each field of the dataclass `record`, by field name."""
     found = {}
     for each in fields(record):
         setting = each.metadata["setting"]
@@ -373,7 +374,7 @@ class CommonSettings:
 
     @property
     def name(self) -> str:
-        """role-id, as in `emporium kill catalog-0`."""
+        """This process's name, made of its role and id, such as `catalog-0`."""
         return f"{self.role}-{self.replica}"
 
     @property
@@ -398,13 +399,13 @@ class CommonSettings:
 
     @property
     def modes(self) -> dict[str, str]:
-        """The mode of each group."""
+        """The leader election mode of each replica group, by role."""
         return {"catalog": self.catalog_mode, "order": self.order_mode}
 
     @property
     def operator_token(self) -> str:
         """The operator token to send, which during a rotation is the old token. It is empty if no
-        operator token is configured, and no token is then valid in its place."""
+        operator token is configured, and no token is then accepted as the operator token."""
         return "".join(self.operator_tokens[-1:])
 
     @property
@@ -427,7 +428,7 @@ class CommonSettings:
         return tuple(address.shifted(self.internal_offset) for address in self.public(role))
 
     def health(self, role: str) -> tuple[Address, ...]:
-        """The addresses of health and metrics of a role, by id."""
+        """Return the health port addresses of a role's processes, in id order."""
         return tuple(address.shifted(self.health_offset) for address in self.public(role))
 
 
@@ -580,7 +581,7 @@ class CatalogSettings(ReplicaSettings):
     )
 
     def core(self, data: str = "") -> CoreSettings:
-        """The settings of the core."""
+        """Build the consensus core's settings, including whether reads use the leader's lease."""
         return replace(ReplicaSettings.core(self, data), leased_reads=self.reads == "lease")
 
 
@@ -651,6 +652,6 @@ RECORDS: Final[dict[str, type[Settings]]] = {
 SETTINGS: Final = {
     name: setting for record in RECORDS.values() for name, setting in settings_of(record).items()
 }
-"""Every setting, by field."""
+"""The definitions of all roles' settings, by field name."""
 TABLE: Final = tuple(SETTINGS.values())
 NAMES: Final = frozenset(setting.variable for setting in TABLE)

@@ -189,9 +189,9 @@ class _Reader:
     # --- rules between settings ---
 
     def _check_addresses(self) -> None:
-        """A group has 1, 3 or 5 replicas. The id of a replica or cache must be in its role's
-        address list. A frontend's or client's id need not be, since a Deployment's pods have no
-        ordinal."""
+        """Check that each group has 1, 3 or 5 replicas, and that the id of a replica or cache is in
+        its role's address list. A frontend's or client's id need not be listed, since the pods of a
+        Kubernetes Deployment have no ordinal."""
         for group in ("catalog", "order"):
             if len(self.values[group]) not in GROUP_SIZES:
                 raise self._refused(group, "1, 3 or 5 addresses")
@@ -203,7 +203,7 @@ class _Reader:
             raise self._refused("replica", f"0 to {last}, an ID in {SETTINGS[role].variable}")
 
     def _check_ports(self) -> None:
-        """The public, internal, health and HTTPS ports are distinct and within the valid range."""
+        """Check that the public, internal, health and HTTPS ports are distinct and in range."""
         internal, health = self.values["internal_offset"], self.values["health_offset"]
         if internal == health:
             raise self._refused("health_offset", f"any offset but {internal}, the internal one")
@@ -219,7 +219,7 @@ class _Reader:
             )
 
     def _check_times(self) -> None:
-        """The failure timeout is at least four heartbeats and at least two leases."""
+        """Check that the failure timeout spans at least four heartbeats and at least two leases."""
         timeout = self.values["failure_timeout_ms"]
         of = f"of {SETTINGS['failure_timeout_ms'].variable} {timeout}"
         if self.values["heartbeat_interval_ms"] * 4 > timeout:
@@ -228,7 +228,8 @@ class _Reader:
             raise self._refused("lease_ms", f"at most {timeout // 2}, half {of}")
 
     def _check_stores(self) -> None:
-        """A restock must add units, and the replica with a simulated disk failure must exist."""
+        """Check that automatic restocking can only add units, and that `fail_store` names an
+        existing order replica."""
         if self.values.get("restock_below", 0) > (level := self.values.get("restock_level", 0)):
             raise self._refused("restock_below", f"at most {level}, the restock level")
         failing, orders = self.values.get("fail_store"), len(self.values["order"])
@@ -236,16 +237,16 @@ class _Reader:
             raise self._refused("fail_store", f"order-0 to order-{orders - 1}")
 
     def _check_decimals(self) -> None:
-        """The course editions allow only the default decimal places, because their routes, items
-        and logs have a fixed price format."""
+        """Reject non-default decimal places in the course editions, because their routes, items and
+        logs have a fixed price format."""
         edition, decimals = self.values["edition"], self.values["price_decimals"]
         if decimals != DEFAULT_DECIMALS and edition in {"bookstore", "stocks", "toys"}:
             allowed = f"2 in the edition {edition}; use the edition shop for other currencies"
             raise self._refused("price_decimals", allowed)
 
     def _check_tokens(self) -> None:
-        """No two access levels may share a token, because a holder of the lower level would get the
-        higher level's access."""
+        """Reject a token that two access levels share, because a holder of the lower level would
+        get the higher level's access."""
         ranked = ("operator_tokens", "manage_tokens", "sell_tokens", "read_tokens")
         for higher, lower in combinations(ranked, 2):
             if set(self.values[lower]) & set(self.values[higher]):
@@ -258,8 +259,8 @@ class _Reader:
             raise self._refused("faults", allowed)
 
     def _check_encryption(self) -> None:
-        """A server must have the TLS files that its settings need. Client jobs are exempt, because
-        they get the servers' settings without serving anything themselves."""
+        """Check that a server has the TLS files that its settings need. Client jobs are exempt,
+        because they get the servers' settings without serving anything themselves."""
         if self.values["role"] == "client":
             return
         for name, other in permutations(("https_cert_file", "https_key_file")):
@@ -271,8 +272,8 @@ class _Reader:
             raise self._refused("tls_mode", f"no value, unless {PREFIX}TLS_CERT_FILE is set")
 
     def _check_secrets(self) -> None:
-        """Without a peer secret, a process may listen only on loopback. The three TLS files must be
-        set together or not at all."""
+        """Check that a process without a peer secret listens only on loopback, and that the three
+        TLS files are set together or not at all."""
         host = self.values["host"]
         if not self.values["secrets"] and host not in LOOPBACK:
             raise self._refused("secrets", f"a secret file, which is required to listen on {host}")

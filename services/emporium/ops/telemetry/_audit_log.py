@@ -72,7 +72,8 @@ class AuditLog:
             return written
 
     def flush(self) -> float:
-        """Write the sums, and forget those without events. Returns the time until the next call."""
+        """Write a line for each sum of events, and forget the sums with no events since their last
+        line. Returns the delay until the next flush, in ms."""
         with self._lock:
             for (message, name), sums in list(self._sums.items()):
                 if not (active := [kind for kind, total in sums.items() if total]):
@@ -128,6 +129,6 @@ def unfinished(lines: Iterable[str]) -> set[str]:
 
 
 def started_request(line: str) -> str:
-    """The request whose start this line records, if any."""
+    """Return the id of the request whose start this line records; empty for any other line."""
     found = LINE.match(line)
     return found[2] if found and found[1] == STARTED else ""

@@ -42,11 +42,11 @@ class BatchHistogram(Collector):
                 series.counts[bucket] += bisect_right(ordered, bound)
 
     def describe(self) -> list[Metric]:
-        """The metric without samples."""
+        """Return this histogram's name, type and help text, as a metric without samples."""
         return [HistogramMetricFamily(self._name, self._text)]
 
     def collect(self) -> Iterator[Metric]:
-        """The metric with all its series."""
+        """Yield this histogram with the current samples of each label combination."""
         name, (family,) = self._name, self.describe()
         with self._lock:
             for key, series in self._series.items():

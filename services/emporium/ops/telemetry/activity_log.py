@@ -33,8 +33,8 @@ FILE_BYTES: Final = 16 * 1024 * 1024
 FILES_KEPT: Final = 2  # rotated files, in addition to the current file
 CLOSE_TIMEOUT_S: Final = 2.0
 GATHER_S: Final = 0.1
-"""The batching delay. With one client, waking the writer for each line took 7 % of a purchase's CPU
-time."""
+"""How long the writer thread collects lines before it writes them. With one client, waking the
+writer for each line took 7 % of a purchase's CPU time."""
 _WITH_ID: Final = ("catalog", "order", "frontend")
 _log = logs.logger("activity_log")
 
@@ -53,10 +53,9 @@ def open_log(
     *,
     alone: bool = False,
 ) -> ActivityLog:
-    """The log of one process: a file in `output_dir`, standard output when that is empty. `alone`:
-    see `file_name`.
-
-    Raises SettingsError when the file can't be opened."""
+    """Open this process's activity log: a file in `output_dir`, or standard output if that is
+    empty. `alone` means that the role has one replica. Raises SettingsError if the file cannot be
+    opened."""
     if not output_dir:
         show_everything()  # otherwise a line that standard output cannot encode would be lost
         return ActivityLog(sys.stdout, owned=False, line_of=line_of)
@@ -145,8 +144,8 @@ class ActivityLog:
                 self._refused(len(lines), problem)
 
     def _next(self) -> list[str]:
-        """Gather the next lines; none once the log is closed. While lines keep arriving, only the
-        timer wakes the writer."""
+        """Wait for the next batch of lines, and return it. The batch is empty once the log is
+        closed and drained. While lines keep arriving, the writer wakes only every `GATHER_S`."""
         with self._changed:
             self._writing = False
             self._changed.notify_all()

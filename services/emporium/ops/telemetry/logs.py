@@ -57,13 +57,13 @@ def logger(name: str) -> logging.Logger:
 
 
 def fields(**values: object) -> dict[str, object]:
-    """Further fields of a line, for `extra`."""
+    """Build the `extra` argument of a logging call, which adds `key=value` fields to its line."""
     return {"fields": values}
 
 
 @contextmanager
 def traced(trace_id: str) -> Iterator[None]:
-    """All lines and calls of this thread within the block carry the trace id."""
+    """Attach `trace_id` to this thread's log lines and outgoing calls within the `with` block."""
     token = _trace_id.set(trace_id)
     try:
         yield
@@ -96,7 +96,7 @@ def quoted(value: object) -> str:
 
 
 def message_in(line: str, logger_name: str) -> str:
-    """The message of a line that this logger wrote; empty for another line."""
+    """Extract the message from a log line; empty unless the logger `logger_name` wrote the line."""
     found = _MESSAGE.search(line)
     if found is None or found[1] != logger_name:
         return ""
@@ -111,7 +111,7 @@ class LineFormatter(logging.Formatter):
         self._process = f"role={quoted(role)} id={replica}"
 
     def format(self, record: logging.LogRecord) -> str:
-        """The line, without a trailing newline."""
+        """Format `record` as one log line, without a trailing newline."""
         values = getattr(record, "fields", {})
         stamp_ms, source = round(record.created * 1e6) // 1000, (record.name, record.levelname)
         line = self.line(stamp_ms, source, trace_id(), record.getMessage(), values)
@@ -228,8 +228,8 @@ def _summary(kind: tuple[str, int, str], window: _Window) -> logging.LogRecord:
 
 
 def wanted(log: logging.Logger, level: int, message: str, count: int = 1) -> bool:
-    """Whether `count` such lines should be logged, given the level and the rate limit. For frequent
-    lines, this check is cheaper than creating a record."""
+    """Whether to log `count` lines with this message template, given the level and the rate limit.
+    For frequent lines, this check is cheaper than creating a record."""
     if not log.isEnabledFor(level):
         return False
     handlers = logging.root.handlers
@@ -241,7 +241,8 @@ def wanted(log: logging.Logger, level: int, message: str, count: int = 1) -> boo
 
 @contextmanager
 def one_write() -> Iterator[None]:
-    """Write the lines of the block together, at its end. Other threads wait meanwhile."""
+    """Buffer the lines logged in the `with` block, and write them together at its end. Other
+    threads that log must wait until then."""
     own = next(
         (each for each in logging.root.handlers if type(each) is logging.StreamHandler), None
     )
@@ -261,7 +262,7 @@ def one_write() -> Iterator[None]:
 
 
 def handler(role: str, replica: int, stream: TextIO | None = None) -> logging.Handler:
-    """A handler that writes our lines; gunicorn's loggers are given it too."""
+    """Create a rate-limited handler that writes `key=value` lines. Gunicorn uses it too."""
     made = logging.StreamHandler(stream or sys.stderr)
     made.setFormatter(LineFormatter(role, replica))
     made.addFilter(RateLimit(made.emit))

@@ -53,7 +53,7 @@ def peak_bytes(maxrss: int) -> int:
 
 
 class StatusCollector(Collector):
-    """Every number and flag of the status at the time of the scrape, as a counter or a gauge."""
+    """Exports a process's numeric and boolean status fields, which it reads at each scrape."""
 
     def __init__(
         self, status: Callable[[], Status], labels: dict[str, str], *, deprecated: bool = False
@@ -85,7 +85,7 @@ class StatusCollector(Collector):
 
 
 class RequestLoadCollector(Collector):
-    """The load on the public port, at the time of the scrape."""
+    """Exports the numbers of waiting and rejected requests on the public port."""
 
     def __init__(self, load: RequestLoad, labels: dict[str, str]) -> None:
         self._traffic = load
@@ -110,7 +110,7 @@ class RequestLoadCollector(Collector):
 
 
 class _FilesCollector(Collector):
-    """The state of the files that the process reloads."""
+    """Exports the expiry times of certificates, and which watched files failed to reload."""
 
     def __init__(self, labels: dict[str, str]) -> None:
         self._labels = labels
@@ -198,7 +198,8 @@ class Metrics:
         self._by_route(route, status)(seconds)
 
     def show(self, status: Callable[[], Status]) -> None:
-        """Export the numbers of `status`; call it once."""
+        """Export the numeric fields that `status` returns, the request load, and the state of the
+        watched files. Call this only once."""
         self.registry.register(StatusCollector(status, self._labels, deprecated=self._deprecated))
         self.registry.register(RequestLoadCollector(REQUEST_LOAD, self._labels))
         self.registry.register(_FilesCollector(self._labels))
@@ -280,7 +281,8 @@ class ReplicaMetrics(Metrics):
 
     @best_effort
     def report(self, event: str, count: int = 1) -> None:
-        """Count an event; it has one of a few fixed names."""
+        """Count a replica event. `event` becomes a label, so it must come from a small, fixed
+        set."""
         if event == LEADERSHIP_OPEN:
             self._leaderships.inc(count)
         else:

@@ -1,4 +1,4 @@
-"""Exports the current problems of the store."""
+"""Exports the problems that a frontend has diagnosed in the store as Prometheus gauges."""
 
 from __future__ import annotations
 
@@ -46,7 +46,8 @@ class Problem(Protocol):
 
     @property
     def ms(self) -> int | None:
-        """The round-trip or sync time; None for a link that is down."""
+        """The round-trip time of a slow link, or the sync time of a slow disk. None for a problem
+        without a duration, such as a link that is down."""
 
 
 class ProblemCollector(Collector):

@@ -9,7 +9,7 @@ from typing import Any
 from emporium.ops._json_exchange import get_body
 
 STATUS_TIMEOUT_S = 1.0
-"""A timeout is needed because a paused process accepts connections but never responds."""
+"""The default timeout of a request. A paused process accepts connections but never responds."""
 _EVENT = re.compile(r'^emporium_events_total\{.*event="([^"]*)".*\} ([0-9.e+]+)$', re.MULTILINE)
 _METRIC = re.compile(
     r'^([a-z_]+)(?:\{id="[0-9]+",(?:le="([^"]+)",)?role="[a-z]+"\})? ([0-9.e+]+)$', re.MULTILINE
@@ -17,7 +17,8 @@ _METRIC = re.compile(
 
 
 def read_status(health: str, timeout_s: float = STATUS_TIMEOUT_S) -> dict[str, Any] | None:
-    """The status that a process reports at its health port; None without a JSON object."""
+    """Fetch a process's status from its health address (host:port). Returns None if the response is
+    missing or is not a JSON object."""
     try:
         status = json.loads(_get_text(health, "/status", timeout_s))
     except ValueError:
@@ -39,6 +40,6 @@ def read_metrics(health: str, timeout_s: float = STATUS_TIMEOUT_S) -> dict[str, 
 
 
 def _get_text(health: str, path: str, timeout_s: float) -> str:
-    """The body of a page at a health port; empty without a response."""
+    """Fetch `path` from a health address, and return the body; empty if there is no response."""
     host, _, port = health.rpartition(":")
     return get_body(host.strip("[]"), int(port), path, timeout_s)[1].decode("utf-8", "replace")

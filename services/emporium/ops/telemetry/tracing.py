@@ -67,8 +67,8 @@ class Tracer:
         self._inner, self._error = SpanKind.INTERNAL, StatusCode.ERROR
 
     def begin(self, name: str, kind: str, parent: str, **attributes: str | int) -> Span:
-        """A new span. `kind` is client, server or inner; `parent` is the parent's `traceparent`. If
-        that is empty, the span begins a trace. For `attributes` see `prefixed`."""
+        """Start a span. `kind` is client, server or inner. `parent` is the parent's `traceparent`,
+        or empty to begin a new trace. The names of `attributes` get the prefix `emporium.`."""
         return self._tracer.start_span(
             name,
             self._read({"traceparent": parent}),
