@@ -41,7 +41,7 @@ class Application(Responder):
 
 
 def environ_of(scope: Message, body: bytes) -> WSGIEnvironment:
-    """The WSGI environment of a request."""
+    """Build the WSGI environment of a request from its ASGI scope and body."""
     target = b"%b?%b" % (scope["raw_path"], scope["query_string"])
     environ = messages.environ(
         *(scope["method"], target, scope["http_version"], scope["headers"]),
@@ -72,7 +72,7 @@ class GuardedProtocol(ClientConnection):
         super().__init__(Dispatcher(responder, loop, table, max_body_bytes))
 
     def on_headers_complete(self) -> None:
-        """Check the headers, and keep them for the scope."""
+        """Validate the request headers, and keep them for the ASGI scope."""
         self.headers = self._headers
         super().on_headers_complete()
 

@@ -36,7 +36,7 @@ class ClientTransport(asyncio.Transport):
         self._set_buffer(SEND_BUFFER_BYTES)
 
     def begin_response(self, *, chunks_allowed: bool) -> None:
-        """Expect the headers of a response."""
+        """Start a new response, so that the next write is treated as its headers."""
         self._head, self._chunks_allowed, self._unchunk = b"", chunks_allowed, False
 
     def end_response(self) -> None:
@@ -84,7 +84,7 @@ class ClientTransport(asyncio.Transport):
         return self._transport.get_extra_info(name, default)
 
     def pause_reading(self) -> None:
-        """Do nothing, because `GuardedProtocol` bounds the input."""
+        """Do nothing, because the connection's protocol limits buffered input itself."""
 
     def resume_reading(self) -> None:
         """See `pause_reading`."""

@@ -27,8 +27,8 @@ def add_release(parser: argparse.ArgumentParser) -> None:
 
 
 def release_of(arguments: argparse.Namespace) -> Pods | None:
-    """The store on Kubernetes that `--namespace` and `--store` select, or None if neither option is
-    given. Raises CommandLineError."""
+    """Return the store on Kubernetes that `--namespace` and `--store` select, or None if neither
+    option is given. Raises CommandLineError."""
     namespace, store = vars(arguments).get("namespace"), vars(arguments).get("store")
     if namespace is None and store is None:
         return None

@@ -32,6 +32,6 @@ def order_number(text: str) -> int:
 
 
 def record(properties: dict[str, Any], *optional: str) -> dict[str, Any]:
-    """The schema of an object whose properties are required, except for `optional`."""
+    """Build the JSON schema of an object that requires all `properties` not named in `optional`."""
     required = [name for name in properties if name not in optional]
     return {"type": "object", "properties": properties, "required": required}

@@ -10,7 +10,7 @@ from emporium.storage.journal_rows import Contents
 
 
 def read_journal(path: Path) -> Contents:
-    """The contents of an intact journal. Raises Corrupt."""
+    """Read the journal at `path`, and return its contents. Raises Corrupt."""
     report, contents = backup.read_journal(path)
     if contents is None:
         raise Corrupt("; ".join(report.problems))

@@ -1,4 +1,7 @@
-"""CLI names of release 0.1.0 (c35b047), where `bench` and `evaluate` were separate programs."""
+"""Preserves CLI functions and constants of release 0.1.0 (c35b047).
+
+In that release, `bench` and `evaluate` were separate programs.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +38,7 @@ _MEASURES = {
 
 
 def process_name(report: ProcessReport) -> str:
-    """A name such as catalog-0."""
+    """Return the name of the process that `report` describes, such as catalog-0."""
     return f"{report.role}-{report.id}"
 
 
@@ -45,7 +48,8 @@ def status_json(found: list[ProcessReport]) -> list[dict[str, Any]]:
 
 
 def _token_hint(message: str, arguments: argparse.Namespace | None = None) -> str:
-    """Advice for an error message that asks for a token, otherwise empty."""
+    """Return a hint on authentication if the error `message` mentions a token, or an empty
+    string."""
     return status_hint(HTTPStatus.UNAUTHORIZED, arguments) if " token" in message else ""
 
 

@@ -16,7 +16,7 @@ EDITIONS = {NAME: bookstore}
 
 
 def edition(name: str) -> ModuleType:
-    """The bookstore module. Raises EditionError for any other name."""
+    """Return the module of the edition `name`. Raises EditionError unless it is "bookstore"."""
     if name not in EDITIONS:
         raise EditionError(f"edition() supports only {NAME}; use find_edition({name[:40]!r})")
     return EDITIONS[name]
@@ -30,12 +30,12 @@ def first_items(name: str, items_file: str = "") -> tuple[InitialItem, ...]:
 
 
 def items(like: str = "000") -> tuple[InitialItem, ...]:
-    """The books of a preset. Raises EditionError."""
+    """Return the initial books of the course design numbered `like`. Raises EditionError."""
     return find_edition(NAME, like).items
 
 
 def processes(like: str = "000") -> tuple[ConfiguredProcess, ...]:
-    """The processes of a preset. Raises EditionError."""
+    """Return the processes that the course design `like` configures. Raises EditionError."""
     return find_edition(NAME, like).processes
 
 

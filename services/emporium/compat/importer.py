@@ -1,8 +1,9 @@
-"""An import hook that serves the module paths in `aliases.py` and the names in `renames.py`.
+"""An import hook that keeps the module paths and names of earlier releases importable.
 
-A "released" path or name is one that an earlier release exposed. An alias is the same module object
-as its target, so classes, exceptions and module state are shared. Targets are imported on demand,
-because each container image contains only some of the packages.
+`aliases.py` lists the old paths, and `renames.py` the old names. The code calls both "released". An
+old path (an alias) yields the same module object as its current path (the target), so classes,
+exceptions and module state are shared. Targets are imported on demand, because each container image
+contains only some of the packages.
 """
 
 from __future__ import annotations
@@ -26,13 +27,14 @@ _HANDLED = {*MODULES, *NAMES, *MEMBERS, *KEYWORDS, *BUILDERS}
 
 
 class AliasFinder:
-    """The entry in `sys.meta_path`."""
+    """A `sys.meta_path` finder for modules that have moved or contain renamed names."""
 
     @staticmethod
     def find_spec(
         name: str, _path: Sequence[str] | None = None, _target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        """The spec of a released path or of a module with released names, otherwise None."""
+        """Return an import spec if `name` is an old module path, or a current module that must also
+        provide old names. Otherwise return None, so that Python imports it as usual."""
         if not name.startswith(_PREFIX):
             return None
         released = name.removeprefix(_PREFIX)
@@ -42,7 +44,8 @@ class AliasFinder:
         if released not in _HANDLED:
             return None
         first, *others = (_PREFIX + each for each in MODULES.get(released, (released,)))
-        # The global import lock is held here, so importing the target's parents could deadlock.
+        # Search the target's directory without importing its parent packages. The global import
+        # lock is held here, so an import could deadlock.
         directory = Path(__file__).parents[1].joinpath(*first.split(".")[1:-1])
         found = PathFinder.find_spec(first, [str(directory)])
         if found is None or found.origin is None:
@@ -66,7 +69,7 @@ class _PackageLoader:
 
 
 class _RenamesLoader(SourceFileLoader):
-    """Loads a current module as usual, then adds its released names."""
+    """Loads a current module as usual, then adds the names that it had in earlier releases."""
 
     def exec_module(self, module: ModuleType) -> None:
         super().exec_module(module)
@@ -103,7 +106,7 @@ class _AliasLoader:
         sys.modules[module.__name__] = target
 
     def get_code(self, _name: str) -> CodeType:
-        """Used by `python -m`."""
+        """Return the target module's code, so that `python -m` works with the old path."""
         code: CodeType = self._loader.get_code(self._name)
         return code
 

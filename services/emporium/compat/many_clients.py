@@ -25,7 +25,8 @@ class LoadAnswer(NamedTuple):
 
 
 class LoadClient:
-    """A blocking connection for callers with their own selector. Its methods raise OSError."""
+    """A blocking HTTP connection for load tests, whose caller polls `socket` for responses. Its
+    methods raise OSError."""
 
     def __init__(self, address: tuple[str, int], requests: RequestSequence) -> None:
         self.began = 0.0
@@ -49,7 +50,7 @@ class LoadClient:
         self.socket.sendall(encode(self._requests.next(), "{}:{}".format(*self._address)))
 
     def receive(self) -> LoadAnswer | None:
-        """Read once. Returns None while the response is incomplete."""
+        """Read from the socket once. Returns the response, or None while it is incomplete."""
         data = self.socket.recv(READ_BYTES)
         self._received += data
         response = parse(self._received, ended=not data)

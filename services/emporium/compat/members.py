@@ -33,6 +33,10 @@ def alias_members(cls: type[Any], renames: Mapping[str, str]) -> None:
 
 
 def _forward(name: str) -> object:
+    """Build the property or method that serves an old member name. `name` is the current attribute,
+    or a function of the instance: `module:function` for a property, and `module:function()` for a
+    method."""
+
     def call(self: object) -> Any:
         return pkgutil.resolve_name(f"emporium.{name.removesuffix('()')}")(self)
 
@@ -61,6 +65,7 @@ def alias_keywords(module: ModuleType, renames: Mapping[str, str]) -> None:
 
 
 def _accepting(function: Callable[..., Any], renames: Mapping[str, str]) -> Callable[..., Any]:
+    """Wrap `function` so that it accepts the old keyword names in `renames`, if any apply."""
     code = getattr(function, "__wrapped__", function).__code__
     parameters = code.co_varnames[: code.co_argcount + code.co_kwonlyargcount]
     used = {old: new for old, new in renames.items() if new in parameters and old not in parameters}

@@ -21,14 +21,14 @@ _UNUSUAL: Final = ("HTTP_CONTENT_ENCODING", "HTTP_TRANSFER_ENCODING")
 
 
 class PlainPurchases:
-    """A `ReadyAnswers` callback that serves plain purchases without going through Flask."""
+    """A request handler that runs before Flask, and serves plain purchases directly."""
 
     def __init__(self, dependencies: FrontendDependencies) -> None:
         self._dependencies = dependencies
 
     def __call__(self, environ: WSGIEnvironment) -> ReadyAnswer | None:
         """Place the order, or return None to leave the request to Flask. Raises the same errors as
-        the route."""
+        the Flask route for `POST /v1/orders`."""
         limits = self._dependencies.limits
         if (
             (environ["REQUEST_METHOD"], environ["PATH_INFO"]) != ("POST", ROUTE)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-# Functions, classes and constants.
+# Renamed functions, classes and constants: module -> {old name: current name}.
 NAMES: Final[dict[str, dict[str, str]]] = {
     "admin._recovery.force_new": {"Plan": "ForceNewPlan"},
     "admin._backup.pods": {"beginnings": "starting_states"},
@@ -430,5 +430,6 @@ KEYWORDS: Final[dict[str, dict[str, str]]] = {
     "runtime.reigns": {"beats": "heartbeats"},
 }
 
-# In release 0.1.0, `build` of these modules took only the settings.
+# Modules whose `build` function must still accept the settings as its only argument, as it did in
+# release 0.1.0.
 BUILDERS: Final = frozenset({"cache.wsgi", "catalog.wsgi", "frontend.wsgi", "order.wsgi"})

@@ -30,7 +30,7 @@ def report_json(report: Report) -> str:
 
 
 def within(tiers: Mapping[str, float], order: Sequence[str]) -> dict[str, float]:
-    """The timings of the tiers in `order`."""
+    """Return the entries of `tiers` (timings by tier) that `order` names, in that sequence."""
     return {tier: tiers[tier] for tier in order if tier in tiers}
 
 
@@ -42,7 +42,7 @@ def filled(text: str) -> str:
 
 
 def markdown_table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:
-    """The lines of a table in which all columns but the first are aligned right."""
+    """Return the lines of a Markdown table, with all columns but the first aligned right."""
     rule = ["---", *("---:" for _ in head[1:])]
     return [cell_row(cells) for cells in (head, rule, *rows)]
 

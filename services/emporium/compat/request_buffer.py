@@ -178,7 +178,7 @@ class RequestBuffer:
         self._length = _length_of(head, self._longest)
 
     def _expects(self) -> bool:
-        """Whether the client waits for 100 Continue; HTTP/1.0 has none."""
+        """Whether the client waits for 100 Continue, which exists only from HTTP/1.1 on."""
         head = self.head
         return head is not None and head.version >= (1, 1) and bool(_values(head, "EXPECT"))
 
@@ -192,7 +192,7 @@ class RequestBuffer:
         return True
 
     def _read_chunks(self) -> bool:
-        """Read chunks, each as soon as it is complete."""
+        """Move each complete chunk into `body`. Returns whether the whole request has arrived."""
         data, at = self.data, 0
         while not self._trailers and len(data) - at >= self._wanted:
             line_end = data.find(b"\n", max(at, self._seen), at + SIZE_LINE_BYTES)
@@ -230,7 +230,7 @@ class RequestBuffer:
             raise RequestRefused(413, f"the body exceeds {self._longest} bytes")
 
     def _read_trailers(self) -> bool:
-        """Read the fields after the body: they must be well formed, and are ignored."""
+        """Validate and discard the trailers of a chunked body. Returns False if incomplete."""
         data = self.data
         if data[:2] == _CRLF:
             del data[:2]

@@ -26,7 +26,7 @@ def take_backup(folder: StoreFolder, old: dict[str, Any]) -> StoreBackup:
 
 
 def check_together(backup: StoreBackup) -> None:
-    """Raise LocalError unless the catalog's ledger contains all the orders."""
+    """Raise LocalError unless the backup's catalog ledger has every order of its order group."""
     with tempfile.TemporaryDirectory() as directory:
         path = Path(directory, "backup")
         write_store_backup(path, backup)

@@ -63,7 +63,7 @@ class ClientSocket:
         return self._sock.fileno()
 
     def recv(self, most: int) -> bytes:
-        """The bytes that have arrived. Raises BlockingIOError, OSError."""
+        """Read up to `most` bytes without blocking. Raises BlockingIOError, OSError."""
         return self._sock.recv(most)
 
     def begin_answer(self) -> None:
@@ -113,7 +113,7 @@ class ClientSocket:
             self._unsent.popleft()
 
     def late(self, now: float) -> bool:
-        """Whether the client has been behind for too long."""
+        """Whether the socket has had unsent bytes for longer than `taking_ms`."""
         return self.behind and now - self.since > self.taking_ms
 
     def _send(self, data: bytes | memoryview) -> int:
@@ -130,7 +130,7 @@ class ClientSocket:
             cls._all += more
 
     def shutdown(self, how: int) -> None:
-        """End one direction, or both. Raises OSError."""
+        """Shut down reading, writing or both, like `socket.shutdown`. Raises OSError."""
         self._sock.shutdown(how)
 
     def settimeout(self, _seconds: float | None) -> None:
@@ -169,7 +169,7 @@ class Connection:
 
     @property
     def request_line(self) -> str:
-        """Method and target of the complete request; empty before there is one."""
+        """The current request's method and target; empty until its headers are parsed."""
         head = self.buffered.head
         return f"{head.method} {head.uri}" if head is not None else ""
 
@@ -193,7 +193,7 @@ class Connection:
         return over
 
     def close(self) -> None:
-        """Close at once."""
+        """Close the connection immediately, and discard its buffered input and output."""
         self.end_viewer()
         self.buffered.discard()
         self.sock.close()

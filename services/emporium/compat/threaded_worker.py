@@ -76,7 +76,7 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
     drain_ms: ClassVar[float] = 0.0
 
     def __init__(self, *arguments: Any, **named: Any) -> None:
-        """Runs in the gunicorn master, before the fork."""
+        """Initialize the worker's state. This runs in the gunicorn master, before the fork."""
         super().__init__(*arguments, **named)
         self._shutdown_thread: threading.Thread | None = None
         self._longest_body = 0
@@ -193,7 +193,7 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
             self._make_room()
 
     def _await(self, conn: Connection, within_ms: float) -> None:
-        """Expect a request, or more of it."""
+        """Mark the connection as waiting for a request, which must arrive in `within_ms`."""
         conn.told = False
         conn.until = SYSTEM.now_ms() + within_ms
         self._coming[conn] = None
@@ -419,7 +419,7 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
             self._safely(self._show, conn)
 
     def _show(self, conn: Connection) -> None:
-        """Send a viewer its new events; bytes that it sends are ignored."""
+        """Send new events to an event stream's client. Input from that client is discarded."""
         viewer = conn.viewer
         if viewer is None:
             return
@@ -448,8 +448,8 @@ class EmporiumWorker(ThreadWorker):  # type: ignore[misc]
         conn.polled = asked
 
     def _ready(self, conn: Connection, _sock: Any) -> None:
-        """Handle the socket's event, unless the connection was ended or changed its state in this
-        very iteration."""
+        """Run the callback that `_poll` registered for the socket. Does nothing if an earlier event
+        in the same loop iteration has removed the connection from the poller."""
         if conn.polled is not None:
             self._safely(conn.polled[1], conn)
 

@@ -13,7 +13,7 @@ __all__ = ["books_agree", "read_logs"]
 
 
 def read_logs(folder: StoreFolder, names: list[str]) -> list[ReplicaLog]:
-    """Read the journals of these replicas, and check them in full."""
+    """Read the journals of the replicas in `names`, and verify every row."""
     return verify.read_logs(folder, names, lambda _: None, every_row=True)
 
 

@@ -42,7 +42,8 @@ class Gate:
     and exits if `close` is called first."""
 
     def __init__(self, channel: socket.socket) -> None:
-        """The gate never fully closes `channel`, because the exit code arrives on it later."""
+        """Wrap the fork's socket, `channel`. The gate closes only its sending side, because the
+        fork's exit code arrives on the socket later."""
         self._channel = channel
 
     def write(self, data: bytes) -> None:
@@ -50,15 +51,17 @@ class Gate:
         self._channel.send(data)
 
     def close(self) -> None:
-        """End the fork's input."""
+        """Send EOF to the fork, which then exits unless `write` was called before."""
         self._channel.shutdown(socket.SHUT_WR)
 
 
 class Fork:
-    """A child of the fork server, with the members of `Popen` that watch and stop a process."""
+    """A child of the fork server. It has the same interface as `Popen` for watching and stopping
+    the process."""
 
     def __init__(self, channel: socket.socket) -> None:
-        """Take over the socket of a fork request. Raises OSError if the server does not fork."""
+        """Read the new fork's pid from `channel`, and take ownership of that socket. Raises OSError
+        if the server does not fork."""
         weakref.finalize(self, channel.close)
         channel.settimeout(RESPONSE_S)
         word, _, number = channel.recv(32).partition(b" ")
@@ -115,7 +118,8 @@ class ForkServer:
                 command or COMMAND,
                 stdin=theirs.fileno(),
                 stdout=subprocess.DEVNULL,
-                # If the server fails, the roles are started with exec, and log the same error.
+                # Discarding errors is safe: if the server fails, the roles are started with exec,
+                # and write the same error to their own log files.
                 stderr=subprocess.DEVNULL,
                 env=inherited,
                 cwd="/",

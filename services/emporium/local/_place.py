@@ -27,7 +27,7 @@ class Place:
 
 
 def place_of(folder: StoreFolder) -> Place:
-    """The location of an existing directory."""
+    """Return the machine, path, device and inode of `folder`, which must exist."""
     try:  # hash the machine ID, because it is confidential
         machine = hashlib.sha256(b"emporium" + _MACHINE_ID.read_bytes()).hexdigest()[:16]
     except OSError:
@@ -53,7 +53,7 @@ def may_be_copy(folder: StoreFolder, before: Place | None) -> bool:
 
 
 def is_occupied(place: Place) -> bool:
-    """Whether the original directory is still at this location."""
+    """Whether the data directory that `place` describes is still at its recorded path."""
     folder = StoreFolder(Path(place.path))
     return os.path.lexists(folder.store_file) and not may_be_copy(folder, place)
 

@@ -25,5 +25,6 @@ def is_private(settings: Mapping[str, object]) -> bool:
 
 
 def fenced(settings: dict[str, str]) -> dict[str, str]:
-    """The settings to store: for a private store, with the `format` that older releases reject."""
+    """Return `settings` in the form in which they are saved. For a private store, this adds the
+    `format` value that older releases reject."""
     return settings | {"format": PRIVATE_FORMAT} if is_private(settings) else settings

@@ -10,7 +10,8 @@ class LocalError(Exception):
     exit_code = 1
 
     def __init__(self, message: str, hint: str = "") -> None:
-        """`message` names the file and line, port or replica; `hint` is a command or advice."""
+        """`message` says what failed and where, such as in which file, port or replica. `hint`
+        suggests a command or another remedy."""
         super().__init__(message)
         self.hint = hint
 

@@ -60,7 +60,8 @@ NOT_PULLED = "NOT_PULLED"
 """A marker file that takes the place of a journal that could not be copied from a Kubernetes pod.
 The pod's volume may still hold the journal, so recovery must not treat the journal as lost."""
 FORCED_ROLE = "force_new"
-"""The key in `restoring` that names the group of an unfinished `group force-new`."""
+"""The JSON key in the file `restoring` that names the group (catalog or order) that an unfinished
+`emporium group force-new` was replacing."""
 FORMAT = 2
 """Version of store.json and run.json."""
 REMOVE_HINT = "stop all processes of the store, then delete the file"
@@ -123,12 +124,12 @@ class StoreFolder:
 
     @property
     def store_file(self) -> Path:
-        """Records the store's edition and replica counts."""
+        """The file that records the store's edition and replica counts."""
         return self.root / "store.json"
 
     @property
     def settings_file(self) -> Path:
-        """The options that `up` remembers."""
+        """The file in which `emporium up` saves its options for later starts."""
         return self.root / "settings.json"
 
     @property
@@ -138,22 +139,22 @@ class StoreFolder:
 
     @property
     def restoring_file(self) -> Path:
-        """Names the backup of an unfinished restore."""
+        """A marker file that exists while a `restore` or `group force-new` is unfinished."""
         return self.root / "restoring"
 
     @property
     def archive_state_file(self) -> Path:
-        """Names the S3 URL or directory that the archiver has written to."""
+        """The file that names the S3 URL or directory that the archiver has written to."""
         return self.root / "archive-target"
 
     @property
     def archive_result_file(self) -> Path:
-        """Records the archive's state when the store stopped."""
+        """The file that records the archive's state when the store stopped."""
         return self.root / "archive-result"
 
     @property
     def run_file(self) -> Path:
-        """The running processes and their settings."""
+        """The file that lists the running store's processes and their settings."""
         return self.root / "run.json"
 
     @property
@@ -163,17 +164,17 @@ class StoreFolder:
 
     @property
     def token_file(self) -> Path:
-        """The operator's bearer token."""
+        """The file with the operator's bearer token."""
         return self.root / "operator-token"
 
     @property
     def sell_token_file(self) -> Path:
-        """The bearer token of a shop's backend."""
+        """The file with the bearer token of a shop's backend."""
         return self.root / "sell-token"
 
     @property
     def read_token_file(self) -> Path:
-        """The bearer token of feed consumers and reports."""
+        """The file with the bearer token of feed consumers and reports."""
         return self.root / "read-token"
 
     @property
@@ -188,12 +189,12 @@ class StoreFolder:
 
     @property
     def secret_file(self) -> Path:
-        """The shared secret with which the processes authenticate on their internal ports."""
+        """The file with the secret that authenticates the processes on their internal ports."""
         return self.root / "secret"
 
     @property
     def items_file(self) -> Path:
-        """The initial items, if they differ from the edition's defaults."""
+        """The file with the initial items, if they differ from the edition's defaults."""
         return self.root / "items"
 
     @property
@@ -211,7 +212,7 @@ class StoreFolder:
         return [folder for folder in folders if folder.is_dir()]
 
     def log(self, name: str) -> Path:
-        """The log of one process."""
+        """The file with the standard output and error of the process `name`."""
         return self.root / "logs" / f"{name}.log"
 
     def command(self, words: str) -> str:
@@ -386,8 +387,8 @@ class StoreFolder:
 
 
 def _write_if_missing(path: Path, text: str) -> None:
-    """Write a file once. An empty file counts as missing: a full disk may leave one, and an empty
-    secret protects nothing."""
+    """Write a token or secret to `path` unless the file exists. An empty file counts as missing: a
+    full disk may leave one, and an empty secret protects nothing."""
     if not exists(path) or not path.stat().st_size:
         write_private(path, text + "\n")
 
@@ -461,8 +462,8 @@ def directory_identity(root: Path) -> dict[str, str]:
 def _is_copied(content: dict[str, Any], path: Path) -> bool:
     if isinstance(recorded := content.get("directory"), dict):
         return all(recorded.get(key) != own for key, own in directory_identity(path.parent).items())
-    # The run file of an earlier release has no "directory". A store's processes use its data
-    # directory as their working directory, so compare with that instead.
+    # The run file of an earlier release has no "directory". A store's processes run in its data
+    # directory, so the file is a copy if they run in another directory that also has a run file.
     for process in content["processes"].values():
         key = processes.ProcessKey(process["pid"], process["started"])
         with contextlib.suppress(OSError):
@@ -495,7 +496,8 @@ def _replica_files(folder: StoreFolder) -> set[str]:
 
 
 def forced_role(folder: StoreFolder) -> str:
-    """The group of an unfinished `group force-new`, or an empty string."""
+    """Return the role whose group an unfinished `group force-new` was replacing, or an empty
+    string."""
     try:
         role = (read_json(folder.restoring_file) or {}).get(FORCED_ROLE)
     except LocalError:  # an unreadable marker counts as an unfinished restore

@@ -56,7 +56,8 @@ class Launcher:
     """Manages the processes of the store in `folder`."""
 
     def __init__(self, folder: StoreFolder, plan: Plan, command: Sequence[str] = ()) -> None:
-        """`command` gets the role as its last argument (default: SERVE; tests use a fake)."""
+        """`command` starts one process, and gets the role as its last argument. It defaults to
+        `SERVE`; tests pass a fake."""
         self.folder = folder
         self.plan = plan
         self.command = tuple(command or SERVE)
@@ -68,9 +69,12 @@ class Launcher:
 
     @classmethod
     def running(cls, folder: StoreFolder, *, any_format: bool = False) -> Launcher:
-        """A launcher for the store that runs in `folder`. Raises LocalError if no store runs there.
-        Also raises it for a run file in an earlier release's format, unless `any_format` is set:
-        this release can only stop such a store."""
+        """Return a launcher for the store that runs in `folder`.
+
+        Raises LocalError if no store runs there, or if its run file has an earlier release's
+        format. This release can only stop such a store, so a caller that wants to stop it sets
+        `any_format`.
+        """
         launcher, content = cls.recorded(folder), read_run_file(folder.run_file) or {}
         if launcher is None or not _alive_names(content):
             raise _no_store(folder)
@@ -247,9 +251,9 @@ class Launcher:
             **{
                 f"{rank.upper()}_TOKEN_FILE": str(path)
                 for rank, path in self.folder.token_files.items()
-                # The processes find the manage token next to the operator token, so it needs no
-                # setting. Release 0.2.0 does not know that setting, and would exit on it after a
-                # rollback.
+                # The processes find the manage token next to the operator token, so
+                # MANAGE_TOKEN_FILE is left out. After a rollback, release 0.2.0 would exit because
+                # it does not know that setting.
                 if rank != "manage"
             },
             # Do not wait for a locked data directory. In a local store, the lock can only be held
@@ -365,17 +369,18 @@ class Launcher:
             child.poll()
 
     def state(self, name: str) -> str:
-        """`up`, `paused` or `dead`."""
+        """Return the state of the process `name`: `up`, `paused` or `dead`."""
         return self.states([name])[name]
 
     def states(self, names: Iterable[str]) -> dict[str, str]:
-        """`state` of several processes."""
+        """Return the state (`up`, `paused` or `dead`) of each process in `names`."""
         self.reap()
         keys, state = self.keys(), processes.process_state
         return {name: state(keys[name]) if name in keys else "dead" for name in names}
 
     def exit_reason(self, name: str) -> str:
-        """How a process ended, as far as it is known: only the parent gets the exit code."""
+        """Describe how a process ended, such as "was killed by SIGKILL". Returns just "exited" if
+        the exit code is unknown, as it is for a process that another command started."""
         code = self._exit_code(name)
         if code is None:
             return "exited"
@@ -411,18 +416,20 @@ class Launcher:
         return self.exit_message(name, unsupported.TITLE)
 
     def exit_message(self, name: str, *beginnings: str) -> str:
-        """The exit message of a process's last run, if it starts with one of `beginnings`."""
+        """Return the reason that the process logged when it last exited, if that message starts
+        with one of `beginnings`. Otherwise return an empty string."""
         for line in reversed(last_lines(self.folder.log(name), TAIL_LINES)):
             if message := logs.message_in(line, "lifecycle") or logs.message_in(line, "up"):
                 return message if message.startswith(beginnings) else ""
         return ""
 
     def log_tail(self, name: str, lines: int = TAIL_LINES) -> str:
-        """The last lines of a process's log."""
+        """Return the last lines of a process's log file."""
         return "\n".join(last_lines(self.folder.log(name), lines))
 
     def log_event(self, name: str, message: str, **fields: object) -> None:
-        """Add a line to a process's log, in the format of its own lines. Skipped on a full disk."""
+        """Append a warning to a process's log file, in the format that the process uses. Write
+        errors, such as a full disk, are ignored."""
         endpoint = self.plan.endpoint(name)
         content = {"name": "up", "levelno": logging.WARNING, "levelname": "WARNING"}
         record = logging.makeLogRecord({**content, "msg": message, "fields": fields})
@@ -431,7 +438,7 @@ class Launcher:
             log.write(f"{line}\n")
 
     def rotate_logs(self) -> None:
-        """Rotate every log that exceeds `LOG_BYTES`."""
+        """Rotate every log file that exceeds `LOG_BYTES`."""
         for endpoint in self.plan.endpoints:
             with contextlib.suppress(OSError):  # the log file may not exist yet
                 files.cut_off(self.folder.log(endpoint.name), LOG_BYTES, LOGS_KEPT)

@@ -52,12 +52,12 @@ class Endpoint:
 
     @property
     def address(self) -> str:
-        """The public address."""
+        """The process's public address, as HOST:PORT."""
         return str(Address(self.host, self.port))
 
     @property
     def url(self) -> str:
-        """The public address for HTTP."""
+        """The base URL of the process's public port."""
         return f"http://{self.address}"
 
     @property
@@ -214,8 +214,8 @@ def in_order(endpoints: Sequence[Endpoint]) -> tuple[Endpoint, ...]:
 
 
 def config_endpoints(lines: Sequence[tuple[str, str, int, str]]) -> tuple[Endpoint, ...]:
-    """The endpoints of a config file's lines (role, host, port, file:line). Ids count from 0 in the
-    order of the lines. Raises LocalError, which names the line."""
+    """Build endpoints from a config file's lines, each given as (role, host, port, "file:line").
+    Each role's ids count from 0 in line order. Raises LocalError, which names the invalid line."""
     endpoints: list[Endpoint] = []
     users: dict[int, str] = {}
     for role, host, port, where in lines:

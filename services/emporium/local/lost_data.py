@@ -42,8 +42,8 @@ def check_catalog(folder: StoreFolder, *, stopped: bool = False) -> None:
 
 
 def require_rejoin(folder: StoreFolder, name: str) -> None:
-    """Make an empty catalog replica rejoin its group instead of forming another.
-    Raises LocalError."""
+    """If the catalog group has formed but the replica `name` has no data, write the marker file
+    that makes the replica rejoin that group instead of forming a new one. Raises LocalError."""
     if _formed(folder) and not _has_data(folder.replica(name)):
         write_private(folder.replica(name) / REJOIN, "")
 

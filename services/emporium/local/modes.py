@@ -46,7 +46,7 @@ def add_mode(parser: argparse._ActionsContainer, default: str) -> None:
 
 
 def settings_of(chosen: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
-    """The settings that select these modes, named without the `EMPORIUM_` prefix."""
+    """Convert `chosen` (modes by role) to settings, named without the `EMPORIUM_` prefix."""
     return tuple((f"{role.upper()}_MODE", chosen[role]) for role in GROUPS if role in chosen)
 
 
@@ -56,5 +56,5 @@ def recorded(store: Mapping[str, Any]) -> dict[str, str]:
 
 
 def as_record(chosen: Mapping[str, str]) -> dict[str, str]:
-    """The modes as fields of store.json."""
+    """Convert `chosen` (modes by role) to fields of store.json."""
     return {f"{role}_mode": chosen.get(role, DEFAULT_MODE) for role in GROUPS}

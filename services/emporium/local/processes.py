@@ -47,7 +47,8 @@ def _boot() -> str:
 
 
 def _start_time(process: psutil.Process) -> str:
-    """On Linux, the boot ID and the clock ticks since boot: field 22 in proc(5)."""
+    """Return the process's start time as an opaque string. On Linux, it consists of the boot ID and
+    the clock ticks from boot to the start (field 22 of /proc/PID/stat)."""
     if not LINUX:
         return _ps_start_time(process)
     return _linux_stat(process.pid)[1]
@@ -153,7 +154,8 @@ def paused(key: ProcessKey) -> bool:
 
 
 def process_state(key: ProcessKey) -> str:
-    """`up`, `paused` or `dead`. On Linux, a running process costs only one read from /proc."""
+    """Return whether the process is `up`, `paused` or `dead`. On Linux, checking a running process
+    takes only one read from /proc."""
     with contextlib.suppress(OSError):
         if LINUX and _linux_stat(key.pid) in (("S", key.started), ("R", key.started)):
             return "up"

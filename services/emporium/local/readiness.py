@@ -138,7 +138,7 @@ def _records(content: Any) -> list[dict[str, Any]]:
 
 
 def _check_halted(launcher: Launcher, name: str, *kinds: str) -> None:
-    """Raise LocalError if the replica has halted for one of these reasons."""
+    """Raise LocalError if the replica `name` has halted for one of the reasons in `kinds`."""
     status = (name.startswith(GROUPS) and status_of(launcher.plan.endpoint(name))) or {}
     if status.get("halted") not in kinds:
         return
@@ -149,23 +149,23 @@ def _check_halted(launcher: Launcher, name: str, *kinds: str) -> None:
 
 
 def lacks_orders(launcher: Launcher) -> bool:
-    """Whether the catalog has stopped selling because it found that its ledger lacks orders."""
+    """Whether the catalog has stopped selling because orders are missing from its ledger."""
     return any(
         (status_of(each) or {}).get("missing_orders") for each in launcher.plan.of("catalog")
     )
 
 
 def _check_conflicts(launcher: Launcher, names: Collection[str]) -> None:
-    """Raise LocalError if one of these replicas has halted with committed entries that its group
-    lacks. If the catalog has already stopped selling, the store may start, and serves only
-    reads."""
+    """Raise LocalError if a replica in `names` has halted with committed entries that its group
+    lacks. Does not raise if the catalog has already stopped selling, because the store can then
+    start read-only."""
     if names and not lacks_orders(launcher):
         for name in names:
             _check_halted(launcher, name, CONFLICTING_HISTORY)
 
 
 def _is_minority(launcher: Launcher, names: Collection[str]) -> bool:
-    """Whether these processes are all replicas, and fewer than half of each group."""
+    """Whether the processes in `names` are all replicas, and fewer than half of each group."""
     roles = [launcher.plan.endpoint(name).role for name in names]
     return all(
         role in GROUPS and 2 * roles.count(role) < len(launcher.plan.of(role)) for role in roles
@@ -196,7 +196,9 @@ def _poll(
     fetching: dict[str, str] = {}
     absent: dict[str, str] = {}
     while found := first_not_ready(launcher, absent):
-        # An ignored replica is only reported again if its group has no leader.
+        # `first_not_ready` skips the replicas in `absent`, with one exception: it reports a group
+        # without a leader under the name of the group's first replica. The store cannot start
+        # without that leader.
         if found.name in absent:
             return blocker or found, fetching, {}
         absent[found.name] = progress = fetches(status_of(launcher.plan.endpoint(found.name)))
@@ -216,9 +218,11 @@ def wait_until_answers(
     *,
     reopening: bool = False,
 ) -> dict[str, str]:
-    """Wait until the store is ready. `report` gets each new reason to wait. Returns the progress of
-    each replica that is still copying rows. Raises LocalError, with the end of a log, when a
-    process dies or `seconds` pass without progress.
+    """Wait until the store is ready. `report` receives each new reason to wait.
+
+    Returns the progress text of each replica that is still copying rows, by name. Raises LocalError
+    if a process dies or `seconds` pass without progress; the error quotes the end of that process's
+    log file.
 
     `reopening` means that `up` is starting an existing store. The result then also has the faulty
     replicas that the store can sell without, each with an empty string.
@@ -289,7 +293,7 @@ def wait_until_serves(
 
 
 def describe_exit(launcher: Launcher, name: str) -> str:
-    """How a process ended, with the end of its log."""
+    """Describe how a process ended for an error message, quoting its log file."""
     if why := launcher.unsupported_data(name) or launcher.exit_message(name, CANNOT_APPLY):
         return f"{name}: {why}"
     return f"{name} {launcher.exit_reason(name)}{_log_end(launcher, name)}"

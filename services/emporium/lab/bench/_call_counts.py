@@ -54,7 +54,7 @@ class Load:
     rate: int = 0
 
     def warm_up(self, cluster: LocalCluster, seconds: int) -> None:
-        """Create the workload's items, and run it. Raises LocalError."""
+        """Create the workload's items, then apply the load for `seconds`. Raises LocalError."""
         if self.workload.items:
             with Client(cluster.frontends(), token=cluster.operator_token(), direct=True) as client:
                 try:
@@ -80,7 +80,8 @@ def worker(cluster: LocalCluster, name: str) -> int:
 
 
 def report(versions: Sequence[str], load: Load, output: Path) -> None:
-    """Count the calls of one version, or compare those of two. Raises LocalError."""
+    """Print the call counts of one version of the code, or compare two versions. The full table is
+    written to calls.csv in `output`. Raises LocalError."""
     results = []
     with tempfile.TemporaryDirectory(prefix="emporium-") as name:
         directories = [Path(tempfile.mkdtemp(dir=name)) for _ in versions]

@@ -7,7 +7,8 @@ from collections.abc import Iterable, Mapping
 
 
 def buckets(histogram: str, processes: Iterable[Mapping[str, float]]) -> Counter[str]:
-    """The cumulative counts of all processes, by the bucket's upper bound in seconds."""
+    """Sum the cumulative bucket counts of `histogram` over the metrics of all `processes`. The
+    result is keyed by each bucket's upper bound in seconds."""
     prefix, counts = f"{histogram}_bucket ", Counter[str]()
     for metrics in processes:
         for name, count in metrics.items():

@@ -29,7 +29,8 @@ TIMEOUT_S: Final = 300.0
 
 
 def measure(progress: Progress, *, quick: bool) -> Iterator[ScaleFigure]:
-    """Measure each value of `HOLDS_PER_CUSTOMER`. Raises LocalError and DeadlinePassedError."""
+    """Measure a mass expiry for each value of `HOLDS_PER_CUSTOMER`. Raises LocalError and
+    DeadlinePassedError."""
     for per_customer in HOLDS_PER_CUSTOMER:
         for figure in _expire(progress, *(QUICK if quick else FULL), per_customer):
             yield replace(figure, name=f"{per_customer} per customer: {figure.name}")

@@ -60,7 +60,8 @@ FIGURES: Final = {  # JSON field: label, unit, decimal places
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """A finished rush. A figure is None if its event never happened."""
+    """The results of a rush. A figure is None if the event that it measures, such as selling out,
+    never happened."""
 
     size: Size
     figures: dict[str, float | None]
@@ -81,7 +82,7 @@ class Result:
 
 
 def other_items(size: Size) -> str:
-    """The items file of the shop, without the tickets."""
+    """Return the contents of an items file with the shop's souvenirs, but not its tickets."""
     return "".join(
         f"init,sku-{n},100,25,topic{n % TOPICS},Souvenir number {n}\n" for n in range(size.items)
     )

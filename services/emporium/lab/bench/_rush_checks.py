@@ -30,15 +30,18 @@ class Stored:
 
 
 def check(tickets: int, purchases: Sequence[Purchase], stored: Stored) -> list[Finding]:
-    """One finding for each guarantee of the rush."""
+    """Check the buyers' `purchases` against the store's final state. Returns a finding per
+    check."""
     wrong = list(_wrong_outcomes(purchases, stored.orders))
     return check_sale(tickets, stored, wrong, f"{len(purchases):,} keys")
 
 
 def check_sale(tickets: int, stored: Stored, wrong: Sequence[str], asked: str) -> list[Finding]:
-    """The checks shared by the rush on the store's API and the rush on the example shop's web page.
-    `wrong` describes the incorrect outcomes, and `asked` summarizes the requests, for example "100
-    visitors"."""
+    """Run the checks that the rushes on the store's API and on the example shop's page share.
+
+    `wrong` describes the incorrect outcomes that buyers received, and `asked` summarizes the
+    requests, for example "100 visitors".
+    """
     bought: Counter[str] = Counter()
     for order in stored.orders:
         if order.state == CONFIRMED:

@@ -108,7 +108,7 @@ class Sale:
         self._epochs["catalog"] += max(_epochs(shop)["catalog"] - epoch - 1, 0)
 
     def finish(self, client: Client) -> Stored:
-        """Read the outcome, and restart the killed replica."""
+        """Read the store's final state, restart the killed replica, and run the audit."""
         self._progress("  checking the outcomes")
         ticket, orders = client.lookup(TICKET, deadline_s=READ_S), client.orders(READ_S)
         elections = {role: now - self._epochs[role] for role, now in _epochs(self._shop).items()}

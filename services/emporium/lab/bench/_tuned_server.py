@@ -13,7 +13,8 @@ from emporium.local.ports import free_base
 
 @contextmanager
 def serve(database: str, **environment: str) -> Iterator[tuple[str, int]]:
-    """Yields the address and the process id. Raises LocalError."""
+    """Run the app on the PostgreSQL server with the connection string `database`. Yields the app's
+    address and process id. Raises LocalError."""
     port = free_base(HOST, (0,))
     factory = f"{tuned_app.__name__}:{tuned_app.TunedApp.__name__}"
     command = (

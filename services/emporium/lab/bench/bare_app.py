@@ -54,12 +54,12 @@ class BareServer(BaseApplication):  # type: ignore[misc]
         self.cfg.set("worker_class", "gthread")
 
     def load(self) -> Any:
-        """Create the app, in the worker."""
+        """Create the Flask app. gunicorn calls this in the worker process."""
         return create_app()
 
 
 def main() -> int:
-    """Serve until a signal stops it."""
+    """Run the server until it receives a stop signal."""
     BareServer(settings.read(dict(os.environ), "client")).run()
     return 0
 

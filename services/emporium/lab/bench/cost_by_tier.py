@@ -66,8 +66,8 @@ class CopyLifetime:
 
 @dataclass(frozen=True, slots=True)
 class Evaluation:
-    """All results. `bare_ms` is the mean response time of the bare endpoint by number of
-    clients."""
+    """The results of `evaluate`. `bare_ms` is the mean response time of the bare endpoint by number
+    of clients."""
 
     machine: dict[str, str]
     requests: int
@@ -78,7 +78,8 @@ class Evaluation:
 
     @property
     def unit_ms(self) -> float:
-        """The unit of all ratios: the bare endpoint's latency with the fewest clients."""
+        """The bare endpoint's latency with the fewest clients. Reports give other latencies as
+        multiples of it."""
         return self.bare_ms[min(self.clients)]
 
     def cell(self, operation: str, mode: str, clients: int) -> Cell:
@@ -94,7 +95,8 @@ class Evaluation:
 
 
 def evaluate(clients: Sequence[int], requests: int, progress: Progress) -> Evaluation:
-    """Measure everything. Raises LocalError."""
+    """Measure each operation in each cache mode and at each client count, and then the cost of
+    cache invalidation. Raises LocalError."""
     progress("Starting a bare endpoint and three stores")
     with systems_under_test.all_of(
         systems_under_test.bare_endpoint(), *(systems_under_test.store(3, mode) for mode in MODES)

@@ -59,7 +59,7 @@ class Fault:
 
     @property
     def name(self) -> str:
-        """The name in the tables."""
+        """The fault's label in result tables: its signal, heartbeat interval and election mode."""
         return f"{self.number.name}, heartbeat {self.heartbeat_ms} ms, {self.mode}"
 
 
@@ -99,7 +99,8 @@ FAULTS = (
 
 @dataclass(frozen=True, slots=True)
 class Injection:
-    """One injected fault: the process, the write downtime in seconds, and the failed attempts."""
+    """One injected fault: the name of the signaled leader, the write downtime in seconds, and the
+    number of failed purchase attempts."""
 
     name: str
     gap_s: float
@@ -115,7 +116,7 @@ class FailoverResult:
 
     @property
     def gap(self) -> Spread:
-        """The write downtime, in seconds."""
+        """The median and range of the write downtime over all injections, in seconds."""
         return spread(each.gap_s for each in self.injections)
 
     def by_role(self, role: str) -> Spread | None:
@@ -125,7 +126,7 @@ class FailoverResult:
 
     @property
     def verdicts(self) -> list[str]:
-        """Each target, and whether it is met."""
+        """A line for each of the fault's downtime targets, which says whether it is met."""
         fault, gap = self.fault, self.gap
         found = []
         if fault.median_aim is not None:
@@ -211,7 +212,7 @@ def _kind(cluster: LocalCluster, number: signal.Signals) -> kinds.FaultKind:
 
 
 def primary(cluster: LocalCluster, role: str) -> str:
-    """The name of the leader; waits during an election. Raises LocalError."""
+    """Return the name of the leader of `role`, waiting for any election. Raises LocalError."""
     return _leader(cluster, role).name
 
 

@@ -30,7 +30,7 @@ _WORKLOADS = {
 
 
 def _record(pid: int, seconds: int, path: Path) -> subprocess.Popen[bytes]:
-    """Begin to sample a process."""
+    """Start py-spy, which samples the process `pid` and writes a flame graph to `path`."""
     options = ["--nonblocking", "--gil", "--threads", "--rate", str(SAMPLES_A_SECOND)]
     target = ["--duration", str(seconds), "--pid", str(pid), "--output", str(path)]
     return subprocess.Popen([PROFILER, "record", *options, *target], stdout=subprocess.DEVNULL)

@@ -35,8 +35,8 @@ def write_held_store(
     hold_seconds: int = MAX_HOLD_SECONDS,
     holds_per_customer: int = 1,
 ) -> None:
-    """Write the store. All holds start now, and each customer holds only one item.
-    Raises OSError."""
+    """Generate the store in `folder`. All holds start now, and all holds of one customer are for
+    the same item. Raises OSError."""
     customers = [*range(len(items) * holds_per_item // holds_per_customer)] * holds_per_customer
     if holds_per_customer > 1:
         random.Random(0).shuffle(customers)

@@ -46,7 +46,8 @@ TIMEOUT_S: Final = 120.0
 
 
 def run(effort: Effort, progress: Progress, stores: Sequence[str] = STORES) -> list[ScaleFigure]:
-    """Measure each of the stores. Raises LocalError and DeadlinePassedError."""
+    """Compare each kind of large store in `stores` with the small baseline store. Raises LocalError
+    and DeadlinePassedError."""
     items = [
         InitialItem(f"sku-{n:06}", 1_000_000, 100 + n % 9_900, f"topic {n % 100}", _title(n))
         for n in range(ITEMS)
@@ -131,7 +132,8 @@ def _audit(cluster: LocalCluster, query: str = "") -> bool:
 
 
 def _largest_carts(cluster: LocalCluster, items: Sequence[InitialItem]) -> ScaleFigure:
-    """Measure the longest step while a customer holds and cancels carts of the maximum size."""
+    """Measure the longest iteration (step) of any replica's main loop while a customer holds and
+    cancels carts of the maximum size."""
     before, stride = _steps(cluster), len(items) // MAX_LINES
     with Client(cluster.frontends(), token=cluster.operator_token(), direct=True) as store:
         for first in range(LARGEST_CARTS):

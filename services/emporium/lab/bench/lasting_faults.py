@@ -147,6 +147,7 @@ def background_buyers(
 
 @contextmanager
 def _hogs() -> Iterator[None]:
+    """Run processes that saturate the CPU cores and the disk during the block."""
     with tempfile.TemporaryDirectory() as directory, ExitStack() as stack:
         programs = [SPIN] * HOGS_PER_CORE * (os.cpu_count() or 1)
         for program in (*programs, WRITE):

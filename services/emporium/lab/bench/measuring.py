@@ -13,7 +13,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Spread:
-    """The median and the range of several rounds."""
+    """The median and the range of a measurement over several rounds."""
 
     median: float
     low: float
@@ -30,7 +30,7 @@ class Spread:
 
 
 def spread(values: Iterable[float]) -> Spread:
-    """Median and range. Raises ValueError for no values."""
+    """Return the median and the range of `values`. Raises ValueError if there are none."""
     found = sorted(values)
     if not found:
         raise ValueError("no values")

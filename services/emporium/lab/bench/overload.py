@@ -50,7 +50,7 @@ class LoadPoint:
 
     @property
     def verdict(self) -> str:
-        """The target and whether it is met. Empty except at the highest client count."""
+        """The goodput target `AIM`, and whether it is met. Empty below the highest client count."""
         return AIM.verdict(self.ratio) if self.clients == CLIENTS[-1] else ""
 
     def to_json(self) -> dict[str, Any]:
@@ -116,7 +116,7 @@ def curve(answers: dict[int, list[dict[str, Any]]]) -> list[LoadPoint]:
 
 
 def draw(points: list[LoadPoint], folder: Path) -> list[Path]:
-    """Write the plot. Raises LocalError without matplotlib."""
+    """Plot the overload curve into `folder`. Raises LocalError without matplotlib."""
     return plots.save({PLOT: lambda pyplot: _plot(pyplot, points)}, folder)
 
 

@@ -85,7 +85,8 @@ class ReplicaKill:
 
 @dataclass(slots=True)
 class ParameterSweepResult:
-    """All results. `replicas` records, by cache mode, whether the order replicas converged."""
+    """A sweep's results. `replicas` records, by cache mode, whether the order replicas
+    converged."""
 
     asked: ParameterSweep
     machine: Mapping[str, str] = field(default_factory=machine)

@@ -73,7 +73,8 @@ class ProcessCost:
 
 
 def measure(buys: int, progress: Callable[[str], None]) -> list[ProcessCost]:
-    """The costs in a fresh store of 3 replicas, by number of clients. Raises LocalError."""
+    """Measure each process's cost per purchase at each count in `CLIENTS`, on a fresh store with 3
+    replicas per group. Raises LocalError."""
     if not (_PROC / "self/schedstat").exists():
         raise LocalError("the cost benchmark requires Linux with /proc/PID/schedstat")
     progress("Cost per purchase: starting a store")
@@ -95,7 +96,7 @@ def measure(buys: int, progress: Callable[[str], None]) -> list[ProcessCost]:
 
 
 def total(costs: list[ProcessCost], clients: int) -> ProcessCost:
-    """The sum over all processes, for one client count."""
+    """Sum the costs of all processes that were measured with `clients` clients."""
     rows = [astuple(cost.usage) for cost in costs if cost.clients == clients]
     return ProcessCost(TOTAL, clients, Usage(*map(sum, zip(*rows, strict=True))))
 
@@ -135,7 +136,7 @@ def _tasks(leader: int) -> list[Path]:
 
 
 def _metrics(health: str) -> list[float]:
-    """Steps, events and syncs so far."""
+    """Read a process's cumulative steps, events and syncs from its health port at `health`."""
     answer = direct_request("GET", f"http://{health}/metrics", timeout=10)
     answer.raise_for_status()
     lines = answer.text.splitlines()

@@ -78,12 +78,12 @@ class RivalServer(BareServer):
     """Serves this app with the gunicorn configuration of `BareServer`."""
 
     def load(self) -> Any:
-        """Create the app, in the worker."""
+        """Create the Flask app. gunicorn calls this in the worker process."""
         return create_app()
 
 
 def main() -> int:
-    """Serve until a signal stops it."""
+    """Run the server until it receives a stop signal."""
     RivalServer(settings.read(dict(os.environ), "client")).run()
     return 0
 

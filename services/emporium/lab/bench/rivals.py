@@ -139,8 +139,8 @@ class Nodes:
 
     @contextmanager
     def group(self, name: str, standbys: tuple[str, ...], schema: str = SCHEMA) -> Iterator[str]:
-        """Run a primary with standbys, of which one has to confirm each commit. Yields the
-        connection string."""
+        """Run a primary and its `standbys`. If there are standbys, each commit waits for any one of
+        them. Yields the primary's connection string."""
         base = free_base(HOST, tuple(range(1 + len(standbys))))
         with ExitStack() as stack:
             self.run("initdb", "-A", "trust", "-U", self._user or "postgres", "-D", name)
@@ -202,7 +202,8 @@ def _shop(database: str, cache: int) -> Iterator[str]:
 
 
 def compare(effort: Effort, progress: Callable[[str], None]) -> Iterator[Figure]:
-    """The store's throughput relative to the baselines, by number of clients. Raises LocalError."""
+    """Measure the store's throughput relative to the baselines, at each client count in `AIMS`.
+    Raises LocalError."""
     bin_dir = programs()
     progress("Baselines: starting PostgreSQL, Redis, a bare endpoint and a store")
     cache = free_base(HOST, (0,))

@@ -96,7 +96,7 @@ class ScaleFigure:
 
     @property
     def verdict(self) -> str:
-        """The target and whether it is met; empty without a target."""
+        """The figure's target (`aim`) and whether `value` meets it; empty without a target."""
         return "" if self.aim is None else self.aim.verdict(self.value)
 
     def to_json(self) -> dict[str, Any]:
@@ -167,7 +167,7 @@ def _disk(cluster: LocalCluster, sales: int) -> ScaleFigure:
 
 
 def at_most(bound: float, unit: str) -> Aim:
-    """A target that is an upper bound."""
+    """Return a target that a figure meets if it does not exceed `bound`."""
     return Aim(bound, f"<= {bound:g} {unit}", most=True)
 
 
@@ -260,12 +260,14 @@ def _restart(cluster: LocalCluster, progress: Progress) -> ScaleFigure:
 
 
 def _backup(cluster: LocalCluster) -> str:
+    """Return the name of a catalog follower."""
     leader = primary(cluster, "catalog")
     return next(each.name for each in cluster.replicas("catalog") if each.name != leader)
 
 
 def _settled_commit(cluster: LocalCluster, leader: str) -> int:
-    """The commit index once it has been stable for a second, so that no purchase is in flight."""
+    """Wait until the leader's commit index has been stable for a second, which indicates that no
+    purchase is in flight, and return that index."""
     found = [0]
 
     def same() -> bool:

@@ -64,8 +64,8 @@ def place_replicas(
     progress: Progress,
     replicas: int = REPLICAS,
 ) -> None:
-    """Give each replica its group's snapshot and the rows in `table`, which is then deleted. `end`
-    is the ledger's length and hash."""
+    """Write each replica's journal from its group's snapshot in `heads` and the ledger rows in the
+    file `table`, which is then deleted. `end` is the ledger's length and last hash."""
     for role in GROUPS:
         voters = tuple(range(replicas))
         backup = Backup(role, "", end[0], 1, "", voters, *end, heads[role], STAMP)
@@ -94,7 +94,7 @@ def _catalog_head(data: str, ledger: list[Any]) -> str:
 
 
 def _rows(sales: int, base: str, progress: Progress) -> Iterator[str]:
-    """The row of each sale, as `ledger.sales.row_of` writes it."""
+    """Yield the ledger row of each sale, as `ledger.sales.row_of` writes it."""
     chain = base
     for number in range(1, sales + 1):
         random = f"{number * SPREAD % 2**72:018x}"

@@ -108,8 +108,11 @@ def generate(task: dict[str, Any], generator: str = GENERATOR) -> dict[str, Any]
 
 
 def measure(system: SystemUnderTest, clients: int, **options: Any) -> Sample:
-    """Measure one system. `options` are `seconds` or `requests`, `warm` and `timings`. Raises
-    LocalError."""
+    """Load `system` with `clients` concurrent clients. Raises LocalError.
+
+    In `options`, `seconds` or `requests` sets the length of the run, `warm` sets the warm-up
+    requests per client, and `timings` collects the `Server-Timing` headers.
+    """
     task = {
         "mode": "measure",
         "address": system.address,
@@ -127,7 +130,7 @@ class BackgroundBuyers:
     """A load generator process whose clients buy continuously until `end` is called."""
 
     def __init__(self, addresses: list[str], clients: int, pause_s: float) -> None:
-        """Start the generator."""
+        """Start the load generator. Each client pauses for `pause_s` between purchases."""
         self._process = subprocess.Popen(
             [sys.executable, "-m", GENERATOR],
             stdin=subprocess.PIPE,

@@ -60,7 +60,7 @@ class Figure:
 
     @property
     def verdict(self) -> str:
-        """The target and whether it is met; empty without a target."""
+        """The target (`aim`) and whether the median ratio meets it; empty without a target."""
         return "" if self.aim is None else self.aim.verdict(self.ratio.median)
 
     def to_json(self) -> dict[str, Any]:

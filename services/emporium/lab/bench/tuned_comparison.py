@@ -54,7 +54,8 @@ BASELINE = "PostgreSQL"
 
 @dataclass(frozen=True, slots=True)
 class System:
-    """A running system. `pids` returns the current root process of each role."""
+    """A running store or PostgreSQL baseline. `pids` returns, for each role such as "catalog
+    leader", the pid at the root of the process tree that currently has that role."""
 
     address: str
     pids: Callable[[], dict[str, int]]

@@ -79,7 +79,7 @@ class Comparison:
 
     @property
     def verdict(self) -> str:
-        """The target and whether it is met; empty without a target."""
+        """The scenario's target ratio and whether it is met; empty if no target applies."""
         target = self.scenario.target
         if target is None or self.cache_mode != TARGET_CACHE_MODE:
             return ""

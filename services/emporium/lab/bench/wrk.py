@@ -70,8 +70,8 @@ end
 
 @dataclass(frozen=True, slots=True)
 class WrkResult:
-    """One run. `completed` counts successful operations, `failed` error responses and socket
-    errors. `p99_ms` covers all responses."""
+    """The result of one wrk run. `completed` counts successful operations, and `failed` counts
+    error responses and socket errors. `p99_ms` covers all responses."""
 
     seconds: float
     completed: int
@@ -130,7 +130,7 @@ def run(
 
 
 def parse(output: str) -> WrkResult:
-    """The result in wrk's output. Raises LocalError if there is none."""
+    """Parse the totals line that `_PRELUDE` makes wrk print. Raises LocalError if it is missing."""
     line = next((each for each in output.splitlines() if each.startswith(_MARKER)), None)
     if line is None:
         raise LocalError(f"wrk failed: {output.strip()[-400:]}")

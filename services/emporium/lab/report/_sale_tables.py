@@ -34,7 +34,8 @@ LEGEND: Final = (
 
 
 def figures(result: Result) -> Table:
-    """For each load and system, a row for each run, and the medians."""
+    """Build the table of measurements. Each load phase and system has a row per run, and a row of
+    medians if there were several runs."""
     rows = []
     for load, system in product(LOADS, SYSTEMS):
         for number, run in enumerate(result.runs[system], 1):
@@ -45,7 +46,8 @@ def figures(result: Result) -> Table:
 
 
 def ratios(result: Result) -> Table:
-    """The large store relative to each baseline."""
+    """Build the table that divides the figures of the store with many past orders by the figures of
+    each baseline: PostgreSQL and an empty store."""
     rows = []
     for load, baseline in product(LOADS, BASELINES):
         found = result.ratios(baseline, load)

@@ -132,7 +132,7 @@ REQUEST_HEAD = ("customer", "request", "began_s", "latency_ms", "status", "notic
 
 
 def latency_rows(latencies: Mapping[str, LatencySummary]) -> list[list[str]]:
-    """The table rows for the columns in `LATENCY_HEAD`."""
+    """Return a table row for each request type, with the columns in `LATENCY_HEAD`."""
     return [
         [
             kind,
@@ -160,7 +160,7 @@ def request_row(request: CustomerRequest) -> list[str]:
 
 
 def summary(report: CustomerReport) -> list[Block]:
-    """The latency table and the result of one run."""
+    """Return the report blocks for one run: its latency table, followed by its summary lines."""
     table = DataTable(LATENCY_HEAD, latency_rows(report.latencies()))
     return [table, *map(Paragraph, report.lines())]
 

@@ -111,7 +111,7 @@ class Document:
 
 
 def verdict_line(detail: str = "", *, passed: bool) -> Paragraph:
-    """The overall result of a run, in the form that scripts search for."""
+    """Build the "Verdict: passed" or "Verdict: NOT passed" line, which scripts search for."""
     text = f"Verdict: {'passed' if passed else 'NOT passed'}"
     verdict = Span(text, "strong", "passed" if passed else "failed")
     return Paragraph((verdict, f" ({detail})" if detail else ""))

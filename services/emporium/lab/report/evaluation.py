@@ -78,8 +78,8 @@ def document(
     *,
     plots: bool = True,
 ) -> str:
-    """The Markdown report. `images` is the relative path of the plots, `bench` is the JSON output
-    of `emporium bench`, and `sections` are reports of `emporium sweep`."""
+    """Render the evaluation as Markdown. `images` is the relative path of the plots, `bench` is the
+    JSON output of `emporium bench`, and `sections` are reports of `emporium sweep`."""
 
     def relative(ms: float) -> str:
         return times(ms / found.unit_ms)
@@ -103,7 +103,7 @@ def document(
 
 
 def in_milliseconds(found: Evaluation) -> list[Section]:
-    """The tables for the terminal."""
+    """Build the latency tables for the terminal, in milliseconds instead of ratios."""
     ms = "{:.3f}".format
     tables = [*_tier_tables(found, ms), _table(found, "Baseline", [_baseline(found)], ms)]
     return [

@@ -41,7 +41,7 @@ def mean_ms(report: CustomerReport, kind: str) -> float:
 
 
 def answers(result: ParameterSweepResult) -> dict[str, str]:
-    """The answers to the course designs' questions, by question."""
+    """Map each evaluation question of the course assignments to the answer that `result` gives."""
     found = {"How much does caching help?": _caching(result)}
     if result.during_kills:
         found["Can the clients notice the failures?"] = _noticed(result)
@@ -178,7 +178,7 @@ def document(result: ParameterSweepResult, *, plots: bool = True) -> str:
 
 
 def conclusions(result: ParameterSweepResult) -> list[Section]:
-    """A section for each of the `answers`."""
+    """Return a report section for each evaluation question, with its answer as the text."""
     return [Section(question, [Paragraph(text)]) for question, text in answers(result).items()]
 
 

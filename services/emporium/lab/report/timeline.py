@@ -37,7 +37,7 @@ LEGEND: Final = (
 
 
 def event_list(timeline: Mapping[str, Any]) -> Bullets:
-    """All events since the start of the scenario."""
+    """List the timeline's events since the start of the scenario, each with its time."""
     rows = []
     for event in (event for event in timeline["events"] if event["at"] >= 0):
         what = WORDS.get(event["what"], event["what"].replace("_", " "))

@@ -8,7 +8,7 @@ from itertools import groupby
 from emporium.lab.bench.tuned_results import Comparison, Side
 
 Table = tuple[list[str], list[list[str]]]
-"""The header row and the other rows."""
+"""A table as (header row, data rows)."""
 
 LEGEND = (
     "ops/s counts successful orders or reads; hold+confirm is one order of two requests.",
@@ -18,7 +18,8 @@ LEGEND = (
 
 
 def throughput(comparisons: Sequence[Comparison]) -> Table:
-    """For each scenario, a row for the baseline and a row for each cache mode."""
+    """Build the throughput table. Each scenario has a row for PostgreSQL, and a row for each of the
+    store's cache modes."""
     head = ["scenario", "clients", "system", "ops/s (range)", "ratio (range)", "p99 ms", "CPU ms"]
     rows = []
     for scenario, grouped in groupby(comparisons, lambda each: each.scenario):

@@ -18,7 +18,7 @@ EXIT_S: Final = 10.0
 
 
 class Cgroup:
-    """A group whose `directories` are created on demand. All methods raise OSError."""
+    """A Linux control group whose `directories` are created on demand. Methods raise OSError."""
 
     def __init__(self, name: str) -> None:
         self.version = 2 if (ROOT / "cgroup.controllers").exists() else 1

@@ -83,7 +83,8 @@ class Limits:
 
 
 class CloudDisks:
-    """The volumes of one system. `root` is a temporary directory for their mount points."""
+    """The simulated volumes of one benchmarked system, such as a store or PostgreSQL. `root` is a
+    temporary directory for their mount points."""
 
     def __init__(self, stack: ExitStack, *, limit_reads: bool, memory_mib: int) -> None:
         self.root = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="emporium-disks-")))
@@ -123,7 +124,8 @@ class CloudDisks:
         volume = Volume(path)
         with self._attempt(UNLIMITED), shielded():
             _require_root()
-            # The loop device keeps the deleted image until it is unmounted.
+            # The image file is deleted when this block ends, but the loop device keeps it open
+            # until the volume is unmounted.
             with tempfile.NamedTemporaryFile(dir=IMAGES) as image:
                 image.truncate(size_gib << 30)
                 _run("mkfs.ext4", "-qF", "-E", "lazy_itable_init=0,lazy_journal_init=0", image.name)
@@ -168,6 +170,7 @@ class CloudDisks:
 
     @contextmanager
     def _attempt(self, problem: str) -> Iterator[None]:
+        """Suppress an OSError in the block, and record it as the cause of `problem`."""
         try:
             yield
         except OSError as error:

@@ -18,7 +18,7 @@ SYNCS = 20
 
 
 def measure(requests: int, directions: Sequence[str]) -> dict[str, float]:
-    """The requests per second in each direction, bypassing the page cache, and the fastest sync."""
+    """Measure the IOPS in each direction, bypassing the page cache, and the fastest sync in ms."""
     found = {}
     with tempfile.NamedTemporaryFile(dir=".") as file, mmap.mmap(-1, mmap.PAGESIZE) as aligned:
         direct = os.open(file.name, os.O_RDWR | os.O_DIRECT)

@@ -41,7 +41,7 @@ PERCENTILES: Final = {"p50_ms": 0.5, "p99_ms": 0.99, "max_ms": 1.0}
 
 
 def run(options: Options, progress: Progress) -> Result:
-    """Measure all systems. Raises LocalError."""
+    """Measure a store with many past orders, an empty store and PostgreSQL. Raises LocalError."""
     bin_dir = rivals.programs(others=())
     descriptors.raise_limit()
     progress(f"Sale: checkouts after {options.orders:,} earlier orders")

@@ -28,8 +28,8 @@ from emporium.storage.restore import write_rows
 from emporium.storage.row_table import RowsOfFile
 
 ITEM: Final = "earlier"
-# A request's fingerprint is only compared when the request is retried. These orders never are, so a
-# dummy value is enough.
+# A fingerprint is a hash of a request, and is only compared when its idempotency key is reused.
+# These orders are never retried, so a dummy value is enough.
 FINGERPRINT: Final = "0" * 16
 
 
@@ -57,7 +57,7 @@ def write_store(folder: StoreFolder, orders: int, progress: Progress) -> None:
 
 
 def _copies(catalog: CatalogState, orders: int, progress: Progress) -> Iterator[str]:
-    """The rows of all orders after the first, as `Ledger.add_event` writes them."""
+    """Yield the ledger rows of all orders after the first, as `Ledger.add_event` writes them."""
     first = catalog.ledger.record(catalog.ledger.length)
     placed, link = order_change_of(first), first.chain
     for row, number in enumerate(range(2, orders + 1), first.number + 1):

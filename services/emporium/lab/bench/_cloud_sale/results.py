@@ -42,13 +42,13 @@ class Run:
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """The runs of each system."""
+    """The result of the whole benchmark: its options, and the runs by system name."""
 
     options: Options
     runs: dict[str, list[Run]]
 
     def numbered(self) -> list[tuple[str, Run]]:
-        """Every run with a label."""
+        """Return every run with a label such as "PostgreSQL, run 2"."""
         return [
             (f"{system}, run {number}", run)
             for system, runs in self.runs.items()

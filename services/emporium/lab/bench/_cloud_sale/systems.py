@@ -41,7 +41,8 @@ MIN_HOLD_CONNECTIONS, MAX_HOLD_CONNECTIONS = 2, 8
 
 @dataclass(frozen=True, slots=True)
 class System:
-    """A running system. `sold` returns the confirmed units of the hall and the ticket."""
+    """A running store or PostgreSQL baseline. `sold` returns the confirmed units of the sale's two
+    items: the ticket, and the hall whose seats it uses."""
 
     address: str
     token: str
@@ -115,8 +116,11 @@ def store_on(
 
 
 def _sold_in_store(shop: LocalCluster, client: Client) -> dict[str, int]:
-    """The confirmed units of each item. Raises DeadlinePassedError if a replica lags, because the
-    store would then look faster than it is: it has not done all the replication work."""
+    """Return the confirmed units of each item, once all replicas have caught up.
+
+    Raises DeadlinePassedError if a replica keeps lagging. Such a store has not done all its
+    replication work, and would look faster than it is.
+    """
 
     def caught_up() -> bool:
         replicas = [each for role in GROUPS for each in shop.replicas(role)]

@@ -1,4 +1,4 @@
-"""The command behind `make bench-shop`."""
+"""`make bench-shop`: compares a ticket rush on the example shop's page with one on the API."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from emporium.local.interrupts import stop_signals_interrupt
 
 
 def compare(example: Path, *, quick: bool) -> int:
-    """Run both rushes, and print their results. Returns 1 if a check has failed."""
+    """Run the page rush and the API rush, and print the results. Returns 1 if a check fails."""
     size = _rush.QUICK if quick else _rush.FULL
     size = replace(size, buyers=size.buyers * _rush.LOOK_FIRST_FACTOR, look_first=True)
     progress = partial(print, file=sys.stderr)

@@ -11,7 +11,7 @@ from emporium.contracts._messages.events import CONFIRMED
 from emporium.lab.bench._page_rush.visitors import Buyer
 
 Objects = Sequence[dict[str, Any]]
-"""A list from Stripe's API."""
+"""A list of JSON objects from Stripe's API, such as checkout sessions or refunds."""
 
 
 def wrong_payments(sessions: Objects, refunds: Objects, orders: Sequence[Order]) -> Iterator[str]:

@@ -38,7 +38,7 @@ http {
 
 @contextmanager
 def serving(address: int | str, *command: str, **settings: str) -> Iterator[int]:
-    """Run a server, and yield its process id once it listens on this port or Unix socket."""
+    """Run a server, and yield its pid once it listens on `address` (a port or a Unix socket)."""
     is_port, deadline = isinstance(address, int), time.monotonic() + START_S
     with background(*command, **settings) as pid:
         while True:

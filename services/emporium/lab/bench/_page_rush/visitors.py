@@ -49,7 +49,7 @@ class Page(HTMLParser):
         self.feed((gzip.decompress(body) if body.startswith(b"\x1f\x8b") else body).decode())
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        """Record an element."""
+        """Record the tag if it is part of a form, or shows an order's state."""
         values = {name: value or "" for name, value in attrs}
         if "data-state" in values:
             self.states.append(values["data-state"])
@@ -68,7 +68,8 @@ _page = lru_cache(64)(Page)  # most responses are identical, so parse each disti
 
 @dataclass(slots=True)
 class Buyer:
-    """A visitor who has sent the form. `session` is the id of their payment page, if any."""
+    """A visitor who has submitted the order form. `session` is the id of their Stripe checkout
+    session, if they reached the payment page."""
 
     address: str
     quantity: int
