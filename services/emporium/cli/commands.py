@@ -62,7 +62,7 @@ GROUPS: Final[dict[str, dict[str, tuple[str, ...]]]] = {
     "Run a single service": {"_commands.store.services": ("frontend", "cache", "catalog", "order")},
     "Set up your shell": {"_commands.completion": ("completion",), "_commands.man": ("man",)},
 }
-"""By group title: the commands of each module of this package."""
+"""Maps each `--help` section to its modules, and each module to the commands that it defines."""
 
 MODULE_OF: Final = {
     name: module for group in GROUPS.values() for module, names in group.items() for name in names

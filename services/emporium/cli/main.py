@@ -30,7 +30,7 @@ start a store. Run `emporium COMMAND --help` for the options of a command.
 
 
 def build_parser(command: str = "") -> argparse.ArgumentParser:
-    """The parser of all commands, or a smaller one that is sufficient for `command`."""
+    """Build the argument parser. If `command` is given, other commands may be left out."""
     parser = UsageParser(
         prog="emporium",
         usage="%(prog)s [-h] [--version] COMMAND ...",

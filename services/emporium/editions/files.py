@@ -50,7 +50,7 @@ _LAST_PORT = 65_535
 
 
 def read_items(path: str | Path, topic: str = "items") -> tuple[InitialItem, ...]:
-    """The items of a file, in its order; `topic` is the default topic. Raises FileError."""
+    """Read the items of a file. Items without a topic get `topic`. Raises FileError."""
     return reader.read(path, ReadOptions(topic)).items
 
 
@@ -60,7 +60,7 @@ def parse_items(text: str, name: str = "items", topic: str = "items") -> tuple[I
 
 
 def items_as_table(items: Iterable[InitialItem]) -> str:
-    """The items as a table, which has neither topics nor titles."""
+    """Format the items as a CSV table of name, price and stock, without topics or titles."""
     rows = [f"{each.item},{cents_as_text(each.price)},{each.stock}" for each in items]
     return "\n".join([",".join(TABLE_HEADS[0]), *rows, ""])
 
@@ -95,7 +95,7 @@ def items_as_lines(items: Iterable[InitialItem], decimals: int = 2) -> str:
 
 
 def read_config(path: str | Path) -> tuple[ConfiguredProcess, ...]:
-    """The processes of a config file, in its order. Raises FileError."""
+    """Read the processes of a config file, in the sequence of its lines. Raises FileError."""
     return parse_config(read_text(path)[0], str(path))
 
 
@@ -141,7 +141,7 @@ def _is_host(text: str) -> bool:
 
 
 def _lines(text: str, name: str) -> Iterator[tuple[str, str]]:
-    """(file:line, text) of every line that has more than a `#` comment."""
+    """Yield the position ("file:line") and text of each line, without comments and blank lines."""
     for number, line in enumerate(text.split("\n"), 1):
         if content := line.partition("#")[0].strip():
             yield f"{name}:{number}", content

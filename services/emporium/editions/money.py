@@ -11,13 +11,13 @@ _AMOUNT = re.compile(r"([0-9]{1,7})(?:\.([0-9]{1,2}))?")
 
 
 def cents_as_text(cents: int, decimals: int = 2) -> str:
-    """The amount as the bookstore prints it: "10", or "10.50" where there are cents."""
+    """Format an amount as the bookstore does: 1000 cents as "10", and 1050 as "10.50"."""
     return format_price(cents, decimals).removesuffix("." + "0" * decimals)
 
 
 def text_as_cents(text: str) -> int:
-    """The cents of "10", "10.5" or "10.50". Raises ValueError for any other text, and for more
-    than LARGEST_CENTS."""
+    """Parse an amount such as "10", "10.5" or "10.50" into cents. Raises ValueError if it is
+    malformed or exceeds LARGEST_CENTS."""
     match = _AMOUNT.fullmatch(text)
     if match is None:
         raise ValueError(f"{text[:20]!r} is not an amount such as 10 or 10.50")

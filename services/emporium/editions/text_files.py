@@ -9,7 +9,8 @@ from typing import Final
 from emporium.ops._text_files import evident_encoding, normalized
 
 BLANKS: Final = " \t\r"
-"""Ignored around a line and a field. Other white space can be part of a title."""
+"""The characters to strip from both ends of a line or a field. Other white space can be part of a
+title."""
 
 _WORKBOOKS: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 # Bytes that rule out Windows-1252: four non-ASCII bytes in a row, which suggest a non-Latin script,
@@ -23,9 +24,9 @@ class FileError(ValueError):
 
 
 def read_text(path: str | Path, encoding: str = "", *, option: str = "") -> tuple[str, str]:
-    """The file's text with Unix line ends, and a warning if its encoding had to be assumed.
-
-    Messages name the `option` that sets the encoding. Raises FileError."""
+    """Read a text file. Returns its text with Unix line ends, and a warning if its encoding had to
+    be guessed. `option` is the command-line option that messages recommend for setting the
+    encoding. Raises FileError."""
     try:
         data = Path(path).read_bytes()
     except OSError as error:

@@ -37,7 +37,7 @@ def _print(console: Console, commands: Commands) -> int:
 
 
 def page(parsers: dict[str, argparse.ArgumentParser]) -> str:
-    """The page in man(7) format, with each command's help verbatim."""
+    """Return the manual page in man(7) format, with each command's help verbatim."""
     parts = [f".SS {name}\n.nf\n{_plain(one.format_help())}.fi" for name, one in parsers.items()]
     return "\n".join([_HEAD, *parts])
 

@@ -37,7 +37,8 @@ def frontends_of(arguments: argparse.Namespace, role: str = "frontend") -> Front
 
 
 def remote_urls(arguments: argparse.Namespace) -> list[str]:
-    """The frontends at a URL or in a namespace; empty if the options choose neither."""
+    """Return the frontend URLs for `--url`, `--frontends` or `--namespace`. The list is empty for a
+    local store."""
     if is_remote(arguments) and not given_urls(arguments):
         return list(frontends_of(arguments).urls.values())
     return given_urls(arguments)

@@ -32,7 +32,7 @@ def token_of(release: Pods, pod: Pod, role: str) -> tuple[str, str]:
 
 
 def trust_of(release: Pods, pod: Pod) -> ssl.SSLContext:
-    """A context that trusts the store's CA."""
+    """Return a TLS context that trusts the CA certificate that `pod` mounts."""
     try:
         _, content = next(_mounted(release, pod, "tls", "ca.crt"), ("", b""))
         with tempfile.NamedTemporaryFile(buffering=0, suffix="-ca.crt") as file:

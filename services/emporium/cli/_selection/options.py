@@ -49,8 +49,8 @@ class Use:
 
 
 def declare(parser: argparse.ArgumentParser, use: Use, *names: str, **own: dict[str, Any]) -> None:
-    """Add the named options as one group. `own` maps an option's name to keyword arguments that
-    override its defaults for `add_argument`."""
+    """Add the store options in `names` as one `--help` section. `own` maps an option's name to
+    keyword arguments that override its defaults for `add_argument`."""
     group, table = parser.add_argument_group(TITLE), _table()
     if use.replaces_data:
         table["data"]["help"] = (
@@ -139,8 +139,8 @@ def abbreviation_rank(action: argparse.Action) -> int:
 
 
 def use_of(arguments: argparse.Namespace) -> Use:
-    """The `Use` that the command declared, or a default if `arguments` come from the parser of an
-    external program."""
+    """Return the `Use` that the command passed to `declare`. A default is returned if `arguments`
+    come from a third-party script that calls a command with its own parser."""
     use: Use = vars(arguments).get("store_use", Use("manage"))
     return use
 
@@ -152,7 +152,8 @@ def given_urls(arguments: argparse.Namespace) -> list[str]:
 
 
 def is_remote(arguments: argparse.Namespace) -> bool:
-    """Whether the store is at a URL or in a namespace. Raises CommandLineError for a conflict."""
+    """Whether the store is at a URL or in a Kubernetes namespace. Raises CommandLineError if the
+    store options are invalid or conflict."""
     # Ignore the Kubernetes options that `declare` did not add. An external program's parser may
     # define its own `--store`, for example, with another meaning.
     foreign = vars(arguments).get("foreign_options", ())

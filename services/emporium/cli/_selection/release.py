@@ -23,7 +23,7 @@ _COMPONENT: Final = "app.kubernetes.io/component"
 
 
 def release_of(arguments: argparse.Namespace) -> Pods | None:
-    """The store on Kubernetes, if the options choose one."""
+    """Find the store that `--namespace` selects. Returns None without that option."""
     chosen = is_remote(arguments) and vars(arguments).get("namespace")
     return find(arguments) if chosen else None
 
@@ -48,7 +48,7 @@ def find(arguments: argparse.Namespace, progress: Progress = lambda _: None) -> 
 
 
 def name_of(release: Pods) -> str:
-    """The store, its namespace and its context, for messages."""
+    """Describe a store for messages, as in "shop in namespace sales of context prod"."""
     return f"{release.store} in {_place(release)}"
 
 

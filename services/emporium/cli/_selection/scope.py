@@ -1,4 +1,4 @@
-"""Applies the store options while a command runs."""
+"""Applies the options that select a store, such as `--data` and `--url`, while a command runs."""
 
 from __future__ import annotations
 

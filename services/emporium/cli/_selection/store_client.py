@@ -1,4 +1,4 @@
-"""Gives a command a client of the store that its options choose."""
+"""Creates an API client for the store that a command's options select."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ DEADLINE_S = 10.0
 
 
 def add_store_options(parser: argparse.ArgumentParser) -> None:
-    """Add the options that `operator_of` uses to an external program's parser. The Kubernetes
-    options are omitted, because that program may already define `-n`."""
+    """Add the options that `operator_of` reads to the parser of a third-party script. The
+    Kubernetes options are omitted, because that script may already define `-n`."""
     declare(parser, Use("manage"), "data", "url", "ca_file", "token_file")
 
 
 def idempotency_key(text: str) -> str:
-    """The argument type of an idempotency key."""
+    """Validate an idempotency key, as an argparse `type`."""
     if not re.fullmatch(r"[A-Za-z0-9._:-]{16,128}", text):
         raise argparse.ArgumentTypeError(
             f"{text!r} must be 16 to 128 characters from A-Z a-z 0-9 . _ : -"
@@ -34,8 +34,8 @@ def idempotency_key(text: str) -> str:
 
 
 def nonempty_text(text: str) -> str:
-    """The argument type of a filter or ID. Empty text is rejected, so that an unset shell variable
-    is not mistaken for an omitted option."""
+    """Validate a filter or an ID, as an argparse `type`. Empty text is rejected, so that an unset
+    shell variable is not mistaken for an omitted option."""
     if not is_text(text, len(text)):
         raise argparse.ArgumentTypeError(f"{text!r} must be nonempty text {RULE}")
     return text
@@ -43,7 +43,8 @@ def nonempty_text(text: str) -> str:
 
 @contextlib.contextmanager
 def operator_of(arguments: argparse.Namespace, retry_s: float = DEADLINE_S) -> Iterator[Client]:
-    """A client of the running store. Raises LocalError, also for a StoreError inside the block."""
+    """Yield a client of the running store, which retries a request for up to `retry_s` seconds.
+    Raises LocalError, and converts a StoreError in the `with` block to a LocalError too."""
     try:
         with _connect(arguments, retry_s) as client:
             yield client
@@ -52,7 +53,7 @@ def operator_of(arguments: argparse.Namespace, retry_s: float = DEADLINE_S) -> I
 
 
 def status_hint(status: int, arguments: argparse.Namespace | None = None) -> str:
-    """Advice for an HTTP status that asks for a token, otherwise empty."""
+    """Return advice about the token if the HTTP `status` is 401, and otherwise an empty string."""
     if status != HTTPStatus.UNAUTHORIZED:
         return ""
     return rejection_hint(token_source(arguments) if arguments else "")

@@ -1,4 +1,4 @@
-"""Finds the journals for the commands that work without a store's processes."""
+"""Finds the data directory for commands that read journals directly, such as `backup`."""
 
 from __future__ import annotations
 

@@ -46,7 +46,8 @@ stops kubectl even if the `emporium` command is killed with SIGKILL."""
 
 @dataclass(frozen=True, slots=True)
 class _Upstream:
-    """A forwarded port. With `tls`, the certificate must match `host`."""
+    """A local port that kubectl forwards to a pod. With `tls`, the pod's certificate must match
+    `host`."""
 
     pod: str
     port: int
@@ -67,7 +68,7 @@ class _Upstream:
             raise LocalError(str(error)) from None
 
     async def relay(self, client: socket.socket) -> None:
-        """Copy both ways until either side closes. Raises OSError."""
+        """Copy data between `client` and the pod until either side closes. Raises OSError."""
         responses, to_pod = await asyncio.open_connection(
             _LOOPBACK, self.port, ssl=self.tls, server_hostname=self.host
         )
@@ -161,6 +162,7 @@ class Tunnel(socketserver.ThreadingTCPServer):
                 asyncio.run(upstream.relay(request))
 
     def _check(self) -> None:
+        """Probe the current pod. If it does not respond, reconnect to any suitable pod."""
         if self._upstream:
             with contextlib.suppress(LocalError):
                 self._upstream.probe()

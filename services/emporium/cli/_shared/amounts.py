@@ -13,7 +13,7 @@ from emporium.local.errors import CommandLineError
 
 
 def amount(text: str) -> Decimal:
-    """The argument type of a price."""
+    """Parse a price such as 12.50, as an argparse `type`."""
     if not re.fullmatch(r"[0-9]{1,9}(\.[0-9]{1,3})?", text):
         raise argparse.ArgumentTypeError(f"{text!r} must be an amount such as 12 or 12.50")
     return Decimal(text)
@@ -33,7 +33,8 @@ def decimals_of(store: Client) -> int:
 
 
 def minor_units(price: Decimal | int | None, decimals: int) -> int | None:
-    """The price for the API. An integer already is in minor units. Raises CommandLineError."""
+    """Convert a price to the minor units (such as cents) that the API uses. An integer is already
+    in minor units, and is returned unchanged. Raises CommandLineError."""
     if not isinstance(price, Decimal):
         return price
     units = price.scaleb(decimals)

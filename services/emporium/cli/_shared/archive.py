@@ -25,12 +25,12 @@ def chooses_in_archive(arguments: argparse.Namespace) -> bool:
 
 
 def archive_of(folder: StoreFolder) -> str:
-    """The archive target of the store's last run, or an empty string."""
+    """Return the `--archive` URL or directory of the store's last run, or an empty string."""
     return str((read_json(folder.settings_file) or {}).get("ARCHIVE", ""))
 
 
 def findings(arguments: argparse.Namespace, console: Console) -> list[Finding]:
-    """The result of `verify --archive`. Raises LocalError."""
+    """Check the archive for `verify --archive`, and return the findings. Raises LocalError."""
     with open_target(arguments.archive, patient=True) as objects:
         console.line(f"Checking the hash chain in {objects.url}, and replaying it.")
         if not arguments.all:

@@ -1,4 +1,4 @@
-"""Generates options and table cells from the declared attributes of items and orders."""
+"""Generates options and table cells for item and order attributes, such as `on_sale`."""
 
 from __future__ import annotations
 
@@ -11,7 +11,8 @@ from emporium.contracts._rules.attribute_kinds import Attribute, Kind, json_valu
 
 
 class _Merge(argparse.Action):
-    """Repeating the option adds to its mapping instead of replacing it."""
+    """An argparse action that merges the values of a repeated option, such as `--uses`, into one
+    mapping."""
 
     def __call__(self, _: object, namespace: object, values: Any, *_option: object) -> None:
         earlier = getattr(namespace, self.dest) or {}
@@ -23,7 +24,8 @@ class _Merge(argparse.Action):
 def add_options(
     parser: argparse.ArgumentParser, attributes: Iterable[Attribute], *, is_new: bool = True
 ) -> None:
-    """Add the options. Unless `is_new`, an omitted option keeps the current value."""
+    """Add an option for each attribute. `is_new` is false for a command that edits an item, whose
+    help then says that an omitted option keeps the current value."""
     for each in attributes:
         kind, options = each.kind, dict[str, Any](action=argparse.BooleanOptionalAction)
         initial = kind.shown(each.default)
@@ -38,22 +40,24 @@ def add_options(
 
 
 def values_of(arguments: argparse.Namespace, attributes: Iterable[Attribute]) -> dict[str, Any]:
-    """The options as keyword arguments for the SDK. An omitted one is None."""
+    """Return the attributes' option values as keyword arguments for the Python client. The value of
+    an omitted option is None."""
     return {each.name: getattr(arguments, each.name, None) for each in attributes}
 
 
 def texts_of(values: Mapping[str, Any], attributes: Iterable[Attribute]) -> list[str]:
-    """The cells of a table row, from stored values."""
+    """Format each attribute's value in `values` as a table cell."""
     return [each.kind.shown(values[each.name]) for each in attributes]
 
 
 def default_texts(attributes: Iterable[Attribute]) -> dict[str, str]:
-    """The cell of each column for a row that does not set the attribute."""
+    """Map each attribute's name to its default value, formatted as a table cell."""
     return {each.name: each.kind.shown(each.default) for each in attributes}
 
 
 def set_texts(source: object, attributes: tuple[Attribute, ...]) -> dict[str, str]:
-    """The attributes of an SDK object that differ from their defaults."""
+    """Format the attributes of the item or order `source` that differ from their defaults, keyed by
+    name."""
     values = json_values(source, attributes)
     return {
         each.name: each.kind.shown(values[each.name])
@@ -68,7 +72,7 @@ def _argument(kind: Kind, text: str) -> Any:
     except ValueError as error:
         raise argparse.ArgumentTypeError(f"{text!r} {error}") from None
     if value is None:
-        # The user is clearing the value. Pass "", because the SDK treats None as an omitted
-        # argument.
+        # The user is clearing the value. Pass "", because the Python client treats None as an
+        # omitted argument.
         return ""
     return value if value == kind.empty else kind.to_json(value)

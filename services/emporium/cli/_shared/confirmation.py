@@ -9,7 +9,8 @@ from emporium.local.errors import CommandLineError
 
 
 def require_yes(console: Console, command: str, warning: str) -> None:
-    """Show the warning and ask. Raises CommandLineError without a terminal or a `yes`."""
+    """Print `warning`, and ask the user to type `yes`. Raises CommandLineError for any other reply,
+    or if standard input is not a terminal."""
     if not (sys.stdin and sys.stdin.isatty()):
         raise CommandLineError(warning, "nothing was changed; add --yes to confirm")
     console.line(warning, "yellow")

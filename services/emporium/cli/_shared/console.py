@@ -43,7 +43,7 @@ class Console:
         self._progress = ProgressLine()
 
     def paint(self, text: str, style: str) -> str:
-        """`text` in a style of `STYLES`, or unchanged without colour."""
+        """Apply a style from `STYLES` to `text`. If colour is off, return `text` unchanged."""
         if not self.colour or not text:
             return text
         return f"\x1b[{STYLES[style]}m{text}\x1b[0m"
@@ -55,7 +55,7 @@ class Console:
         self.stream.flush()
 
     def title(self, text: str) -> None:
-        """An empty line and a heading."""
+        """Print an empty line and a bold heading."""
         self.line()
         self.line(text, "bold")
 
@@ -74,7 +74,7 @@ class Console:
         self._progress.show(text, keep=keep)
 
     def clear(self) -> None:
-        """Empty the terminal, for a display that refreshes; print an empty line elsewhere."""
+        """Clear the screen before a refresh. If output is redirected, print an empty line."""
         self.stream.write("\x1b[H\x1b[2J" if self.stream.isatty() else "\n")
 
 

@@ -33,7 +33,8 @@ def warn(texts: Iterable[str]) -> None:
 
 
 def edit(store: Client, name: str, fields: Mapping[str, Any], *, deduct: bool) -> ReadItem:
-    """Set the `fields` that are not None. Raises StoreError."""
+    """Set the `fields` of item `name` that are not None, and return the item. With `deduct`, its
+    earlier sales are deducted from the stock of the items that it uses. Raises StoreError."""
     uses = fields["uses"] or {}
     effect = forecast(store, {} if fields["uses"] is None else {name: uses})
     found = (store.get(path_to("/v1/items/{}", each)) for each in effect.rooms)

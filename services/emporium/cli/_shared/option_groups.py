@@ -21,11 +21,12 @@ TOPICS: Final = {
     " CACHE_ITEMS",
     "tuning": "*",
 }
-"""Patterns of setting names by topic. The first match counts."""
+"""Maps each `--help` section to space-separated glob patterns of setting names. A setting is listed
+in the first section that matches."""
 
 
 def topic_of(setting: Setting[Any]) -> str:
-    """The title of the group with the setting's option."""
+    """Return the title of the `--help` section that lists this setting."""
     return next(
         title
         for title, patterns in TOPICS.items()

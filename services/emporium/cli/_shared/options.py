@@ -45,8 +45,9 @@ def chosen_names(
     """Resolve words to process names. A word is a process (`order-2`), a role (`order`) or a
     group's leader (`order-leader`).
 
-    A role selects its processes that are in one of `states`, or all its processes if none is.
-    Raises LocalError for an unknown word, and suggests the closest name.
+    A role selects its processes that are in one of `states`, or all its processes if none matches.
+    Raises LocalError for an unknown word, and suggests the closest name. In a store without a
+    cache, the word `cache` is ignored unless it is the only word.
     """
     found: list[str] = []
     for word in words:
@@ -59,7 +60,7 @@ def chosen_names(
             found += [each for each in members if launcher.state(each) in states] or members
         elif word in names:
             found.append(word)
-        elif word != "cache" or set(words) == {"cache"}:  # a list may name an absent cache
+        elif word != "cache" or set(words) == {"cache"}:
             raise LocalError(
                 f"unknown process {word!r}{did_you_mean(word, names)}",
                 f"use a role, catalog-leader, order-leader or one of: {', '.join(names)}",
@@ -88,7 +89,7 @@ def folder_of(arguments: argparse.Namespace) -> StoreFolder:
 
 
 def item_id(text: str) -> str:
-    """The argument type of an item ID."""
+    """Validate an item ID, as an argparse `type`."""
     if not ITEM_ID.fullmatch(text):
         raise argparse.ArgumentTypeError(
             f"{text!r} must be 1 to 64 characters from A-Z a-z 0-9 . _ -, starting with a letter"

@@ -11,7 +11,7 @@ _CHOICE = re.compile(r"invalid choice: '(?P<word>[^']*)' \(choose from (?P<known
 
 
 def did_you_mean(word: str, known: list[str]) -> str:
-    """`; did you mean X?`, or nothing when no known word is close."""
+    """Return "; did you mean X?" for the closest `known` word, or "" if none resembles `word`."""
     near = difflib.get_close_matches(word, known, n=1, cutoff=0.6)
     return f"; did you mean {near[0]}?" if near else ""
 

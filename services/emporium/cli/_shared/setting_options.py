@@ -1,4 +1,4 @@
-"""Command-line options that stand for settings."""
+"""Builds command-line options from the definitions of the EMPORIUM_* settings."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from emporium.ops.config.setting_kinds import FLAG, Setting
 
 
 def option_of(setting: Setting[Any]) -> str:
-    """`--cache-mode` for EMPORIUM_CACHE_MODE."""
+    """Return a setting's option name, such as `--cache-mode` for EMPORIUM_CACHE_MODE."""
     return "--" + setting.name.lower().replace("_", "-")
 
 
@@ -22,7 +22,7 @@ def checked(setting: Setting[Any], text: str) -> str:
 
 
 def add_setting(parser: argparse._ActionsContainer, setting: Setting[Any], *aliases: str) -> None:
-    """Add an option that stores its text under the setting's variable name."""
+    """Add a setting's option. Its argparse `dest` is the setting's environment variable name."""
     bare: dict[str, Any] = {"nargs": "?", "const": "true"} if setting.kind is FLAG else {}
     parser.add_argument(
         *aliases,

@@ -87,7 +87,7 @@ def print_orders(
 
 
 def order_document(order: Order) -> dict[str, Any]:
-    """The order for `--json`."""
+    """Convert an order to the object that `--json` prints."""
     parts = {"lines": order.lines, "used": order.used}
     return asdict(order) | {name: [line._asdict() for line in parts[name]] for name in parts}
 
@@ -120,6 +120,7 @@ def _print_table(
     rows: Sequence[Sequence[str]],
     defaults: Mapping[str, str],
 ) -> None:
+    """Print a table. A column named in `defaults` is omitted if every row has that default."""
     shown = [
         index
         for index, name in enumerate(header)

@@ -9,7 +9,8 @@ DATA_STAYS = "; the data is kept."
 
 
 def stop_processes(launcher: Launcher, console: Console, ending: str = DATA_STAYS) -> None:
-    """Stop all processes, and name any that had to be killed. `ending` ends the last line."""
+    """Stop all processes, and name any that had to be killed. `ending` is appended to the final
+    message."""
     killed = launcher.stop()
     if killed:
         console.line(f"Killed after {GRACE_S:g} s: {', '.join(killed)}", "yellow")

@@ -50,7 +50,8 @@ def add_output(parser: argparse.ArgumentParser) -> None:
 def fresh_store(
     arguments: argparse.Namespace, output: Path, prepare: Prepare = lambda _: None
 ) -> AbstractContextManager[LocalCluster]:
-    """A store that runs during a `with` block. `prepare` fills its data directory first."""
+    """Return a context manager that runs a new temporary store. `prepare` fills its data directory
+    before it starts."""
     edition = find_edition(arguments.edition)
     defaults = edition.defaults
     size = (("CACHE_ITEMS", str(defaults.cache_items)),) if defaults.cache_items else ()

@@ -39,7 +39,8 @@ class UsageParser(CommandParser):
     _words: Sequence[str] = ()
 
     def parse_known_args(self, args: Iterable[str] | None = None, namespace: Any = None) -> Any:
-        """Argparse calls this on each level, with the words that follow the command's name."""
+        """Rewrite `help COMMAND` as `COMMAND --help`, and parse the arguments. Argparse also calls
+        this on each subcommand's parser, with the words after the subcommand's name."""
         words = list(sys.argv[1:] if args is None else args)
         if words[:1] == ["help"] and subcommands(self):
             names = takewhile(lambda word: not word.startswith("-"), words)
@@ -48,7 +49,8 @@ class UsageParser(CommandParser):
         return super().parse_known_args(words, namespace)
 
     def _get_option_tuples(self, option_string: str) -> list[Any]:
-        """The options that argparse considers for an abbreviation."""
+        """Return the options that an abbreviation matches. A command's own options take precedence
+        over shared options such as `--store`."""
         matches = super()._get_option_tuples(option_string)
         best = min((abbreviation_rank(each[0]) for each in matches), default=0)
         return [each for each in matches if abbreviation_rank(each[0]) == best]

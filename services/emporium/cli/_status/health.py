@@ -1,4 +1,4 @@
-"""The verdict of `emporium status`: whether the store sells, from the reports of its processes."""
+"""Decides for `emporium status` whether the store can sell, from the reports of its processes."""
 
 from __future__ import annotations
 
@@ -25,7 +25,8 @@ _MAY_RUN: Final = ("up", "silent")
 
 @dataclass(frozen=True, slots=True)
 class StoreHealth:
-    """`selling` is None if it is unknown. `reason` is empty only while the store sells."""
+    """Whether the store can sell, and its problems. `selling` is None if that is unknown. `reason`
+    explains why `selling` is False or None, and is otherwise empty."""
 
     selling: bool | None
     reason: str
@@ -98,6 +99,7 @@ def _unreachable(
 
 
 def _obstacle(views: dict[str, FrontendHealth], frontends: int) -> str:
+    """Explain why the frontends cannot sell. They are named unless all give the same reason."""
     distinct = {view.reason for view in views.values()}
     if len(distinct) == 1 and len(views) == frontends:
         return distinct.pop()

@@ -39,8 +39,8 @@ def _read_cluster(url: str, token: str = "") -> dict[str, Any]:
 def read_reports(
     url: str, credentials: Callable[[], Frontends] | None = None
 ) -> list[ProcessReport]:
-    """The processes in the frontend's `/v1/cluster`. `credentials` is called only if the store is
-    private. Raises LocalError."""
+    """Read the state of each process from the frontend's `/v1/cluster`. `credentials` is called to
+    get a token only if the store rejects the request without one. Raises LocalError."""
     cluster = _read_cluster(url)
     if credentials and cluster.get("status") == HTTPStatus.UNAUTHORIZED:
         store = credentials()
@@ -87,7 +87,8 @@ def _report(
 
 
 def _silence_note(row: dict[str, Any], health: FrontendHealth | None) -> str:
-    """Why the frontend gets no heartbeats from a running replica."""
+    """Return a note that explains why the frontend gets no heartbeats from a running replica, or an
+    empty string if the replica is healthy."""
     if row.get("healthy"):
         return ""
     if row.get("leading") and health and (via := health.via.get(row["role"])) is not None:

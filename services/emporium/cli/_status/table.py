@@ -165,7 +165,8 @@ def frontend_health(reported: object, leaderless: Iterable[str]) -> FrontendHeal
 
 
 def divergence_note(status: dict[str, Any]) -> str:
-    """The note for a replica that has halted, or diverged from its group or from the catalog."""
+    """Return the `note` cell for a replica that has halted, or has diverged from its group or from
+    the catalog's ledger. It is empty for any other replica."""
     notes = {
         "halted": "halted",
         "diverged": "diverged from its group",

@@ -1,8 +1,8 @@
-"""Turns the command line of `up` into a plan, and validates it before any process starts.
+"""Validates the command line of `up`, and turns it into a `Plan` of processes and settings.
 
 Missing files, invalid lines, invalid replica counts and data of a different store are reported
-here. The items are copied into the data directory, so that a replica that starts later reads the
-same items.
+here, before any process starts. The items are copied into the data directory, so that a replica
+that starts later reads the same items.
 """
 
 from __future__ import annotations
@@ -149,7 +149,8 @@ def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> Reque
 
 
 def _decimals(chosen: str, existing: dict[str, Any] | None, folder: StoreFolder) -> int:
-    """The decimal places of prices. Raises LocalError if they would change."""
+    """Return the number of decimal places in the store's prices. Raises LocalError if `chosen`
+    differs from the number that an existing store uses."""
     recorded = decimals_in(existing or {})
     if existing and chosen and int(chosen) != recorded:
         raise LocalError(
@@ -245,7 +246,8 @@ def _chosen_layout(arguments: argparse.Namespace, folder: StoreFolder) -> dict[s
 
 
 def _resized(endpoints: tuple[Endpoint, ...], counts: dict[str, int]) -> tuple[Endpoint, ...]:
-    """The endpoints with these numbers of processes. New ones get ports as in `group add`."""
+    """Add or remove endpoints until each role has the number of processes in `counts`. New
+    endpoints get their ports in the same way as with `emporium group add`."""
     result = list(with_third_voters(endpoints, ports.is_free))
     for role, count in counts.items():
         result = [each for each in result if each.role != role or each.replica < count]

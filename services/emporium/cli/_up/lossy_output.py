@@ -20,7 +20,8 @@ _LOST: Final = "\nWarning: some output could not be written, and was dropped.\n"
 
 @contextlib.contextmanager
 def lossy_output(console: Console) -> Iterator[None]:
-    """Make the console and standard error lossy during the block, for all threads."""
+    """During a `with` block, drop any output to the console or standard error that cannot be
+    written. This applies to all threads."""
     before = console.stream, sys.stderr
     with _LossyStream(console.stream) as output, _LossyStream(sys.stderr) as errors:
         console.stream, sys.stderr = cast("TextIO", output), errors
@@ -41,7 +42,7 @@ class _LossyStream(io.TextIOBase):
         self._writer.start()
 
     def write(self, text: str) -> int:
-        """Queue the text, or drop it."""
+        """Queue the text for the writer thread, or drop it if the queue is full."""
         if self._waiting.qsize() < MAX_WAITING:
             self._waiting.put(text)
         else:
@@ -49,7 +50,7 @@ class _LossyStream(io.TextIOBase):
         return len(text)
 
     def close(self) -> None:
-        """Wait briefly for the queued text."""
+        """Close the stream, and wait up to `_DRAIN_S` for the queued text to be written."""
         super().close()
         self._waiting.put(None)
         self._writer.join(_DRAIN_S)

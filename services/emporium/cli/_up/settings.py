@@ -90,7 +90,8 @@ def chosen_settings(
 
 
 def _archive_target(text: str, folder: StoreFolder) -> str:
-    """The archive target, independent of the working directory. Raises CommandLineError."""
+    """Return the `--archive` URL or absolute directory. Raises CommandLineError if it is inside the
+    data directory."""
     target = TARGET.parse(text)
     if not is_url(target) and Path(target).resolve().is_relative_to(folder.root.resolve()):
         raise CommandLineError(f"--archive {text} must be outside the data directory {folder.root}")
@@ -100,7 +101,8 @@ def _archive_target(text: str, folder: StoreFolder) -> str:
 def record_settings(
     folder: StoreFolder, settings: Mapping[str, str], run: Run | None = None
 ) -> list[str]:
-    """Remember these settings and this run for the next run. Returns a line that shows them."""
+    """Save the settings and the record of this `run` in settings.json for the next `up`. Returns a
+    line that lists the saved settings, if there are any."""
     names = [each.name for each in (*REMEMBERED, FRONTENDS, CONFIG)]
     kept = {name: settings[name] for name in names if name in settings}
     write_json(folder.settings_file, fenced(kept) | (run.record(folder) if run else {}))
@@ -114,7 +116,7 @@ def record_settings(
 
 
 def ignored_settings(environ: Mapping[str, str]) -> list[str]:
-    """A warning about the variables that `up` does not pass on, if any are set."""
+    """Return a warning if any EMPORIUM_* variables are set that `up` ignores."""
     used = {setting.variable for setting in _ACCEPTED} | {STORE_VARIABLE}
     names = sorted(
         name for name in environ.keys() - used if name.startswith(PREFIX) and environ[name]
@@ -153,8 +155,8 @@ def chosen_text(
     environ: Mapping[str, str],
     recorded: Mapping[str, Any],
 ) -> str:
-    """The value from the option, the variable or the last run; empty for the default. Raises
-    CommandLineError."""
+    """Return a setting's value from its option, else its environment variable, else the last run
+    (`recorded`). An empty string selects the default. Raises CommandLineError."""
     option, hint = OPTIONS[setting.variable], ""
     source, value = option, getattr(arguments, option[2:].replace("-", "_"), None)
     if value is None:

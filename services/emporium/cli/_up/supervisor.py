@@ -57,7 +57,7 @@ class Supervisor:
         self._run_file: tuple[int, ...] = ()  # inode, size and ctime of run.json when last read
 
     def watch(self) -> None:
-        """Check four times a second, until an interrupt."""
+        """Check the processes every `CHECK_S` seconds, until interrupted."""
         pause = threading.Event()
         checks, reported = 0, ""
         while True:
@@ -86,7 +86,8 @@ class Supervisor:
         return not self._run_file or self._run_file != identity(self.launcher.folder.run_file)
 
     def _still_up(self) -> bool:
-        """Whether all known processes were and are running, without reading the run file."""
+        """Whether all processes were running at the last check, and still are. This does not read
+        run.json."""
         were_up = bool(self._keys) and all(state == "up" for state in self.states.values())
         return were_up and all(key and process_state(key) == "up" for key in self._keys)
 
@@ -171,7 +172,8 @@ class Supervisor:
             self.primaries[role] = (epoch, replica)
 
     def _voted_epoch(self, endpoint: Endpoint) -> float:
-        """The epoch of the last vote in a replica's durability marker; infinity if unknown."""
+        """Read the epoch of a replica's last vote from its durability marker, a small file next to
+        its journal. Returns infinity if the epoch is unknown."""
         try:
             slots = read_slots(self.launcher.folder.replica(endpoint.name) / HIGH_WATER_MARK)
         except OSError:
@@ -211,7 +213,7 @@ class Restarts:
         return delay
 
     def due(self, now: float) -> list[str]:
-        """The processes to be started now."""
+        """Return the names of the processes whose restart delay has passed."""
         return [name for name, due in self._due.items() if due <= now]
 
     def started(self, name: str, now: float) -> None:

@@ -42,7 +42,7 @@ class Bookstore(Edition):
         return import_module(f"{__name__}.routes_{role}").blueprint(dependencies)
 
     def activity_line(self, fact: object) -> str:
-        """See `Edition`."""
+        """Format the event `fact` as an activity log line; empty if it is not logged."""
         return line_of(fact)
 
 

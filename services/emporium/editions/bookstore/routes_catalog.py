@@ -101,7 +101,7 @@ def _add_update(routes: Blueprint, dependencies: ReplicaDependencies) -> None:
 
 
 def _update_fields() -> dict[str, object]:
-    """The fields, from the query or from a JSON body."""
+    """Read the fields of an `/update` request from its query string or its JSON body."""
     names = ("item_number", "cost", "stock", "request_id")
     if request.method == "GET":
         web.no_body()

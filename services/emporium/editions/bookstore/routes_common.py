@@ -19,7 +19,7 @@ _ITEM_RULE: Final = "must be a book's item number, such as 1"
 
 
 def book(view: ItemView) -> dict[str, object]:
-    """A book as `lookup` shows it."""
+    """Format a book for the response of `/lookup`."""
     return {
         "cost": cents_as_text(view.price),
         "item_number": view.item,
@@ -30,18 +30,18 @@ def book(view: ItemView) -> dict[str, object]:
 
 
 def titles(views: Iterable[ItemView]) -> list[dict[str, object]]:
-    """Books as `search` lists them."""
+    """Format books for the response of `/search`."""
     return [{"item_number": view.item, "title": view.title} for view in views]
 
 
 def item_number(value: object, field: str = "item_number") -> str:
-    """A book's number. Raises BadRequest."""
+    """Validate a book's item number from a request. Raises BadRequest."""
     return web.formed(field, value, ITEM_ID, _ITEM_RULE)
 
 
 def purchase_of(number: object, query: Mapping[str, str], limits: web.Limits) -> Purchase:
-    """The purchase of one book, under the caller's idempotency key or a new one. Raises BadRequest,
-    TooMany."""
+    """Build the request to buy one book, with the caller's idempotency key or a new key. Raises
+    BadRequest, TooMany."""
     item = item_number(number)
     request_id = request_ids.of_purchase(query, limits)
     return Purchase(item, 1, BUY, request_id, forwarded=False)

@@ -78,7 +78,8 @@ _ROLES: Final = tuple(
 
 
 def words_of(name: str) -> str:
-    """The name as lower-case words: "discountValue1 (%)" is "discount value 1 percent"."""
+    """Split a column name into lower-case words. For example, "discountValue1 (%)" becomes
+    "discount value 1 percent"."""
     spaced = re.sub(r"(?<=[a-z])(?=[A-Z])", " ", name).replace("%", " percent ")
     return " ".join(re.findall(r"[^\W\d_]+|\d+", spaced.replace("/", " per ").casefold()))
 
@@ -119,7 +120,8 @@ def is_plain_sale(name: str, price_name: str) -> bool:
 
 
 def unknown_words(price_name: str) -> list[str]:
-    """The words in a price's name that could change its meaning, such as "paise" or "dozen"."""
+    """Return the unrecognized words in a price column's name. Such a word could change the unit of
+    the prices, as "paise" or "dozen" would."""
     words = words_of(re.sub(rf"{CURRENCY}|(?<![A-Z])({RARE_CODES})(?![A-Z])", " ", price_name))
     parts = words.replace("price", " price").split()
     return [each for each in parts if each not in _NEUTRAL and not _PLAIN_WORDS.fullmatch(each)]

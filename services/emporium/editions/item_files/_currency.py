@@ -20,7 +20,8 @@ _CENTS: Final = re.compile(r"[.,][0-9]{1,2}(?![0-9])")
 
 
 def warning(drafts: Sequence[Draft], decimals: int) -> str:
-    """The warning; empty if the file names no currency, or a currency that fits."""
+    """Return a warning if the file's currency does not normally have `decimals` decimal places.
+    Return an empty string if it does, or if the file names no currency."""
     if not drafts or not drafts[0].price.column:
         return ""
     texts = dict.fromkeys(draft.price.text for draft in drafts)

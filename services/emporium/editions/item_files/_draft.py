@@ -15,7 +15,7 @@ class FileCell(NamedTuple):
     column: str
 
     def holding(self, text: str) -> FileCell:
-        """Another value at the same position."""
+        """Return a copy of this cell with `text` as its text."""
         return FileCell(text, self.line, self.column)
 
 
@@ -36,7 +36,7 @@ class ExportCells(NamedTuple):
 
 
 class Draft(NamedTuple):
-    """An item before validation. An empty stock or topic gets the default."""
+    """An item's cells before validation. An empty stock or topic later gets a default value."""
 
     item: FileCell
     stock: FileCell

@@ -20,7 +20,8 @@ _Values = Callable[[int], Sequence[str]]
 
 
 def attribute_named(name: str) -> Attribute | None:
-    """The attribute that has this name or label."""
+    """Return the item attribute, such as `on_sale`, whose name or display label matches this column
+    name, or None."""
     return _BY_KEY.get(key_of(name))
 
 
@@ -37,7 +38,8 @@ def is_valid(attribute: Attribute, text: str) -> bool:
 def foreign_columns(
     header: Sequence[str], values: _Values, chosen: Mapping[str, str]
 ) -> Iterator[int]:
-    """The columns that are named like an attribute, but may mean something else."""
+    """Yield the index of each column that is named like an item attribute, but may mean something
+    else. `values(index)` returns a column's cells, and `chosen` has the `--column` options."""
     similar = {at: each for at, name in enumerate(header) if (each := attribute_named(name))}
     reductions = [at for at, name in enumerate(header) if is_reduction(name)]
     for at, each in similar.items():

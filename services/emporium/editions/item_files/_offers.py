@@ -132,7 +132,8 @@ class Offers:
                 ].append(row.line)
 
     def with_rules_of(self, parent: SheetRow, draft: Draft) -> Draft:
-        """The draft with its parent's attributes, where it has none of its own."""
+        """Fill the draft's empty attribute cells, such as its limit per customer, from its parent
+        product's row."""
 
         def filled(field: str, cell: FileCell) -> FileCell:
             # If variants inherited the capacity, each of them could sell all of it.

@@ -118,7 +118,8 @@ class Prices:
             self._discounts[index] = unit
 
     def priced(self, row: SheetRow, parent: SheetRow, draft: Draft) -> Draft:
-        """The draft with its price. A variant without a price has that of its `parent`."""
+        """Add the row's price, discounts and surcharge to the draft (the unvalidated item). A
+        variant without a price inherits the price of its product's row, `parent`."""
         sheet = self._sheet
         if self._regular is None:
             return draft
@@ -154,6 +155,7 @@ class Prices:
         return next((cell._replace(line=rows[0].line) for cell in cells if cell.text), NO_CELL)
 
     def _sale(self, rows: tuple[SheetRow, ...]) -> FileCell | None:
+        """Return the cell with the sale price that applies to these rows, or None."""
         if not self._sales:
             return None
         flag = self._first(rows, self._flags).text
@@ -175,6 +177,8 @@ class Prices:
         return self._zero_is_free or is_nonzero(text) or not readings(text)
 
     def _check_dates(self, rows: tuple[SheetRow, ...], cell: FileCell, regular: FileCell) -> None:
+        """Reject a discount that applies only on certain dates, unless the user's options decide
+        which price to use."""
         is_decided = self._is_chosen or self._sheet.options.apply_discounts
         if not is_decided and _NONZERO_DIGIT.search(self._first(rows, self._dates).text):
             raise CellError(
@@ -202,7 +206,8 @@ def _unit_of(text: str) -> str:
 
 
 def charged(draft: Draft, mark: str, decimals: int, *, rounds: bool = False) -> int:
-    """The price in minor units after its adjustments, rounded half up. Raises CellError."""
+    """Return the draft's price in minor units, after its discounts and surcharge, rounded half up.
+    `mark` is the file's decimal mark. Raises CellError."""
     amount = partial(price_of, mark=mark, decimals=decimals, rounds=rounds)
     cents = amount(draft.price)
     for kind, cell in draft.adjustments:

@@ -23,7 +23,7 @@ class DuplicateError(CellError):
 
 
 def repeated_lines(file: ItemFile) -> set[int]:
-    """The first line of each id that has several rows."""
+    """Return the line on which each duplicated item id first appears."""
     return {each.first_line for each in file.invalid.values() if isinstance(each, DuplicateError)}
 
 
@@ -64,7 +64,8 @@ class Stocks:
                     )
 
     def of(self, draft: Draft) -> int | None:
-        """The stock, if there is one. Raises CellError."""
+        """Return a row's stock: 0 if it is sold out, else the value of `--stock`, else the number
+        in its stock cell. Returns None if that cell is empty. Raises CellError."""
         stock, options = draft.stock, self._options
         if draft.sold_out:
             return 0

@@ -59,13 +59,13 @@ UNKNOWN: Final = "unknown"
 
 @lru_cache(maxsize=1024)
 def word_of(text: str) -> str:
-    """A status without case and spacing: "Out of stock" and "OUT_OF_STOCK" are the same."""
+    """Normalize a status value, so that "Out of stock" and "OUT_OF_STOCK" are equal."""
     bare = text[:_MAX_LENGTH].lstrip("'").casefold().removesuffix(".0").rpartition("schema.org")[2]
     return re.sub(r"(?!^-)[\W_]", "", bare)
 
 
 def truth_of(text: str) -> bool | None:
-    """The value of a yes or a no, and None for any other text."""
+    """Return True for a word that means yes, False for no, and None for any other text."""
     word = word_of(text) if "." not in text.removesuffix(".0") else ""
     return word in _YES if word in _YES or word in _NO else None
 
@@ -103,7 +103,8 @@ class Status:
             sheet.report.columns["status"] = ", ".join(used)
 
     def find(self, meaning: str, row: SheetRow, fallback: SheetRow) -> FileCell | None:
-        """The first cell with this meaning. An empty cell has the value of the `fallback` row."""
+        """Return the row's first status cell that has `meaning` ("inactive", "sold out" or
+        UNKNOWN), or None. An empty cell inherits the value in the `fallback` row."""
         for index, meanings in self._meanings.items():
             each = row if any(row.cells[index : index + 1]) else fallback
             if meanings.get("".join(each.cells[index : index + 1])) == meaning:
@@ -112,8 +113,8 @@ class Status:
 
 
 def _holds_counts(name: str, meanings: dict[str, str]) -> bool:
-    """Whether a column with a status-like name holds numbers instead, such as the units available
-    or sold, or the date on which a book was published."""
+    """Whether a column with a status-like name holds numbers instead of statuses, such as the units
+    available or sold, or the date on which a book was published."""
     numbers = {text for text in meanings if _DIGIT.search(text)}
     if not numbers or any(meanings[text] != UNKNOWN for text in meanings.keys() - numbers):
         return False
@@ -134,7 +135,8 @@ def _holds_statuses(texts: list[str]) -> bool:
 
 
 def _meaning(kind: str, text: str, codes: tuple[str, ...]) -> str:
-    """The meaning of a value: "inactive", "sold out", UNKNOWN, or empty if it can be sold."""
+    """Classify a status value as "inactive", "sold out" or UNKNOWN, or as "" if the product can be
+    sold. `kind` is the column's key in `_KINDS`, and `codes` are numbers that mean inactive."""
     word, truth = word_of(text), truth_of(text)
     if truth is not None:
         if truth == (kind in {"positive", "in stock"}):

@@ -34,7 +34,7 @@ _OUR_COLUMNS: Final = frozenset("title topic price stock on_sale limit_per_custo
 
 
 class StockColumns:
-    """Assigns a header's columns to fields. `values` reads a column."""
+    """Assigns a table's columns to item fields. `values(index)` returns a column's cells."""
 
     def __init__(
         self, header: Sequence[str], values: Callable[[int], tuple[str, ...]], options: ReadOptions
@@ -93,7 +93,8 @@ class StockColumns:
         return self._positions(synonyms, [*hidden, *costs])
 
     def _named(self, matches: Callable[[str], object]) -> list[int]:
-        """The matching columns that the user has not chosen."""
+        """Return the indexes of the columns whose names satisfy `matches`, except columns that the
+        user has assigned with `--column`."""
         taken = [name.casefold().split() for name in self._options.columns.values()]
         names = enumerate(self._header)
         return [at for at, name in names if matches(name) and name.casefold().split() not in taken]
@@ -129,6 +130,7 @@ class StockColumns:
                     raise ValueError(f"{self._header[at]!r} is a delivery; {advice}")
 
     def _check_stock(self, found: dict[str, int]) -> None:
+        """Warn or raise ValueError if another column with different numbers could be the stock."""
         if "stock" in self._options.columns or self._options.stock is not None:
             return
         stock, is_set = found["stock"], self._options.stock_use == "set"
@@ -142,6 +144,7 @@ class StockColumns:
             self.warnings.append(self._ambiguity([stock, *rivals]))
 
     def _of_delivery(self, synonyms: Synonyms) -> dict[str, int]:
+        """Find the columns of the id, the title and the delivered quantity for `--add-stock`."""
         if "stock" not in self._chosen:
             self._choose(self._quantities(_DELIVERED))
         hidden = self._named(lambda name: price_role(name) or key_of(name) == "capacity")

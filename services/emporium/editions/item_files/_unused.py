@@ -45,7 +45,7 @@ class Unused:
             self._parts.append(f"{listed}; {sheet!r} was read, and --sheet NAME chooses a sheet")
 
     def add_columns(self, sheet: Sheet) -> None:
-        """Add the table's columns, once all of its rows have been read."""
+        """Record the table's unused columns. Call this after all its rows have been read."""
         left = {
             at: name
             for at, name in enumerate(sheet.header)
@@ -67,7 +67,7 @@ class Unused:
             self._parts.insert(0, f"{_listed('column', names)}{lack}; {advice}")
 
     def message(self) -> str:
-        """The message for the user; empty if everything was used."""
+        """Return a message that lists the unused columns and sheets; empty if there are none."""
         return in_a_line(f"not used: {'. Also '.join(self._parts)}") if self._parts else ""
 
 

@@ -116,6 +116,7 @@ class Variants:
         }
 
     def _describes(self, row: SheetRow, variants: list[SheetRow]) -> bool:
+        """Whether `row` is only the parent of `variants`, rather than a variant itself."""
         sheet = self._sheet
         if self._kind_of(row) in {"product", *_PARENT_KINDS}:
             return True
@@ -127,7 +128,7 @@ class Variants:
         return has_list or bool(has_price) != prices
 
     def product(self, row: SheetRow) -> SheetRow:
-        """The first row of the row's product."""
+        """Return the first row of the product to which `row` belongs."""
         return self._products.get(row.line, row)
 
     def is_parent(self, row: SheetRow) -> bool:
@@ -162,7 +163,8 @@ class Variants:
         return list(filter(None, found))
 
     def title(self, row: SheetRow, own: str) -> str:
-        """The row's own title or its product's, with the options."""
+        """Build an item's title from the row's `own` title or its product's title, followed by its
+        options, as in "Shirt - M / Red"."""
         product, options = self.product(row), self.options(row)
         inherited = "" if product is row else self._sheet.field(product, "title").text
         if own and inherited and self._is_typed(row) and inherited not in own:
@@ -186,7 +188,7 @@ def _spaced(text: str) -> str:
 
 
 def with_options(title: str, options: list[str]) -> str:
-    """The title, followed by the options that it does not mention yet."""
+    """Append to `title` the option values that it does not mention yet."""
     added: list[str] = []
     for option in options:
         if _spaced(option) not in _spaced(" ".join([title, *added])):

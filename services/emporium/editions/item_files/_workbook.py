@@ -63,7 +63,8 @@ def read_table(path: str | Path, options: ReadOptions) -> Table:
 
 
 def _sheet_of(path: Path, sheet: str) -> bytes:
-    """The output of `_workbook_script`; empty if the file is not a workbook."""
+    """Read a sheet in a subprocess (`_workbook_script`), and return it as JSON lines. The result is
+    empty if the file is not a workbook."""
     # Treat a pipe as text: checking its first bytes here would consume them.
     if not path.is_file():
         return b""
@@ -93,7 +94,8 @@ def _sheet_of(path: Path, sheet: str) -> bytes:
 
 
 class _Lines:
-    """Formats the rows in order, and collects the cells that deserve a warning."""
+    """Formats a sheet's rows as tab-separated lines, and collects the cells that need a warning.
+    The rows must be passed from top to bottom."""
 
     def __init__(self, first_column: int, chosen: Mapping[str, str]) -> None:
         self._first_column, self._chosen = first_column, chosen

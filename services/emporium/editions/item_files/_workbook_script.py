@@ -42,7 +42,7 @@ UNIT_MARK: Final = "\ufdd0"
 currency."""
 
 Merged = tuple[int, int, int]
-"""The indexes of a range's first row, last row and first column."""
+"""A range of merged cells: the indexes of its first row, last row and first column."""
 
 _ODS_COMMENT: Final = re.compile(
     rb"(?s)<office:annotation(?: [^>]*)?(?<!/)>.*?</office:annotation>"
@@ -257,7 +257,8 @@ def _xlsx_unit(code: str) -> str:
 
 
 def _formats(styles: bytes) -> dict[bytes, bytes]:
-    """The styles that show a percentage (`%`), leading zeros (`0000`) or a unit, by index."""
+    """Map the index of each .xlsx cell style to what it adds to a number: a percent sign (`%`),
+    leading zeros (such as `0000`) or a unit. Other styles are omitted."""
     codes = {b"9": b"%", b"10": b"%"}  # Excel's built-in percentage formats
     for tag in re.findall(rb"numFmt [^>]*", styles):
         number = re.search(rb'numFmtId="(\d+)"', tag)

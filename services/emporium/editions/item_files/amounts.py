@@ -65,7 +65,8 @@ _PATTERNS: Final = {".": _pattern(".", ","), ",": _pattern(",", ".")}
 
 
 def readings(text: str) -> dict[str, Decimal]:
-    """The value of a number under each decimal mark that fits it, without its currency."""
+    """Parse a number, ignoring its currency. Returns its value for each decimal mark ("." or ",")
+    with which it is valid, so the result is empty if `text` is not a number."""
     if len(text) > _MAX_LENGTH or not _DIGIT.search(text):
         return {}
     number = AROUND.sub("", text.strip()).strip()
@@ -77,7 +78,8 @@ def readings(text: str) -> dict[str, Decimal]:
 
 
 def decimal_mark(texts: Iterable[str]) -> str:
-    """The mark that all unambiguous numbers use; empty if there are none or they disagree."""
+    """Return the decimal mark that all unambiguous numbers in `texts` use, or an empty string if
+    there are no such numbers or they disagree."""
     marks = {next(iter(found)) for found in map(readings, set(texts)) if len(found) == 1}
     return marks.pop() if len(marks) == 1 else ""
 
@@ -110,7 +112,8 @@ def check_one_currency(prices: Iterable[FileCell]) -> None:
 def price_of(
     cell: FileCell, mark: str, decimals: int = DEFAULT_DECIMALS, *, rounds: bool = False
 ) -> int:
-    """The price in minor units. Raises CellError."""
+    """Parse a price into minor units. `mark` is the file's decimal mark, or empty if it is unknown.
+    Raises CellError."""
     if decimals == DEFAULT_DECIMALS and _PLAIN_PRICE.fullmatch(cell.text):
         return text_as_cents(cell.text)
     if cell.text.lower() == "free":
@@ -136,7 +139,7 @@ def price_of(
 
 
 def stock_of(cell: FileCell, mark: str) -> int:
-    """The quantity. Raises CellError."""
+    """Parse a number of units. `mark` is the file's decimal mark, if known. Raises CellError."""
     if _PLAIN_STOCK.fullmatch(cell.text):
         return int(cell.text)
     stock = _only(cell, set(filter(_is_whole, _candidates(cell, mark))))
@@ -151,8 +154,8 @@ def _candidates(cell: FileCell, mark: str) -> set[Decimal]:
 
 
 def _only(cell: FileCell, values: set[Decimal]) -> Decimal:
-    """Return the only value. Without a value, return -1, which fails the caller's range check.
-    Raises CellError if there are two values."""
+    """Return the single possible value of `cell`. If `values` is empty, return -1, which fails the
+    caller's range check. Raises CellError if there are two values."""
     if len(values) > 1:
         small, large = (f"{value.normalize():f}" for value in sorted(values))
         raise CellError(

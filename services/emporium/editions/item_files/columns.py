@@ -30,7 +30,7 @@ SALE_RULES: Final[Synonyms] = {
         f"{words_of(each.label).replace(' ', '')} {_SHORT_LABELS.get(each.name, '')}",
     )
     for each in ITEM_ATTRIBUTES
-    if each.name != "capacity"  # see `_stock_columns`
+    if each.name != "capacity"  # `_stock_columns` finds the capacity column
 }
 """The column names of the optional item attributes, in every table format. An attribute's field
 names have priority over its display labels."""
@@ -109,8 +109,8 @@ def key_of(name: str) -> str:
 
 
 def checked_choices(chosen: Mapping[str, object]) -> dict[str, str]:
-    """The user's choice of columns by field; a synonym can stand for its field. Raises
-    ValueError."""
+    """Validate the `--column FIELD=NAME` options, and return the column name for each field. FIELD
+    may be a synonym, such as `qty` for `stock`. Raises ValueError."""
     result = {}
     for name, column in chosen.items():
         named = (each for each, ranks in SYNONYMS.items() if _matches([name], ranks))
@@ -137,8 +137,8 @@ def positions(
     *,
     needs_price: bool = True,
 ) -> dict[str, int]:
-    """The position of each field that has a column. `values` reads a column. Raises
-    ValueError."""
+    """Map each item field that has a column to the column's index. `chosen` has the `--column`
+    options, and `values(index)` returns a column's cells. Raises ValueError."""
     found = {
         field: _one(header, field, _named(header, name), name) for field, name in chosen.items()
     }
@@ -234,13 +234,13 @@ def _is_measure(name: str, texts: tuple[str, ...]) -> bool:
 
 
 def may_mean_discounted(name: str) -> bool:
-    """Whether a column named like `on_sale` may mark discounts instead. Shops use "On sale" for a
-    reduced price, so only the spelling `on_sale` is unambiguous."""
+    """Whether a column name such as "On sale" could mean "discounted" rather than "can be bought".
+    Shops use it for a reduced price, so only the spelling `on_sale` is unambiguous."""
     return key_of(name) == "onsale" and name.casefold() != "on_sale"
 
 
 def may_mean_limit(name: str) -> bool:
-    """Whether a column could be a limit per customer. It could also be a limit per order."""
+    """Whether a column's name suggests a purchase limit, either per customer or per order."""
     key = key_of(name)
     is_limit = re.search(r"limit(?!ed)|per(customer|person|buyer)|soldindividually", key)
     return bool(is_limit) and not re.search("download|char|text|length|preorder|unlimit", key)
@@ -255,7 +255,8 @@ def _matches(header: Sequence[str], ranks: Sequence[str]) -> list[int]:
 
 
 def _rivals(field: str, matches: list[int], values: Callable[[int], tuple[str, ...]]) -> list[int]:
-    """The matching columns, without duplicates and columns that have no usable value."""
+    """Narrow down the columns that match `field`, by dropping those that duplicate another column
+    or have no usable value. If that drops all of them, the first is kept."""
     if len(matches) == 1:
         return matches
     usable = readings if field in {"price", "stock"} else bool

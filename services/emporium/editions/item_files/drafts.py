@@ -54,7 +54,7 @@ class ItemFile:
     unread_capacity: str = ""  # the name of a column `Capacity` whose values were not used
 
     def summary(self) -> list[str]:
-        """The report for the user."""
+        """Return lines that report the item count, the columns used, skipped rows and warnings."""
         count = f"{len(self.items):,} item{'s' if len(self.items) != 1 else ''}"
         report = [f"Read {count} from {self.name} ({self.kind})"]
         if self.columns:

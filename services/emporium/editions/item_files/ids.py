@@ -30,7 +30,7 @@ def id_of(cell: FileCell) -> FileCell:
 
 
 def ids_of(names: Iterable[str]) -> tuple[str, ...]:
-    """The ids of the names that `id_of` accepts."""
+    """Convert each name to an item id, skipping the names that `id_of` rejects."""
     ids = []
     for name in names:
         with suppress(CellError):

@@ -26,7 +26,7 @@ _QUOTED: Final = r'"(?:[^"]|"")*+"'
 
 
 def init_line(item: InitialItem, decimals: int = 2) -> str:
-    """The item as a line that reads back unchanged, with quotes only where they are needed."""
+    """Format an item as an init line, quoting only the fields that would otherwise be misread."""
     topic, title = item.topic, item.title
     if "," in topic or topic.startswith('"'):
         topic = _quoted(topic)

@@ -28,7 +28,7 @@ class _Table:
     def __init__(self, sheet: Sheet) -> None:
         is_export = read_export_columns(sheet)
         self._sheet, self._offers = sheet, Offers(sheet)
-        # The store's own tables have no HTML entities.
+        # Tables that Emporium wrote do not escape text as HTML, so `_draft` must not decode them.
         self._is_ours = is_export or {"title", "topic"} <= {*sheet.header}
         rows = list(item_rows(sheet))
         self._variants = Variants(sheet, rows)
@@ -57,7 +57,7 @@ class _Table:
         return title
 
     def _name(self, row: SheetRow) -> FileCell:
-        """The source of the row's id."""
+        """Return the cell from which the item's id is derived: the id, or else the title."""
         item = self._sheet.field(row, "id")
         if self._sheet.report.exported:
             # Some of the store's own exports have the id in both `id` and `name`. Use `name` if the
@@ -70,7 +70,7 @@ class _Table:
         return item
 
     def _tell_apart(self) -> None:
-        """Extend equal titles by the attributes in which their rows differ."""
+        """Make duplicate titles distinct by appending the values that differ, such as sizes."""
         namesakes = defaultdict(list)
         for row in self._rows:
             namesakes[self._titles[row.line]].append(row)

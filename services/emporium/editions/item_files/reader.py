@@ -147,8 +147,11 @@ def _rejection(report: ItemFile, options: ReadOptions) -> str:
 def _drafts(
     lines: list[str], options: ReadOptions, report: ItemFile, unused: Unused
 ) -> Iterator[Draft]:
-    """Find the first init line or header. Without either, the row that is most like a header is
-    used, so that the error names the missing column."""
+    """Detect the file's format, and return its unvalidated items.
+
+    The format follows from the first header row or bookstore-style `init,...` line. If the file has
+    neither, the row most like a header is used, so that the error names the missing column.
+    """
     filled = (index for index, line in enumerate(lines) if line.strip().strip(_EMPTY_ROW))
     starts = list(islice(filled, MAX_TITLE_ROWS + 1))
     best = (0, 0, "")
@@ -319,6 +322,7 @@ def _attributes(draft: Draft, mark: str) -> ItemAttributes | None:
 
 
 def _source(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> ItemSource:
+    """Record which fields a row specifies, so that an import leaves the others unchanged."""
     # A title that was only copied from the id's cell does not count as given. Init lines always
     # have a title field, and leave `report.columns` empty.
     in_title_column = not report.columns or draft.title.column == report.columns.get("title")

@@ -9,7 +9,7 @@ from emporium.editions.item_files.shop_values import is_published
 
 
 def on_sale_of(cell: FileCell) -> bool:
-    """Whether the item can be bought; empty means yes. Raises CellError."""
+    """Parse whether an item can be bought. An empty cell means yes. Raises CellError."""
     word = cell.text.strip().lower()
     if word in {"", "y", "n"}:
         return word != "n"
@@ -19,7 +19,7 @@ def on_sale_of(cell: FileCell) -> bool:
 
 
 def limit_of(cell: FileCell, mark: str) -> int:
-    """The limit per customer, or 0 without a limit. Raises CellError."""
+    """Parse a limit per customer. Returns 0 if the item has no limit. Raises CellError."""
     if cell.text.strip().lower() in {"", "-", "n/a", "none", "null", "unlimited"}:
         return 0
     return amounts.stock_of(cell, mark)

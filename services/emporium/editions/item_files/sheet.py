@@ -69,7 +69,8 @@ def rows_of(lines: Sequence[str], start: int, separator: str) -> Iterator[SheetR
 
 
 class Sheet:
-    """A table with a header. Raises CellError."""
+    """A table's header and rows, with a record of which columns have been read. The constructor and
+    `find_columns` raise CellError if the table as a whole is invalid."""
 
     def __init__(
         self, rows: Iterator[SheetRow], separator: str, options: ReadOptions, report: ItemFile
@@ -159,6 +160,8 @@ class Sheet:
         return ""
 
     def _without_foreign_columns(self) -> list[str]:
+        """Return the header, with blanks for the columns that are named like an item attribute but
+        mean something else. An "On sale" column that does mean `on_sale` gets that name."""
         header = list(self.header)
         chosen = [name.casefold().split() for name in self.options.columns.values()]
         foreign = set(foreign_columns(self.header, self._values, self.options.columns))
@@ -183,7 +186,7 @@ class Sheet:
         return self._distinct[index]
 
     def completed(self, row: SheetRow, draft: Draft, *other_names: str) -> Draft:
-        """The draft with the row's optional columns."""
+        """Add the row's optional cells, such as `on_sale`, to the unvalidated item `draft`."""
         indexes = (
             self.fields.get("on_sale"),
             self.fields.get("limit_per_customer"),
@@ -198,19 +201,19 @@ class Sheet:
         )
 
     def field(self, row: SheetRow, field: str) -> FileCell:
-        """The row's value of a field; empty if the field has no column."""
+        """Return the row's cell for an item field, or an empty cell if the field has no column."""
         return self.cell(row, self.fields.get(field))
 
     def column(self, row: SheetRow, *keys: str) -> FileCell:
-        """The row's value in the first of these columns that exists, which then counts as used;
-        otherwise empty."""
+        """Return the row's cell in the first existing column of `keys` (normalized column names),
+        and mark that column as used. Returns an empty cell if none exists."""
         index = next((self.keys[key] for key in keys if key in self.keys), None)
         if index is not None:
             self.used.add(index)
         return self.cell(row, index)
 
     def cell(self, row: SheetRow, index: int | None) -> FileCell:
-        """The row's value in a column; empty without a column."""
+        """Return the row's cell in column `index`, or an empty cell if `index` is None."""
         if index is None:
             return FileCell("", row.line, "")
         text = row.cells[index] if index < len(row.cells) else ""
@@ -290,7 +293,8 @@ class Sheet:
                 )
 
     def _split_number(self, row: SheetRow) -> FileCell | None:
-        """A number whose unquoted comma could have changed the price or the stock."""
+        """Find a number such as 9,50 that an unquoted comma may have split into two cells, changing
+        the row's price or stock. Returns the rejoined number, or None."""
         if self._separator != ",":
             return None
         stock, places = self.fields.get("stock", -1), max(2, self.options.price_decimals)

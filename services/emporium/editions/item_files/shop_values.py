@@ -14,7 +14,7 @@ _NO: Final = "0 -1 2 false no falsch faux falso onwaar".split()
 
 
 def is_published(cell: FileCell) -> bool:
-    """The value of a `Published` column; empty means yes. Raises CellError."""
+    """Parse a `Published` cell as a boolean. An empty cell means yes. Raises CellError."""
     word = cell.text.lower().removesuffix(".0") or "true"
     if word not in _YES + _NO:
         raise CellError(cell, f"{cell.text[:40]!r} must be true, false, 1 or 0")
@@ -22,7 +22,7 @@ def is_published(cell: FileCell) -> bool:
 
 
 def without_backorders(sheet: Sheet, row: SheetRow) -> FileCell:
-    """The stock in a shop's export. A negative stock, caused by backorders, is read as 0."""
+    """Return the row's stock cell. A negative stock, caused by backorders, is replaced by 0."""
     stock = sheet.field(row, "stock")
     if not (stock.text.startswith("-") and readings(stock.text[1:])):
         return stock

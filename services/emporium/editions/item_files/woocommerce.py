@@ -87,7 +87,8 @@ def _stock(sheet: Sheet, row: SheetRow) -> FileCell:
 
 
 def _title(sheet: Sheet, row: SheetRow, parent: SheetRow) -> FileCell:
-    """The name, with the attributes of a variation that has no name of its own."""
+    """Return the row's title. A variation without its own name gets its parent's name, followed by
+    its attribute values, such as its size."""
     title, inherited = sheet.field(row, "title"), sheet.field(parent, "title").text
     if parent is not row and title.text in {"", inherited}:
         keys = sorted(key for key in sheet.keys if re.fullmatch(r"attribute\d+values", key))
@@ -97,11 +98,11 @@ def _title(sheet: Sheet, row: SheetRow, parent: SheetRow) -> FileCell:
 
 
 def _topic(sheet: Sheet, row: SheetRow, parent: SheetRow) -> FileCell:
-    """The first category."""
+    """Return the row's first category, or its parent's if it has none, as the item's topic."""
     topic = sheet.field(row if sheet.field(row, "topic").text else parent, "topic")
     return topic.holding(_plain(re.split(r"(?<!\\),", topic.text)[0]))
 
 
 def _plain(text: str) -> str:
-    """The text without escaped commas and HTML entities."""
+    """Unescape the commas and HTML entities in `text`."""
     return without_entities(text.replace("\\,", ","))

@@ -36,7 +36,7 @@ class Market(Edition):
     defaults_of: Mapping[str, StoreDefaults]
 
     def __init__(self, design: str = "") -> None:
-        """Raises LookupError for an unknown design."""
+        """Load the items and processes of a course design. Raises LookupError if it is unknown."""
         self.defaults = self.defaults_of[design]
         self.dialects = tuple(name for edition, name in DIALECTS if edition == self.name)
         ending = f"_{design}" if design else ""
@@ -55,12 +55,14 @@ class Market(Edition):
 
     @property
     def sells_within_stock(self) -> bool:  # type: ignore[override]
-        """See `Edition`."""
+        """Whether a customer's request to sell more units than the store has in stock is
+        rejected."""
         return self.forms.sells_within_stock
 
     @property
     def logs_frontend_cache(self) -> bool:  # type: ignore[override]
-        """See `Edition`."""
+        """Whether frontends write their cache's hits, misses and invalidations to an activity
+        log."""
         return self.forms.logs_frontend_cache
 
     def routes(self, role: str, dependencies: Any) -> Any:
@@ -71,7 +73,8 @@ class Market(Edition):
         return import_module(f"{__name__}.routes_{role}").blueprint(dependencies, self.forms)
 
     def openapi(self) -> str:
-        """See `Edition`. Only the dialect `course` is described."""
+        """Return the OpenAPI description of the edition's routes, as YAML. It has no paths unless
+        the dialect is `course`."""
         if self.dialect != COURSE:
             return "paths: {}"
         text = (resources.files(__name__) / "shared.yaml").read_text(encoding="utf-8")
@@ -81,7 +84,7 @@ class Market(Edition):
         return dump(document)
 
     def activity_line(self, fact: object) -> str:
-        """See `Edition`."""
+        """Format the event `fact` as an activity log line; empty if it is not logged."""
         return line_of(fact, self.forms.word)
 
     def error(self, problem: dict[str, Any]) -> Reply:

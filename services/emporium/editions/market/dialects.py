@@ -46,8 +46,8 @@ class Dialect:
     parameter: str = "name"  # the query parameter that an error names if the item's name is missing
     body_field: str = "name"  # likewise, for a request body
     sides: tuple[str, ...] = (BUY,)
-    sells_within_stock: bool = False  # see `Edition`
-    logs_frontend_cache: bool = False  # see `Edition`
+    sells_within_stock: bool = False  # whether a customer may sell at most the current stock
+    logs_frontend_cache: bool = False  # whether frontends keep an activity log of their cache
     internal_routes: bool = False  # whether replicas serve /buy_qty and /set_leader
     item: Callable[[ItemView, int], object]
     """Formats an item, given the number of units that customers have traded."""

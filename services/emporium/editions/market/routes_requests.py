@@ -40,8 +40,9 @@ _WHOLE_NUMBER: Final = re.compile(r"-?[0-9]+")
 
 
 def body_fields(*known: str) -> Mapping[str, Any]:
-    """The fields of a JSON object or of a form. Some programs send JSON without a Content-Type, or
-    with a form's Content-Type. Raises BadRequest, and the errors for 413 and 415."""
+    """Parse the request body as a JSON object or a form. JSON is also accepted without a
+    Content-Type or with a form's Content-Type, because some programs send it that way. Raises
+    BadRequest, and the errors for HTTP 413 and 415."""
     content = web.body(JSON, FORM, "")
     if request.mimetype == FORM and not content.lstrip().startswith(b"{"):
         try:
@@ -77,7 +78,8 @@ def quantity_of(given: Mapping[str, Any]) -> int:
 
 
 def positive_integer(given: Mapping[str, Any], field: str, limit: int) -> int:
-    """A required field from 1 to `limit`, as a number or a string. Raises BadRequest."""
+    """Parse a required integer from 1 to `limit`, given as a number or a string. Raises
+    BadRequest."""
     value = given.get(field)
     if value is None:
         raise errors.BadRequest(field, f"{field} is required")

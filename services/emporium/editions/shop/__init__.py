@@ -17,7 +17,7 @@ class Shop(Edition):
     defaults = StoreDefaults(cache_mode="frontend")
 
     def __init__(self, design: str = "") -> None:
-        """Raises LookupError for any preset."""
+        """Raise LookupError if `design` is given, because this edition has no course presets."""
         if design:
             raise LookupError(design)
 

@@ -156,8 +156,8 @@ class _Run:
         self._values(name, _archiving.measure(self._say, quick=self._quick, target=target))
 
     def rush(self, name: str) -> None:
-        """Only record the result. `run_bench` prints it after writing the JSON file, because
-        reporting a failed check raises an error."""
+        """Run the ticket rush, and record its result without printing it. `run_bench` prints it
+        after writing the JSON file, because reporting a failed check raises an error."""
         self._record(name, [_rush.run(_rush_size(self._arguments), self._say)])
 
 
@@ -324,7 +324,7 @@ def _show_sale(console: Console, result: sale_results.Result) -> None:
 
 
 def run_bench(arguments: argparse.Namespace, console: Console) -> int:
-    """Measure, and print the tables. Raises LocalError."""
+    """Run the chosen benchmarks, and print their results. Raises LocalError."""
     if unknown := [part for part in arguments.parts if part not in _BENCHMARKS]:
         raise CommandLineError(
             f"unknown benchmark: {', '.join(unknown)}", f"choose from {', '.join(_BENCHMARKS)}"
@@ -360,7 +360,8 @@ def _rush_size(arguments: argparse.Namespace) -> Size:
 
 
 def _report_rush(console: Console, result: _rush.Result, plots: str) -> None:
-    """Print the tables and write the plot. Then raises LocalError if a check has failed."""
+    """Print and plot the result of the ticket rush. Then raise LocalError if one of its checks has
+    failed."""
     console.line()
     title = "look-first rush" if result.size.look_first else "rush"
     console.table((title, "value", "unit"), result.rows())
@@ -377,7 +378,7 @@ def _report_rush(console: Console, result: _rush.Result, plots: str) -> None:
 
 
 def show_rates(console: Console, figures: Sequence[Figure]) -> None:
-    """Print the table of one comparison."""
+    """Print each system's throughput and latency, and its throughput relative to its baseline."""
     console.line()
     head = ("system", "clients", "ratio (range)", "baseline", "req/s", "p50 ms", "failed")
     rows = [
@@ -397,7 +398,8 @@ def show_rates(console: Console, figures: Sequence[Figure]) -> None:
 
 
 def show_tuned(console: Console, comparisons: Sequence[Comparison]) -> None:
-    """Print the comparison with the tuned baseline, and the store's CPU time by role."""
+    """Print the comparison with PostgreSQL behind asyncpg and uvicorn (the "tuned" baseline), and
+    the store's CPU time by role."""
     console.line()
     console.table(*tuned_tables.throughput(comparisons))
     console.line()
@@ -453,7 +455,7 @@ def show_costs(console: Console, costs: list[ProcessCost]) -> None:
 
 
 def show_overload(console: Console, points: Sequence[LoadPoint]) -> None:
-    """Print the table of the overload curve."""
+    """Print the throughput, rejections and latency at each number of concurrent clients."""
     console.line()
     head = ("clients", "ratio to peak", "purchases/s", "rejected", "failed", "p50 ms", "p99 ms")
     rows = [

@@ -141,8 +141,8 @@ def _init(arguments: argparse.Namespace, console: Console) -> int:
 
 
 def _progress(console: Console) -> Callable[[str], None]:
-    """A progress callback that gives every step a permanent line, because the steps contain
-    verdicts and advice, and precede long waits."""
+    """Return a progress callback that prints each step on a new line instead of overwriting the
+    previous step. The steps contain verdicts and advice, and precede long waits."""
     return lambda text: console.progress(report.one_line(text), keep=True)
 
 

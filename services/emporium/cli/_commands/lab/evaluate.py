@@ -1,7 +1,7 @@
 """`evaluate`: measure latency by tier and cache mode, as the course designs' assignments require.
 
-The console shows milliseconds on this machine. The report shows multiples of a bare endpoint's
-response time, which carry over to other machines.
+The console shows milliseconds on this machine. The report shows multiples of the response time of
+an HTTP endpoint that does no work, which carry over to other machines.
 """
 
 from __future__ import annotations
@@ -82,7 +82,7 @@ def register(commands: Commands) -> None:
 
 
 def run_evaluate(arguments: argparse.Namespace, console: Console) -> int:
-    """Measure, print the tables, write the document and its plots. Raises LocalError."""
+    """Measure and print the latencies, and write a report with plots. Raises LocalError."""
     bench = _read(arguments.bench) if arguments.bench else None
     sections = _sections(arguments.experiments) if arguments.experiments else []
     if not arguments.no_plots:

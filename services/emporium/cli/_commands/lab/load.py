@@ -72,8 +72,8 @@ def register(commands: Commands) -> None:
 
 
 def run_load(arguments: argparse.Namespace, console: Console) -> int:
-    """Run the clients, and print the figures. Exit code 1 when a purchase has no known outcome,
-    or when every read has failed."""
+    """Run the clients, and print their request counts and latencies. The exit code is 1 if a
+    purchase has no known outcome, or if every read has failed."""
     remote = remote_urls(arguments)
     if arguments.restock and remote:
         Console(sys.stderr).line("emporium: --restock is ignored for a remote store; use --data")

@@ -133,7 +133,8 @@ def _run_delete(arguments: argparse.Namespace, console: Console) -> int:
 
 
 def run_place(arguments: argparse.Namespace, console: Console) -> int:
-    """Write the local data to the volumes. Without the confirmation flag, print the plan."""
+    """Write the restored or recovered data in `--data` to the replicas' volumes. Without the
+    confirmation flag, only print what would happen."""
     folder = folder_of(arguments)
     roles = pods.starting_states(folder)
     store = _pods(arguments, console)

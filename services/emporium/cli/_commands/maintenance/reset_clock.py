@@ -40,7 +40,7 @@ def register(commands: Commands) -> None:
 
 
 def run(arguments: argparse.Namespace, console: Console) -> int:
-    """Reset cluster time, or show the effect."""
+    """Reset cluster time. Without `--yes`, only show what the reset would change."""
     reset = _request(frontends_of(arguments), "POST" if arguments.yes else "GET")
     for line in [json.dumps(reset)] if arguments.json else _summary(reset, done=arguments.yes):
         console.line(line)

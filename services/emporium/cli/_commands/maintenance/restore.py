@@ -102,6 +102,7 @@ def _place(
     arguments: argparse.Namespace,
     console: Console,
 ) -> None:
+    """Write the backup into the data directory, asking first if that would discard changes."""
     store_backup.check_stopped(folder)
     dropped = store_backup.dropped_by(folder, backup)
     if dropped and not arguments.yes:
@@ -114,8 +115,9 @@ def _place(
     if is_private(store_backup.portable_settings(folder)):
         console.line("The store is private.")
     else:
-        # The original store may still have been private: in release 0.5.0, a backup recorded that
-        # setting only for a store run by `up`, or if the Helm chart made the backup.
+        # Tell the user, because the backed-up store may have run with `--private` although the
+        # backup does not say so. Release 0.5.0 recorded that setting only for a store run by `up`,
+        # or if the Helm chart made the backup.
         console.line("The store is not private. If it should be, start it with `--private`.")
     console.line(
         f"Restored the backup of {backup.made} ({plural(backup.orders('catalog'), 'sale')}) to"

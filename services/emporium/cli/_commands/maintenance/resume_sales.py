@@ -32,7 +32,7 @@ def register(commands: Commands) -> None:
 
 
 def run(arguments: argparse.Namespace, console: Console) -> int:
-    """Give up the missing orders, after a confirmation."""
+    """Ask for confirmation, then tell the store to resume sales without the missing orders."""
     frontends = frontends_of(arguments)
     sources = _sources(frontends, "POST" if arguments.yes else "GET")
     if sources and not arguments.yes:
@@ -52,6 +52,8 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
 
 
 def _sources(frontends: Frontends, method: str) -> str:
+    """Send the request, and return the names of the places that still have the missing orders. GET
+    only lists them, while POST also resumes sales."""
     problems: list[str] = []
     for name, response in frontends.responses_to(method, "/v1/cluster/resume-sales", problems):
         if "sources" in response.body:

@@ -38,7 +38,7 @@ def register(commands: Commands) -> None:
 
 
 def run(arguments: argparse.Namespace, console: Console) -> int:
-    """Perform the action, and print the resulting level."""
+    """Print the store's feature level. For `finalize`, raise the level first."""
     frontends = _frontends(arguments)
     if arguments.action == "finalize":
         status = frontends.finalize(arguments.wait, Console(sys.stderr).line)

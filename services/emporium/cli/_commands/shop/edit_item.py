@@ -83,7 +83,7 @@ def _add_item_fields(parser: argparse.ArgumentParser, *, is_new: bool) -> None:
 
 
 def cents(text: str) -> int:
-    """The argument type of a price with two decimal places."""
+    """Parse a price argument with up to two decimal places into cents."""
     try:
         return text_as_cents(text)
     except ValueError:

@@ -37,7 +37,7 @@ def _csv_path(text: str) -> Path:
 
 
 def export_items(arguments: argparse.Namespace, console: Console) -> int:
-    """Write the whole file or nothing."""
+    """Export all items to the CSV file. A failure leaves no partly written file."""
     total = 0
 
     def texts() -> Iterator[str]:

@@ -267,7 +267,8 @@ def _describe(write: ItemWrite, decimals: int) -> str:
 
 
 def review(plan: ImportPlan, status: Console, decimals: int, *, asks: bool) -> None:
-    """Show the risky changes. Raises CommandLineError if staff on a terminal decline them."""
+    """Show the changes that could sell units twice, and the risky price changes. With `asks`, on a
+    terminal, ask for confirmation, and raise CommandLineError if the user declines."""
     numbers = ((x.item, x.ordered, x.stock, x.new_stock, x.new_total) for x in plan.returning)
     units = [["-" if cell is None else str(cell) for cell in each] for each in numbers]
     prices = [

@@ -93,8 +93,8 @@ def _log_files(folder: Path, names: list[str]) -> list[Path]:
 
 
 def read_added(path: Path, position: int) -> tuple[int, list[str]]:
-    """Return the new position, and the complete lines after `position`. A truncated file is read
-    from its start."""
+    """Read the complete lines after the byte offset `position`. Returns the offset for the next
+    call, and the lines. A truncated file is read from its start."""
     with path.open("rb") as file:
         if path.stat().st_size < position:
             position = 0

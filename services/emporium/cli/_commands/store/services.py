@@ -1,8 +1,8 @@
 """`catalog`, `order`, `frontend` and `cache`: run one process of a store in the foreground.
 
 The options are generated from the settings table: `--cache-mode off` is EMPORIUM_CACHE_MODE=off,
-and overrides the environment. `--like` supplies the settings that neither gives. The service
-replaces this process with `exec`, so it receives the signals and sets the exit code.
+and overrides the environment. The preset that `--like` names supplies the remaining settings. The
+service replaces this process with `exec`, so it receives the signals and sets the exit code.
 """
 
 from __future__ import annotations

@@ -34,8 +34,8 @@ def register(commands: Commands) -> None:
 
 
 def show_status(arguments: argparse.Namespace, console: Console) -> int:
-    """Print the table once, or every second until an interrupt. Exit code 1 when a problem needs an
-    operator."""
+    """Print the processes and the store's health: once, or every second with `--watch`. The exit
+    code is 1 if the store cannot sell, or a problem needs an operator."""
     while True:
         store, reports, health = _read_status(arguments)
         if arguments.watch and not arguments.json:
