@@ -28,7 +28,9 @@ from emporium.replication.messages import Invalidate
 
 class CacheService:
     """Handles `LookupCache`, `SearchCache`, `ReadOffers`, `PutCache` and `DropCopies`.
-    `log_activity` receives the records of `contracts.activity`."""
+
+    `copies` is the cache itself. `log_activity` writes a record to the activity log.
+    """
 
     def __init__(self, copies: LeasedCopies, log_activity: Callable[[object], None]) -> None:
         self._copies = copies
@@ -55,7 +57,8 @@ class CacheService:
                 )
 
     def put(self, fill: PutCache) -> Stored | Malformed:
-        """Store a cache fill if its key matches its value and the lease holder accepts it."""
+        """Cache a value that a frontend has read from the catalog. The value is rejected if it does
+        not match its key, or if the lease holder finds that it may be stale."""
         match fill.value:
             case Offers():
                 results = [self.put(PutCache(*each, fill.session)) for each in fill.value.entries()]

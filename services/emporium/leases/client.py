@@ -22,16 +22,16 @@ _log = logs.logger("holder")
 
 
 class Streams(Protocol):
-    """What the client needs of the connection manager."""
+    """The methods of the process's connection manager that `CacheClient` uses."""
 
     def send(self, role: str, replica: int, message: object) -> bool:
-        """Send a one-way message."""
+        """Send a one-way message to a replica, and return False if it cannot be sent."""
 
     def on_heartbeat(self, callback: Callable[[Heartbeat], None]) -> None:
         """Call `callback` for each heartbeat."""
 
     def on_message(self, callback: Callable[[str, int, object], None]) -> None:
-        """Call `callback` with (role, replica, message) for each other message."""
+        """Call `callback` with (role, replica, message) for each message except heartbeats."""
 
     def on_disconnect(self, callback: Callable[[str, int], None]) -> None:
         """Call `callback` with (role, replica) when a stream is lost."""
@@ -94,13 +94,14 @@ class CacheClient:
             return read(lambda key: self._holder.get(key, now))
 
     def session(self) -> str:
-        """The current session, or "" without a lease. Call this before reading a value from the
-        catalog, and pass the result to `put`."""
+        """Return the name of the lease session with the catalog's leader, or "" without a lease.
+        Call this before reading a value from the catalog, and pass the result to `put`."""
         with self._lock:
             return self._holder.session(self._clock.now_ms())
 
     def put(self, key: str, value: object, index: int, session: str) -> bool:
-        """Cache a value read at `index` under `session`. Return False if it is rejected."""
+        """Cache a value that was read at log index `index` during `session`. Return False if it is
+        rejected because it may be stale."""
         with self._lock:
             return self._holder.put(key, value, index, session, self._clock.now_ms())
 

@@ -61,9 +61,12 @@ from emporium.replication.messages import (
 )
 
 RENEWALS_PER_LEASE = 3.25
-"""With this value and the default timings, every second renewal arrives just before the leader's
+"""How often the holder renews within one lease period.
+
+With this value and the default timings, every second renewal arrives just before the leader's
 heartbeat is due. The leader must contact its followers to confirm the renewal, and can then send
-the heartbeat in the same step and network frame."""
+the heartbeat in the same step and network frame.
+"""
 MINIMUM_INDEXES_PER_COPY = 4
 NOBODY = -1
 NUMBERS_IN_A_NAME = 3  # a session's name ends in EPOCH-REPLICA-NUMBER
@@ -74,7 +77,7 @@ Outgoing = list[tuple[int, object]]
 
 @dataclass(slots=True)
 class Counters:
-    """What the holder has done since its start."""
+    """Counts the holder's cache and lease events since its start."""
 
     hits: int = 0
     misses: int = 0
@@ -161,7 +164,8 @@ class LeaseHolder:
         return self._session if self._lease_runs(now) else ""
 
     def put(self, key: str, value: object, index: int, session: str, now: float) -> bool:
-        """Cache a value read at `index` under `session`. Return False if it is rejected."""
+        """Cache a value that was read at log index `index` during `session`. Return False if it is
+        rejected because it may be stale."""
         if not self._lease_runs(now) or not self._accepts_fill(key, index, session):
             self.counters.fills_refused += 1
             return False
@@ -224,7 +228,8 @@ class LeaseHolder:
         return []
 
     def disconnected(self, replica: int) -> None:
-        """End the session if its stream was lost, because an invalidation may be lost too."""
+        """End the session if `replica` granted it, because an invalidation may have been lost with
+        the connection to that replica."""
         if replica == self._granter:
             self._end_session()
 
@@ -329,6 +334,7 @@ class LeaseHolder:
         return [(replica, Invalidated(self.name, message.session, message.index))]
 
     def _make_old(self, key: str, index: int) -> None:
+        """Drop the key's cache entry if it is older than `index`, and raise the key's minimum."""
         copy = self._copies.get(key)
         if copy is not None and copy.index < index:
             del self._copies[key]

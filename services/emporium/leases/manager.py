@@ -75,7 +75,10 @@ class Offer:
 
 
 class LeaseManager:
-    """Implements `replication.visibility.Visibility` for one replica."""
+    """Tracks the holders' leases and advances the visible index while this replica leads.
+
+    It implements `replication.visibility.Visibility`.
+    """
 
     def __init__(self, replica: ReplicaState, outbox: Outbox, rounds: Rounds) -> None:
         self.replica, self.outbox, self.rounds = replica, outbox, rounds
@@ -147,6 +150,7 @@ class LeaseManager:
             replica.visible_index = max(replica.visible_index, min(self._limits()))
 
     def _limits(self) -> list[int]:
+        """Return the upper bounds of the visible index."""
         limits = [self.replica.applied]
         if self.replica.now < self._blanket_until or self._inherited:
             limits.append(self._base)
@@ -216,8 +220,8 @@ class LeaseManager:
                 del self._sessions[message.holder]
 
     def _on_renew(self, renew: m.Renew) -> None:
-        """Offer a session, or queue the renewal until a majority confirms a new round. Without that
-        round, a partitioned leader could keep a stale cache alive."""
+        """Offer a session, or queue the renewal until a majority has confirmed that this replica
+        still leads. Without that check, a partitioned leader could keep a stale cache alive."""
         replica = self.replica
         if not self._may_grant():
             primary = replica.leader_id if replica.leader_id != replica.id else -1

@@ -28,7 +28,7 @@ class _Record:
 
 
 class SlowHolders:
-    """The holders that have delayed a write of this replica. Times are in ms."""
+    """Tracks the lease holders that delay this replica's writes. Times are in ms."""
 
     def __init__(self, timeout_ms: float) -> None:
         """`timeout_ms` is the configured failure timeout."""

@@ -24,7 +24,8 @@ def is_document(first_line: str) -> bool:
 
 
 def read_parts(path: Path) -> dict[str, tuple[Backup, list[str]]]:
-    """Each group's header and rows. Raises OSError, Corrupt and `states.MALFORMED`."""
+    """Read a backup file, and return its header and ledger rows for each role. Raises OSError,
+    Corrupt and `states.MALFORMED`."""
     document = json.loads(path.read_text("utf-8-sig"))
     return {role: _read_part(role, document.pop(role)) for role in ("order", "catalog")}
 

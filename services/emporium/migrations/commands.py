@@ -11,12 +11,12 @@ from emporium.replication import wire
 from emporium.replication.migrated import MigratedCommand
 
 MAX_SETTLED: Final = 50_000
-"""Format 1 stored the outcomes of rejected purchases and item changes in one table, which held at
-most this many idempotency keys."""
+"""The maximum number of idempotency keys in the table in which format 1 stored the outcomes of
+rejected purchases and of item changes."""
 
 
 def decode(command: MigratedCommand) -> wire.Record:
-    """The current record with the same fields. Raises Unsupported."""
+    """Convert a format 1 command to the equivalent record of this release. Raises Unsupported."""
     try:
         match plain := json.loads(command.original):
             case ["Take" | "Change", *_]:

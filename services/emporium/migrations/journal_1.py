@@ -56,6 +56,7 @@ def read(directory: Path) -> Iterator[OldJournal]:
 
 @contextlib.contextmanager
 def _classified(path: Path) -> Iterator[None]:
+    """Convert errors from reading the journal to Corrupt or another JournalError."""
     try:
         yield
     except (sqlite3.Error, ValueError) as error:
@@ -65,6 +66,7 @@ def _classified(path: Path) -> Iterator[None]:
 
 
 def _slots(marker: Path) -> Iterator[Slot]:
+    """Yield the records of the durability marker that have a valid checksum."""
     with contextlib.suppress(FileNotFoundError):
         for line in marker.read_text("ascii", "replace").splitlines():
             text, _, stored = line.strip("\0 ").rpartition(" ")

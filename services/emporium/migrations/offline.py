@@ -24,8 +24,8 @@ from emporium.storage.row_table import Progress
 def read_any_journal(
     path: Path, show_rows: Progress | None = None
 ) -> tuple[JournalReport, Contents | None]:
-    """Like `read_journal`, but also accept format 1. The report's path then names the converted
-    copy, which is deleted when the process exits."""
+    """Read and check a journal like `read_journal`, but also accept format 1. For that format, the
+    returned report has the path of a converted copy, which is deleted when the process exits."""
     report, contents = read_journal(path, show_rows, keys_of_rows)
     if report.format_version != journal_1.VERSION:
         return report, contents

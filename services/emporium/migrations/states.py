@@ -29,7 +29,8 @@ _CATALOG_VERSION = 3
 
 @dataclass(frozen=True, slots=True)
 class State:
-    """A converted state. The sales stay encoded, which needs a fraction of the memory."""
+    """A converted state: the snapshot (`head`) and the sales. The sales stay encoded as JSON,
+    because decoded objects would need several times as much memory."""
 
     head: dict[str, Any]
     sales: list[msgspec.Raw]
@@ -53,7 +54,7 @@ def convert(role: str, text: str) -> State:
 
 
 def initial(role: str, data: dict[str, Any]) -> State:
-    """The state after a format 1 bootstrap entry with this data set."""
+    """Build a group's initial state from the data set in its format 1 bootstrap entry."""
     if "restored" in data:
         return convert(role, data["restored"])
     empty: dict[str, Any] = {"version": 1, "stamp": 0, "base": "", "orders": []}

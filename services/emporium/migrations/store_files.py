@@ -11,7 +11,8 @@ FORMAT = 1
 
 
 def convert_run_file(content: dict[str, Any]) -> dict[str, Any]:
-    """The content of a run.json with the current fields. `format` keeps its value."""
+    """Convert the content of a format 1 run.json to this release's fields, without changing its
+    `format` field. Content of any other format is returned unchanged."""
     plan = content.get("plan")
     if content["format"] != FORMAT or not isinstance(plan, dict):
         return content

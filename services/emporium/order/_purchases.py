@@ -21,7 +21,10 @@ from emporium.replication.settings import DRIFT
 
 
 def attempt(number: int, purchase: Purchase, group: str, epoch: int, until: int) -> RequestTake:
-    """Build one attempt to deduct stock, the plain purchase's equivalent of `SubmitOrder`."""
+    """Build the stock deduction request for attempt `number` of a plain purchase.
+
+    `group` and `epoch` identify the order leader, and `until` is the deadline in log time.
+    """
     take = TakeStock(
         purchase.item, purchase.quantity, purchase.side, purchase.request_id, group, epoch, until
     )
@@ -58,7 +61,8 @@ class CatalogTime:
         self._inherited = 0
 
     def observe(self, heartbeat: Heartbeat, now: float) -> None:
-        """Record a heartbeat, after the watch has observed it."""
+        """Record the timestamp in a heartbeat of the catalog's leader. Pass the heartbeat to
+        `CatalogWatch.observe` first."""
         watch = self._watch
         if heartbeat.leading and (heartbeat.group, heartbeat.epoch) == (watch.group, watch.epoch):
             if self._leader != watch.number:

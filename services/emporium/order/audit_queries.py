@@ -1,4 +1,4 @@
-"""The order group's responses to audits and exports, from this replica's applied state."""
+"""Responds to audit and export queries from an order replica's applied state."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ PAGE_ROWS: Final = 256
 
 
 def respond(state: OrderState, applied: int, query: object) -> object:
-    """The response to one of `QUERIES`."""
+    """Build the response to a query of a type in `QUERIES`. `applied` is the state's log index."""
     ledger, totals = state.orders, state.totals
     match query:
         case audit.AskSummary(rows):
@@ -36,6 +36,8 @@ def respond(state: OrderState, applied: int, query: object) -> object:
 
 
 def _changes(ledger: Ledger, first: int, row: int) -> audit.OrderChanges:
+    """Return a page of changes to the orders with numbers above `first`. It starts after ledger row
+    `row` or, if `row` is 0, at the first of those orders."""
     if not row:
         placed = OrderBook(ledger).placement(first + 1)
         row = ledger.length if placed is None else placed.number - 1

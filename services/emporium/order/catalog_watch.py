@@ -44,7 +44,8 @@ class CatalogWatch:
         self.stamp = max(self.stamp, stamp)
 
     def hint(self, leader: int, epoch: int) -> bool:
-        """Record a catalog replica's leader hint. Return whether it names a newer leader."""
+        """Record the leader that a catalog replica has named in a `NotLeader` response. Return
+        whether that leader is newer than the known leader."""
         if leader < 0 or epoch <= self.epoch:
             return False
         self.leader, self.epoch, self._commit = leader, epoch, 0
@@ -52,7 +53,7 @@ class CatalogWatch:
         return True
 
     def _change_group(self, group: str, now: float) -> bool:
-        """Switch to another group, unless the current group still sends heartbeats.
+        """Switch to catalog group `group`, or return False if the known group is still alive.
 
         A restored catalog is a new group whose epochs restart, and a late heartbeat from the old
         group must not replace it. A catalog whose disks were rolled back counts as another group.

@@ -43,7 +43,7 @@ Forwardable = (
 
 
 class Forwarding:
-    """Requests on their way to the leading replica of this group."""
+    """Forwards requests to the order leader, and limits how many may wait for an election."""
 
     def __init__(self) -> None:
         self._buffered = 0
@@ -51,7 +51,8 @@ class Forwarding:
     def forward(
         self, context: Context, request: Forwardable, deadline: float
     ) -> Generator[Need, Any, HeldReply | None]:
-        """Return the leader's reply; None when this replica has become the leader."""
+        """Forward a request, and return the leader's reply or an error reply. Return None if this
+        replica has become the leader, so that the caller must serve the request itself."""
         if not _leader_known(context):
             if self._buffered >= BUFFER_LIMIT:
                 return HeldReply(Overloaded())

@@ -25,8 +25,8 @@ def answers_when_sold(acknowledge: str, mode: str) -> bool:
 
 
 class KnownOrders:
-    """The recorded orders. If `sold` is set, it also has the ledger rows that have passed the hash
-    chain check but are not recorded yet."""
+    """A read-only view of the recorded ledger rows and their orders. If `sold` is set, it includes
+    the rows that have passed the hash chain check but are not recorded yet."""
 
     def __init__(self, state: OrderState, sequencer: SaleSequencer, *, sold: bool) -> None:
         self.sold = sold
@@ -35,12 +35,12 @@ class KnownOrders:
 
     @property
     def newest(self) -> int:
-        """The number up to which every row is known; 0 before the first."""
+        """The row number up to which this replica knows every ledger row; 0 if it knows none."""
         recorded = self._state.watermark
         return max(recorded, self._sequencer.reach) if self.sold else recorded
 
     def sale(self, number: int) -> LedgerRecord | None:
-        """The row with this sequence number."""
+        """Return the ledger row with this row number, or None if it is unknown."""
         if number <= self._state.watermark:
             return self._state.orders.sale(number)
         return self._sequencer.sale(number) if self.sold else None
@@ -53,7 +53,7 @@ class KnownOrders:
         return self._state.orders.shifts.at(row)
 
     def find(self, request_id: str) -> LedgerRecord | None:
-        """The row with this idempotency key."""
+        """Return the ledger row with this idempotency key, or None if it is unknown."""
         sale = self._state.orders.find(request_id)
         if sale is not None or not self.sold:
             return sale

@@ -89,12 +89,12 @@ class LedgerFollower:
         self._received_bytes = 0  # the size of the rows received since that request
 
     def start(self, context: Context) -> None:
-        """Begin a leadership."""
+        """Reset the registration and subscription, because this replica has become the leader."""
         self._running = True
         self._begin(context.now)
 
     def stop(self) -> None:
-        """End the leadership."""
+        """Stop following the ledger, because this replica no longer leads."""
         self._running = False
         self.registered = False
         self.mismatch = ""
@@ -141,7 +141,7 @@ class LedgerFollower:
             context.push("catalog", self._watch.leader, FollowLedger(self._after))
 
     def wake_at(self) -> float:
-        """Return when the next call is due."""
+        """Return when `tick` must next register or renew the subscription."""
         if not self._running or self._watch.leader < 0:
             return inf
         register = self._register_at if self._may_register() else inf
@@ -204,6 +204,7 @@ class LedgerFollower:
                 self._register_at = context.now + RETRY_MS
 
     def _fenced(self, context: Context, fact: TakeFenced) -> None:
+        """Handle a registration that the catalog has rejected because of its group or epoch."""
         self._watch.observe_stamp(fact.stamp)
         # The catalog knows a later epoch of this group. Either this leader was deposed without
         # noticing, or the group's disks were rolled back. Neither is a ledger mismatch.

@@ -176,7 +176,8 @@ class OrderLookups:
     def wait(
         self, context: Context, condition: Callable[[], bool], deadline: float
     ) -> Generator[Need, Any, None]:
-        """Wait for a condition until the deadline, unless too many requests are waiting."""
+        """Suspend the request until `condition` holds or the deadline passes. Return at once if
+        `WAITING_LIMIT` requests are already waiting."""
         if self._waiting < WAITING_LIMIT:
             self._waiting += 1
             while not condition() and context.now < deadline:

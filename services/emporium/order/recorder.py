@@ -26,7 +26,7 @@ BATCH_SALES = 128  # the maximum number of rows in one log entry
 Recorded = Callable[[Context, LedgerRecord, int], None]
 """Called with a ledger row and its log index when the row has been applied."""
 Interrupted = Callable[[Context, LedgerRecord], None]
-"""Called when the leadership ended before a row's proposal succeeded."""
+"""Called for each proposed row whose commit was unknown when the leadership ended."""
 
 
 class SaleRecorder:
@@ -97,7 +97,7 @@ class SaleRecorder:
             self._propose(context)
 
     def wake_at(self) -> float:
-        """Return when the next pause ends."""
+        """Return when the batching or retry pause ends; infinity if neither is running."""
         return min(self._propose_at, self._again_at)
 
     def _forget(self) -> None:

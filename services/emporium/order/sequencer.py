@@ -124,7 +124,8 @@ class SaleSequencer:
         return sales
 
     def record(self, number: int, chain: str) -> None:
-        """Note that the state has every row up to `number`, whose chain hash is `chain`."""
+        """Drop the rows up to `number` from the buffer, because the state machine has recorded
+        them. `chain` is the chain hash of row `number`."""
         if number <= self.recorded:
             return
         self._drop(range(self.recorded + 1, number + 1))

@@ -69,7 +69,7 @@ RECORD_PAUSE_MS = 50.0  # the batching pause when no client waits for the order 
 
 
 class OrderService(Prefetching):
-    """`node.node.Service` of the order role."""
+    """Handles an order replica's requests and events. It implements `node.node.Service`."""
 
     def __init__(
         self, state: OrderState, *, sides: Sequence[str] = SIDES, sold: bool = False
@@ -148,7 +148,7 @@ class OrderService(Prefetching):
     # --- node.node.Service ---
 
     def request(self, context: Context, request: Request) -> None:
-        """Begin to work on a request."""
+        """Start the handler for the request's type."""
         self._notice_leadership(context)
         self._pending.serve(context, request, self._handlers.get(released_type(request.payload)))
 
@@ -186,6 +186,8 @@ class OrderService(Prefetching):
     def tick(self, context: Context) -> None:
         """Handle deadlines and retries. Only a leader follows and records the ledger."""
         self._notice_leadership(context)
+        # A follower takes newly recorded rows as a sign that orders are arriving. It tells the
+        # scheduler (`_shares`), which then limits the time spent on reads.
         if self._leadership is None and self._watermark != self.state.watermark:
             self._watermark = self.state.watermark
             self._shares.selling(context)
@@ -234,7 +236,8 @@ class OrderService(Prefetching):
     # --- leaderships ---
 
     def _notice_leadership(self, context: Context) -> None:
-        """Start or stop the leader's components if the leadership has changed. Call this first."""
+        """Start or stop recording the ledger if this replica has won or lost the leadership. Event
+        handlers call this before they do anything else."""
         leadership = (context.group, context.epoch) if context.leading else None
         if leadership == self._leadership:
             return
@@ -290,7 +293,7 @@ class OrderService(Prefetching):
         return reply
 
     def _in_turn(self, context: Context, key: str, lines: int, steps: Callable[[], Steps]) -> Steps:
-        """Queue a write with many lines, and run it when its turn comes.
+        """Queue a write with many order lines, so that it does not starve small orders.
 
         `Overloaded` tells the client that nothing was written. While another request with the same
         idempotency key may still succeed, the reply is therefore `OutcomeUnknown` instead.
@@ -305,6 +308,7 @@ class OrderService(Prefetching):
         return reply
 
     def _lines(self, write: Purchase | shop.PlaceOrder | shop.SettleOrder) -> int:
+        """Return the number of order lines that a write affects, as a measure of its cost."""
         if isinstance(write, Purchase):
             return 1
         if isinstance(write, shop.PlaceOrder):
@@ -343,7 +347,8 @@ class OrderService(Prefetching):
             self._follower.fetch_missing(context)
 
     def _consistent_with_orders(self, sales: Sequence[LedgerRecord]) -> int:
-        """The number of leading rows whose numbers and keys conflict with no recorded row."""
+        """Count the rows at the start of `sales` that conflict with no recorded row, either by row
+        number or by idempotency key."""
         orders, recorded = self.state.orders, self.state.watermark
         self.state.rows.prefetch([sale.request_id for sale in sales])
         for count, sale in enumerate(sales):
@@ -353,11 +358,14 @@ class OrderService(Prefetching):
         return len(sales)
 
     def _interrupted(self, context: Context, sale: LedgerRecord) -> None:
-        # This is called for every interrupted row. Act only once, at the last proposed row.
+        # The recorder calls this for each proposed row whose commit was unknown when the leadership
+        # ended. `retry_all` fails all requests that wait for such rows, so call it only for the
+        # last row.
         if sale.number == self._recorder.sequencer.proposed:
             self._submissions.retry_all(context)
 
     def _committing(self, row: int) -> bool:
+        """Whether ledger row `row` has been proposed, and proposals still await their results."""
         return bool(self._recorder.proposed) and row <= self._recorder.sequencer.proposed
 
     def _checkpoints(self, context: Context, _request: Request) -> HeldReply:

@@ -165,11 +165,13 @@ class OrderState:
 
     @staticmethod
     def check_snapshot(head: str) -> None:
-        """Raise Unsupported if `resume` would, without needing the snapshot's orders."""
+        """Raise Unsupported if this release does not understand the snapshot text `head`. Unlike
+        `resume`, this works without the snapshot's rows."""
         _check_layout(load_object(head))
 
     def digest(self) -> str:
-        """A hash of the state, equal for equal states, in O(1): the chain covers all orders."""
+        """Return a hash for comparing the states of replicas. It takes constant time, because the
+        ledger's chain hash already covers all orders."""
         level = levels.key_for(self.level).values()
         text = dump([self.orders.length, self.orders.chain, self.stamp, *level])
         return hashlib.sha256(text.encode()).hexdigest()[:32]
@@ -184,7 +186,7 @@ class OrderState:
         self.count_records([sale for sale, _ in rows])
 
     def count_records(self, sales: Sequence[LedgerRecord]) -> None:
-        """Add records of the ledger to the totals."""
+        """Add ledger rows to the per-item totals, and advance `stamp` to the newest row's time."""
         self.stamp = max([self.stamp, *[sale.stamp for sale in sales]])
         self.totals.count_records(sales)
 

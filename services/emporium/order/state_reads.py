@@ -1,4 +1,4 @@
-"""Reads that depend on an order's state: orders, customer lists and the feed (PROTOCOL 6.4).
+"""Serves order lists, reports and the event feed, which show the orders' states (PROTOCOL 6.4).
 
 An order can later be confirmed, be cancelled or expire, so a replica that has the order may still
 have a stale state. The leader therefore first commits to its group's log every ledger row that a
@@ -103,7 +103,8 @@ class StateReads:
         return HeldReply(scan.page())
 
     def read_sales(self, context: Context, request: Request) -> Steps:
-        """Reply to ReadSales. The rows since the last report are counted a page per step."""
+        """Reply with a sales report, after counting the ledger rows that were added since the last
+        report. Each step counts one page of rows."""
         if reply := (yield from self._record_all(context, request)):
             return reply
         until = min(context.now + _COUNT_MS, request.deadline)
@@ -139,7 +140,11 @@ class StateReads:
     def _record_all(
         self, context: Context, request: Request
     ) -> Generator[Need, Any, HeldReply | None]:
-        """Like `OrderLookups.catch_up`, but also wait until the received rows are applied."""
+        """Wait until this replica, as the leader, has received and applied the catalog's ledger.
+
+        Return None if the caller may now read locally. Otherwise return the reply to send: a
+        failure, or the leader's reply to the forwarded request.
+        """
         state, lookups = self._state, self._lookups
         if reply := (yield from lookups.catch_up(context, request)):
             return reply
@@ -151,7 +156,8 @@ class StateReads:
         return lookups.behind(context) if state.watermark < target else None
 
     def await_feed(self, context: Context, request: Request) -> Steps:
-        """Reply when this replica has recorded another event, or the wait is over."""
+        """Serve a long poll: reply with the ledger's length once it differs from the length in the
+        request, or when the requested wait is over."""
         query: AwaitFeed = request.payload
         until = min(context.now + min(query.wait_ms, MAX_WAIT_MS), request.deadline)
         yield from self._lookups.wait(context, lambda: self._state.watermark != query.length, until)

@@ -98,10 +98,12 @@ class _Submission(Struct, eq=False):
 
 
 class Submissions:
-    """The requests in flight. `next_number` numbers the attempts, and `leader_changed` is called
-    when a response names a newer catalog leader. `committing` tells whether a ledger row has been
-    proposed to the order group's log and awaits the result, and `cluster_time` is a lower bound of
-    the catalog's log time."""
+    """Tracks the writes that the order leader has accepted and not yet answered.
+
+    `next_number` numbers the attempts, and `leader_changed` is called when a response names a newer
+    catalog leader. `committing` tells whether a ledger row has been proposed to the order group's
+    log and awaits the result, and `cluster_time` is a lower bound of the catalog's log time.
+    """
 
     def __init__(
         self,
@@ -127,10 +129,12 @@ class Submissions:
         self._wake_at = math.inf
 
     def submit(self, context: Context, request: _Write, deadline: float, lines: int = 0) -> Steps:
-        """Serve a valid request at the leader. `lines` is the size of a large order."""
+        """Submit a validated write to the catalog, and return the reply for the client. `lines` is
+        the number of lines of a large order, and 0 for a small order."""
         submission = _Submission(request, deadline, context.epoch, lines, RESUBMIT_MS + lines)
         key = request.request_id
-        # A confirmation or cancellation does not queue by key: its key only appears in errors.
+        # Only new orders wait for earlier requests with the same key. The key of a confirmation or
+        # cancellation is used only in error responses.
         is_new = not isinstance(request, SettleOrder)
         while is_new and (earlier := self._by_key.get(key)):
             if len(earlier.queued) >= _MAX_QUEUED:
@@ -169,7 +173,7 @@ class Submissions:
         return HeldReply(response, 0, timings)
 
     def decided(self, context: Context, decided: TakeDecided) -> bool:
-        """Handle the catalog's response. Returns whether it belongs to a request here."""
+        """Handle the catalog's response to an attempt. Return whether the attempt is known."""
         outcome, submission = decided.outcome, self._by_number.get(decided.number)
         if submission is None or submission.outcome is not None:
             return submission is not None
@@ -231,7 +235,8 @@ class Submissions:
         return self._wake_at
 
     def _proceed(self, context: Context, submission: _Submission) -> bool:
-        """Send an attempt, or note what the request waits for. Returns False once it has ended."""
+        """Send an attempt, or make the request wait for the registration or for its ledger row.
+        Return False if the request has finished or failed, so that its reply can be built."""
         if submission.outcome is not None:
             return self._orders.newest < submission.row and self._await_row(context, submission)
         if not self._alive(context, submission):
@@ -252,7 +257,8 @@ class Submissions:
         return self._alive(context, submission) or self._committing(submission.row)
 
     def _response(self, submission: _Submission) -> object:
-        """The response; None until there is an outcome with a verified row (PROTOCOL 3.4)."""
+        """Build the response for the client. Return None if the catalog's outcome is unknown, or if
+        its ledger row has not been verified (PROTOCOL 3.4)."""
         if not submission.row:
             return submission.outcome
         row = self._orders.sale(submission.row)
@@ -284,7 +290,8 @@ class Submissions:
             submission.wait_ms *= 2
 
     def _resent(self, submission: _Submission) -> _Write:
-        """Return the client's unchanged request, whose idempotency key makes a retry harmless."""
+        """Return the request to send in each attempt. It is the client's unchanged request, whose
+        idempotency key makes a retry harmless."""
         return submission.request
 
     def _only_attempt(self, submission: _Submission) -> bool:

@@ -1,4 +1,7 @@
-"""The units of each item according to the orders, which the audit compares with the catalog."""
+"""Counts how many units of each item were bought, sold back and held, according to the orders.
+
+The audit compares these totals with the catalog's.
+"""
 
 from __future__ import annotations
 
@@ -21,8 +24,8 @@ RECENT_ROWS: Final = 4_096
 
 
 class Total(Struct, gc=False):
-    """The units of one item. `bought` includes the units of open holds (`held`), and excludes those
-    of cancelled or expired orders."""
+    """The unit counts of one item, summed over all orders. `bought` includes the units of open
+    holds (`held`), and excludes those of cancelled or expired orders."""
 
     item: str
     place: int
@@ -63,7 +66,7 @@ class Totals:
             self.columns.changed(total.place, "held")
 
     def count_records(self, records: Iterable[LedgerRecord]) -> None:
-        """Add the next rows of the ledger."""
+        """Update the totals with the next ledger rows, and store the digest after each row."""
         for record in records:
             change = change_of(record)
             if isinstance(change, OrderChange):

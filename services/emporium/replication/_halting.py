@@ -8,15 +8,16 @@ from emporium.replication.states import InvariantError
 from emporium.replication.wire import Int64, Record
 
 UNTRUSTED_JOURNAL: Final = "untrusted_journal"
-"""The journal may lack a vote or an acknowledged entry. The replica can quarantine it and rejoin as
-a new incarnation, once it hears from a leader."""
+"""The kind of halt in which the journal may lack a vote or an acknowledged entry. The replica can
+quarantine it and rejoin as a new incarnation, once it hears from a leader."""
 CONFLICTING_HISTORY: Final = "conflicting_history"
-"""The journal has committed entries that the group lacks. It may be their only copy, so only an
-operator can decide to discard it."""
+"""The kind of halt in which the journal has committed entries that the group lacks. It may be their
+only copy, so only an operator can decide to discard it."""
 
 
 class Halt(InvariantError):
-    """The replica must stop voting and changing its journal. `kind` is a constant from above."""
+    """Raised when the replica must stop voting and changing its journal. `kind` is
+    `UNTRUSTED_JOURNAL` or `CONFLICTING_HISTORY`."""
 
     def __init__(self, kind: str, reason: str) -> None:
         super().__init__(reason)
@@ -24,7 +25,7 @@ class Halt(InvariantError):
 
 
 def conflict(what: str) -> Halt:
-    """The error for a committed entry or row that the group's present history lacks."""
+    """Build the Halt for an entry or row (`what`) that is committed here but lost by the group."""
     return Halt(CONFLICTING_HISTORY, f"{what} is committed here, but the group has lost it")
 
 

@@ -33,7 +33,7 @@ class Piece(NamedTuple):
     writes: Persist
 
     def add_to(self, persist: Persist) -> None:
-        """Add the writes to a step's transaction."""
+        """Add this chunk's writes to the transaction `persist`."""
         writes = self.writes
         persist.keys += writes.keys
         persist.rows += writes.rows
@@ -59,7 +59,7 @@ class Batch:
 
     @property
     def units(self) -> float:
-        """The cost of the remaining chunks."""
+        """The disk work, in units, of the keys and rows that `pieces` has not yielded yet."""
         return self.keys + (self.characters + self.rows * _RECORD_CHARACTERS) / UNIT_CHARACTERS
 
     def add(self, numbers: Sequence[int], keys: Sequence[str], texts: Sequence[str]) -> None:

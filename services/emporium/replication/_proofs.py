@@ -20,7 +20,8 @@ from msgspec import Meta
 from emporium.replication.wire import Int64, Record
 
 PROOFS_VERSION: Final = 12
-"""The first message version that knows these records. They can be sent at any feature level."""
+"""The first message version that has `RowProof` and `KnownProofs`. Both can be sent at any
+feature level."""
 UNCHECKED: Final = 0
 """No leader has checked the proof yet. A replica that lacks the row may just be lagging."""
 MISSING: Final = 1
@@ -50,7 +51,7 @@ class RowProof(Record, frozen=True):
 
 
 class KnownProofs(Record, frozen=True):
-    """All proofs of a replica, for its peers and for its disk."""
+    """The list of a replica's proofs, as it is sent to peers and stored on disk."""
 
     min_version = PROOFS_VERSION
 
@@ -86,7 +87,8 @@ class Proofs:
 
 
 class HasProofs:
-    """A context in which a service can read and change its replica's proofs."""
+    """A base class for service contexts that let the service read and change the replica's
+    proofs."""
 
     proofs: Proofs
 

@@ -22,7 +22,7 @@ _ASTRAL: Final = re.compile("[\U00010000-\U0010ffff]+")
 
 
 def joined(texts: Sequence[str]) -> str:
-    """The JSON document that consists of these parts."""
+    """Concatenate a snapshot's sections, and escape rare wide characters if the result is large."""
     size = sum(map(len, texts))
     wide = (text for text in texts if not text.isascii())
     extra = sum(len(text.encode("utf-8", "surrogatepass")) - len(text) for text in wide)

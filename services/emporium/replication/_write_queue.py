@@ -24,14 +24,14 @@ keys share an index page, but would lengthen the replay after a restart."""
 _MAX_UNIT_MS: Final = 8.0  # caps the pause per unit of work, so a small batch ends sooner
 _STAGGER: Final = 0.07  # slowdown per replica id, so that a group does not write in lockstep
 BACKLOG_KEYS: Final = 65_536
-"""No entry is applied while this many keys are unwritten. The limit scales with the setting
-`write_units`."""
+"""The number of unwritten index keys at which the replica pauses applying log entries. The limit
+scales with the setting `write_units`."""
 # This many unwritten characters count as one key of the backlog, which limits them to 32 MiB.
 _KEY_CHARACTERS: Final = 512
 
 
 class WriteQueue:
-    """The batch that is being written, and the rows of the next one."""
+    """Writes the current batch of rows in timed chunks, and collects the rows of the next batch."""
 
     def __init__(self, replica: ReplicaState, outbox: Outbox) -> None:
         self._replica, self._outbox = replica, outbox
@@ -67,7 +67,7 @@ class WriteQueue:
         self.full = current.keys + following.keys + text >= limit
 
     def collect(self, rows: Rows) -> None:
-        """Add the waiting rows to the next batch."""
+        """Add the state machine's new rows, which are in no batch yet, to the next batch."""
         if rows.waiting:
             self._next.add(*rows.take_columns())
             self._next_row = rows.length
@@ -80,8 +80,8 @@ class WriteQueue:
             rows.persisted(last)
 
     def start(self, rows: Rows, *others: Piece) -> None:
-        """Start a batch of all remaining rows, followed by `others`. Its first chunk is due at
-        once. The previous batch must be complete."""
+        """Start writing a batch of all unwritten rows, followed by the chunks `others`, such as
+        those of a snapshot. The first chunk is due at once. The previous batch must be complete."""
         self.collect(rows)
         self._current, self._next = self._next, Batch()
         self._written_row, self._current_row = self._current_row, self._next_row

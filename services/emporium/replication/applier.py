@@ -38,7 +38,7 @@ command or of the rows that it creates, whichever is larger."""
 SNAPSHOT_CHARACTERS: Final = 1024 * 1024
 """A snapshot is due after applying this many characters, even if they were in few entries."""
 STAGE_CHARACTERS: Final = 1024 * 1024
-"""The size of the changed sections that one step encodes."""
+"""The number of characters of changed snapshot sections after which a step stops encoding."""
 MAX_STAGING_STEPS: Final = 64
 """The maximum number of steps that encode sections ahead of a snapshot. The snapshot is then taken
 even if the tables change faster than they are encoded."""
@@ -66,7 +66,7 @@ class Applier:
         self.begin_step()
 
     def begin_step(self) -> None:
-        """Renew the work budget."""
+        """Reset the limit on how much this step may apply (`APPLY_CHARACTERS`)."""
         self._room = APPLY_CHARACTERS
         self._postponed = False  # whether this step has postponed the snapshot
 
@@ -182,7 +182,8 @@ class Applier:
         return max(self.write_due + _PATIENCE_MS, self.replica.now)
 
     def drain(self) -> bool:
-        """Write the next chunks without a pause. Returns whether more is left to write."""
+        """Write the next chunks of unwritten state now, even if they are not due yet. Return
+        whether more is left to write."""
         queue = self._queue
         if not queue.busy:
             queue.start(self.machine.rows)
@@ -195,7 +196,8 @@ class Applier:
         self._queue.release(self.machine.rows)
 
     def _postpone(self) -> bool:
-        """Whether the due snapshot is too much work for this step."""
+        """Encode changed sections of the due snapshot while this step has budget left. Return
+        whether the snapshot must wait for a later step."""
         if self._changed and not self._postponed and self._staging_steps < MAX_STAGING_STEPS:
             self._staging_steps += 1
             self._postponed = self._room < -APPLY_CHARACTERS or self._stage(self._changed)
@@ -214,6 +216,7 @@ class Applier:
         return False
 
     def _stored(self) -> set[str]:
+        """Return the names of the snapshot sections that are on disk or already encoded."""
         return {*self._staged, *(self.replica.snapshot.sections if self.replica.snapshot else ())}
 
     def _head_due(self) -> bool:

@@ -44,7 +44,7 @@ class CampaignTimer:
         self._nomination_received = -math.inf
 
     def restart(self) -> None:
-        """Restart the timer with a full timeout and the delay."""
+        """Restart the timer, so that it waits for the failure timeout and the policy's delay."""
         self._since, self._leader_gone = self.replica.now, False
 
     def restart_later(self) -> None:
@@ -82,7 +82,9 @@ class CampaignTimer:
         self._nomination, self._nomination_received = nomination, self.replica.now
 
     def due(self) -> float:
-        """When to campaign, if nothing happens before."""
+        """Return when this replica campaigns, unless it hears from a leader or the timer restarts
+        first. While the failure timeout is still running, return the end of that timeout
+        instead."""
         start = self.delay_start()
         if self.replica.now < start:
             return start  # avoids computing the policy's delay in every step before it begins

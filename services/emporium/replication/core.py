@@ -88,13 +88,18 @@ _ROUTINE_EVENTS: Final = frozenset(
 """The frequent events and messages of normal operation. They do not trigger supervision (see the
 module docstring), unless they change this replica's `State` or a peer's incarnation."""
 _EARLY_HEARTBEAT: Final = 1 / 8
-"""The leader sends a heartbeat with every periodic confirmation round (`rounds`). It also sends the
-heartbeat early with any other round, if the heartbeat is due within this fraction of its interval.
-The followers then handle both messages in one step."""
+"""How early a leader may send its heartbeat, as a fraction of the heartbeat interval.
+
+The leader sends a heartbeat with every periodic confirmation round (`rounds`), and with any other
+round if the heartbeat is due this soon. The followers then handle both messages in one step.
+"""
 _HEARTBEAT_GRACE: Final = 1 / 16
-"""A follower sends its heartbeat in the step in which the leader's heartbeat arrives, which saves a
-step. The follower's own timer waits this fraction of an interval longer, because otherwise it would
-usually fire just before the leader's heartbeat arrives."""
+"""The extra delay of a follower's heartbeat timer, as a fraction of the heartbeat interval.
+
+A follower sends its heartbeat in the step in which the leader's heartbeat arrives, which saves a
+step. Without the delay, its own timer would usually fire just before the leader's heartbeat
+arrives.
+"""
 
 
 class Core:
@@ -297,7 +302,7 @@ class Core:
         return heartbeat.leading or not known or replica.now >= self._supervision_due
 
     def wake_at(self) -> float:
-        """When the next step is due at the latest, in ms of `now`."""
+        """Return the monotonic time, in ms, at which a step must run even if no event arrives."""
         return self._step_due
 
     def status(self) -> dict[str, object]:
@@ -314,7 +319,7 @@ class Core:
             event = self._consequences[type(event)](event)
 
     def become(self, state: State) -> None:
-        """Change the state. Raises InvariantError for a transition that isn't in the table."""
+        """Change the replica's `State`. Raises InvariantError unless `TRANSITIONS` allows it."""
         self._supervise_now()
         if state is self.replica.state:
             return

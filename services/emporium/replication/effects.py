@@ -165,7 +165,7 @@ class Nominated:
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """A request to the role's service: over a stream, from another role or from HTTP.
+    """A request to the role's service, from an internal connection, another role or an HTTP route.
     `deadline` is on the receiver's clock, in ms."""
 
     correlation_id: object
@@ -175,7 +175,8 @@ class Request:
 
 @dataclass(frozen=True, slots=True)
 class LevelRequest:
-    """A `RaiseLevel` request. `supported` maps each connected process to its newest level."""
+    """A request to raise the feature level (`RaiseLevel`). `supported` maps the name of each
+    connected process to the highest level that it supports."""
 
     correlation_id: object
     level: int

@@ -56,12 +56,13 @@ class Election:
         return ev.CampaignFailed()
 
     def idle_until(self, horizon: float) -> float:
-        """`horizon` if no campaign can be due before it, and otherwise the current time."""
+        """Return the time until which `tick` can be skipped: `horizon` if no campaign can be due
+        before then, and otherwise the current time."""
         idle = self.replica.state is State.FOLLOWER and self.timer.delay_start() >= horizon
         return horizon if idle else self.replica.now
 
     def wake_at(self) -> float:
-        """When to campaign or to give up."""
+        """Return when a follower must check its election timer, or a campaign phase times out."""
         if self.replica.state is State.FOLLOWER:
             return self.timer.wake_at() if self.replica.voter else math.inf
         return self._until
@@ -266,7 +267,7 @@ class Election:
             self.outbox.send(peer, request)
 
     def own_vote_persisted(self) -> ev.Happened:
-        """This replica's vote for itself is on stable storage, so it counts from now on."""
+        """Count this replica's vote for itself, now that the vote is on stable storage."""
         replica = self.replica
         if replica.state is not State.CANDIDATE:
             return None

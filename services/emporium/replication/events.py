@@ -15,7 +15,7 @@ from emporium.replication.messages import Entry, Snapshot
 
 @dataclass(frozen=True, slots=True)
 class GroupFormed:
-    """All configured replicas are empty and agree: the group begins with this entry."""
+    """All configured replicas are empty and have agreed to form a group with entry `bootstrap`."""
 
     bootstrap: Entry
     data: str  # the initial data set, if it is not embedded in the entry
@@ -93,7 +93,7 @@ class LogFetched:
 
 @dataclass(frozen=True, slots=True)
 class SourceCompacted:
-    """The source of log sync no longer keeps the entries that are missing here."""
+    """Log sync has failed, because its source has compacted entries that this candidate lacks."""
 
 
 @dataclass(frozen=True, slots=True)

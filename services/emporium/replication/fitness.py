@@ -41,8 +41,8 @@ MAX_STRETCH_TIMEOUTS: Final = 9
 
 
 class Fitness:
-    """Sends this replica's vitals, and maintains `costs_ms`, `suspects`, `impaired` and
-    `stretch_ms` of the replica's state."""
+    """Sends this replica's latency reports (vitals), and compares the reports of all voters. It
+    stores the results in `costs_ms`, `suspects`, `impaired` and `stretch_ms` of `ReplicaState`."""
 
     def __init__(self, replica: ReplicaState, outbox: Outbox) -> None:
         self.replica, self.outbox = replica, outbox
@@ -120,12 +120,14 @@ class Fitness:
         return self._links.round_trip_ms(peer.name, self.replica.now)
 
     def _to_leader(self, catalogs: list[Vitals]) -> float:
+        """Return the round-trip time to the newest leader that a catalog replica reports."""
         known = [(each.epoch, each.leader) for each in catalogs if each.leader >= 0]
         if not known:
             return UNREACHABLE
         return self._links.round_trip_ms((CATALOG, max(known)[1]), self.replica.now)
 
     def _to_majority(self, orders: list[Vitals]) -> float:
+        """Return the time within which a majority of order replicas could respond and commit."""
         voters = [each for each in orders if each.majority]
         times_ms = [self._round_trip_ms(each) + each.commit_ms for each in voters]
         return _nth_fastest(times_ms, min((each.majority for each in voters), default=1))

@@ -15,8 +15,8 @@ from emporium.replication.outbox import Outbox
 from emporium.replication.state import PeerState, ReplicaState
 
 TWO_DISKS = 2
-"""A follower that stores a REPLACE entry knows that two disks have it: its own and the leader's
-(see `commit_replacement`)."""
+"""The number of disks that are known to have a REPLACE entry once a follower has stored it: the
+follower's and the leader's (see `commit_replacement`)."""
 
 
 class Follower:
@@ -47,7 +47,7 @@ class Follower:
         return epoch >= self.replica.epoch and epoch >= self.replica.log.base_epoch
 
     def verify_anew(self, epoch: int) -> None:
-        """Reset the verified index, because the log has not been compared with the new leader's."""
+        """Forget how far the local log matches the leader's, because `epoch` has a new leader."""
         self.replica.verified_epoch, self._verified = epoch, 0
 
     def on_append(self, peer: PeerState, append: m.Append) -> ev.Happened:
@@ -91,7 +91,8 @@ class Follower:
         self._before = 0
 
     def _fits(self, append: m.Append) -> bool:
-        """The log matching rule: the same epoch at the index before the new entries."""
+        """Whether the local log has the entry that precedes the new entries (Raft's consistency
+        check). Raises Halt or LogBroken if the logs differ where they must agree."""
         log, index = self.replica.log, append.previous_index
         if index < log.base_index:
             covered = append.entries[: log.base_index - index]

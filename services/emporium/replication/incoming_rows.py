@@ -50,7 +50,8 @@ class IncomingRows:
 
     @property
     def room(self) -> int:
-        """How many more rows fit in the batch. The last `take` may exceed this."""
+        """How many more rows fit in the batch. This is a soft limit, which `take` does not
+        check."""
         batch = self._batch
         if self._unwritten or batch.characters >= BATCH_CHARACTERS or batch.keys >= BATCH_KEYS:
             return 0
@@ -62,7 +63,7 @@ class IncomingRows:
         return self._batch.rows > 0
 
     def write(self, persist: Persist) -> None:
-        """Add the next chunk to a transaction."""
+        """Add the next chunk of buffered keys or rows to the transaction `persist`."""
         if not self.waiting:
             return
         if self._unwritten is None:

@@ -1,4 +1,4 @@
-"""The leader's decisions: appending, committing and check-quorum (PROTOCOL 1.1, 1.2, 2.1).
+"""Appends and commits entries at the leader, and checks its quorum (PROTOCOL 1.1, 1.2, 2.1).
 
 `Replicator` sends the log to the followers, and `Membership` changes the voters.
 """
@@ -19,6 +19,7 @@ from emporium.replication.tracker import MATCH, Progress, Tracker
 
 REPLACED_TIMEOUTS: Final = 2
 """After a stall of this many timeouts, a leader assumes that it has been replaced."""
+# A stalled leader gets at most one grace period within this many failure timeouts.
 SELDOM_TIMEOUTS: Final = 10
 NO_MAJORITY: Final = "no majority answered for a timeout"
 NO_PROGRESS: Final = "a majority answers, but accepts no entries"

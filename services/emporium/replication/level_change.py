@@ -16,7 +16,7 @@ from emporium.replication.state import ReplicaState
 
 
 class LevelChange:
-    """The part of the core that appends `SetLevel`."""
+    """Appends the `SetLevel` log command, which raises the group's feature level."""
 
     def __init__(self, replica: ReplicaState, outbox: Outbox, writer: LogWriter) -> None:
         self.replica, self.outbox, self.writer = replica, outbox, writer

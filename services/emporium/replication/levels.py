@@ -44,7 +44,7 @@ _SNAPSHOT_LEVEL: Final = re.compile(r'\{"level":([0-9]+),')
 
 
 def checked(level: object) -> int:
-    """`level`, if this release supports it. Raises Unsupported."""
+    """Return `level` if this release supports it, and otherwise raise Unsupported."""
     if type(level) is not int or level not in FORMATS:
         raise wire.Unsupported(f"feature level {level!r} (supported: {BASE} to {NEWEST})")
     return level
@@ -77,7 +77,7 @@ def of_entry(entry: m.Entry) -> int:
 
 
 def of_heartbeat(heartbeat: m.Heartbeat) -> int:
-    """The level that the sender has applied."""
+    """Return the feature level of the replica that sent the heartbeat."""
     return heartbeat.level if isinstance(heartbeat, m.LevelHeartbeat) else BASE
 
 
@@ -88,5 +88,5 @@ def supported_by(message_version: int) -> int:
 
 
 def required_by(request: object) -> int:
-    """The level that a request needs."""
+    """Return the lowest feature level at which a group accepts this request."""
     return request.min_level if isinstance(request, wire.Record) else BASE

@@ -74,7 +74,8 @@ class Links:
             peer.samples.append(round(max(0.0, peer.received - link.echo - link.held_ms), 1))
 
     def report(self, now: float) -> tuple[Link, ...]:
-        """The links for the vitals that are sent at `now`."""
+        """Build a `Link` record for each peer, for the vitals that this process sends at `now`.
+        Also record the send time, and forget peers that have long been silent."""
         previous = self._sent[0] if self._sent else math.inf
         self._sent.appendleft(now)
         for name, peer in list(self._peers.items()):
@@ -87,7 +88,8 @@ class Links:
         )
 
     def round_trip_ms(self, name: Name, now: float) -> float:
-        """The round-trip time: UNREACHABLE if either direction is down, 0 if not yet measured."""
+        """Return the round-trip time to peer `name`: UNREACHABLE if either direction is down, and 0
+        if it has not been measured yet."""
         peer = self._peers.get(name)
         if peer is None or self._silent(peer, now) or peer.unanswered > MAX_UNANSWERED:
             return UNREACHABLE

@@ -57,7 +57,7 @@ class LogBroken(Exception):
 
 
 class Log:
-    """Entries after a base, in order, without a gap."""
+    """The consecutive log entries that follow the last compacted entry (the base)."""
 
     base_index: int
     last_index: int  # the base's index if there is no entry
@@ -144,7 +144,8 @@ class Log:
         return tuple(chosen)
 
     def start_of(self, index: int, characters: int) -> int:
-        """The lowest index after which the commands up to `index` total at most `characters`."""
+        """Return the index up to which the log must be compacted, so that the remaining commands up
+        to `index` have at most `characters` characters."""
         for entry in reversed(self._entries[: index - self.base_index]):
             characters -= len(entry.command)
             if characters < 0:

@@ -24,7 +24,8 @@ from emporium.replication.states import State
 
 
 class LogSync:
-    """Both sides of log sync: the candidate, and the source that has voted for it."""
+    """Fetches a voter's log when this replica is the candidate, and sends the local log when this
+    replica is that voter (the source)."""
 
     def __init__(self, replica: ReplicaState, outbox: Outbox) -> None:
         self.replica, self.outbox = replica, outbox

@@ -41,7 +41,8 @@ class LogWriter:
             self.outbox.persist().voted_for = voted_for
 
     def use_bootstrap_entry(self, bootstrap: m.Entry) -> None:
-        """Make `bootstrap` entry 1 of the log, in memory alone."""
+        """Initialize the in-memory log, group id, lease length and voters from the bootstrap entry.
+        Nothing is written to disk."""
         replica = self.replica
         replica.bootstrap, replica.group = bootstrap, bootstrap.chain
         replica.lease_ms = float(json.loads(bootstrap.command)["lease_ms"])
@@ -49,7 +50,7 @@ class LogWriter:
         replica.voters.rebase(tuple(voters_of(bootstrap)))
 
     def begin(self, bootstrap: m.Entry) -> None:
-        """Begin the log of an empty replica."""
+        """Start an empty replica's log with the bootstrap entry, and persist that entry."""
         self.use_bootstrap_entry(bootstrap)
         self.outbox.persist().bootstrap = bootstrap
         self._store(bootstrap)

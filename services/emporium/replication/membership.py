@@ -43,7 +43,7 @@ class _Unconfirmed:
 
 
 class Membership:
-    """The only component that appends membership changes."""
+    """Validates changes of the voter set, and is the only component that proposes them."""
 
     def __init__(
         self,
@@ -58,12 +58,12 @@ class Membership:
         self._unconfirmed: _Unconfirmed | None = None
 
     def _leads(self) -> bool:
-        """Whether this replica is a leader that may append a change, if none is under way."""
+        """Whether this replica is a leader that accepts commands and is itself still a voter."""
         replica = self.replica
         return replica.accepting and replica.voter
 
     def _changing(self) -> bool:
-        """Whether another change is under way."""
+        """Whether the log has a membership change that is not committed yet."""
         return self.replica.voters.changing(self.replica.commit)
 
     # --- voters that lost their disk ---
@@ -126,7 +126,7 @@ class Membership:
         return None
 
     def end(self) -> None:
-        """The leadership is over: reject the change that was not appended."""
+        """Reject an operator's change that still awaits confirmation, when the leadership ends."""
         if self._unconfirmed is not None:
             refusal = self._kept(m.NOT_LEADING, "this replica no longer leads its group")
             self._reply(self._unconfirmed.correlation_id, refusal)
@@ -157,7 +157,7 @@ class Membership:
         return self._kept(m.CHANGING, "another change of the voters is under way")
 
     def _append(self, change: m.ChangeVoters) -> int:
-        """Append the entry, and return its index."""
+        """Append the ADD or REMOVE entry for `change`, and return its index."""
         name = self.replica.voters.incarnation(change.replica)
         if change.voter:
             name = self.tracker.progress(change.replica).incarnation
@@ -199,4 +199,5 @@ class Membership:
         return replica.voters.incarnation(number) in ("", peer.incarnation)
 
     def _kept(self, reason: str, detail: str) -> m.ChangeRefused:
+        """Build the response that rejects a change."""
         return m.ChangeRefused(reason, detail, self.replica.leader_to_ask)

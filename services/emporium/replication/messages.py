@@ -75,7 +75,7 @@ class Heartbeat(Record, frozen=True):
 
 
 class LevelHeartbeat(Heartbeat, frozen=True):
-    """Replaces `Heartbeat` above the base feature level."""
+    """A heartbeat with the sender's feature level. It replaces `Heartbeat` above level 1."""
 
     level: Int64 = 1
 
@@ -261,7 +261,8 @@ class AskReadIndex(Record, frozen=True):
 
 
 class ReadIndex(Record, frozen=True):
-    """The confirmed index for the follower's reads up to `read`."""
+    """The response to `AskReadIndex`. The follower may serve its reads up to number `read` once it
+    has applied the log up to `index`."""
 
     epoch: Int64
     read: Int64
@@ -296,7 +297,8 @@ FOR_STRANGERS = (
     Heartbeat,
     LevelHeartbeat,
 )
-"""Messages that are accepted from outside the group. Their handlers validate them."""
+"""The message types that are accepted even if the sender has another group id, or none yet. The
+handler of each type does its own validation."""
 
 
 class Nominate(Record, frozen=True):

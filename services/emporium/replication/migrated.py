@@ -1,4 +1,4 @@
-"""Log entries that were migrated from journal format 1.
+"""Defines the format of log entries that were migrated from journal format 1.
 
 Replicas migrate independently and have compacted different prefixes of the log, so they could not
 agree on new chain hashes. A migrated entry therefore keeps its original hash.
@@ -18,6 +18,6 @@ whole backup, so the migrated entry stores only its hash and not its text."""
 
 
 class MigratedCommand(Record, frozen=True):
-    """A command that is hashed and applied by the rules of the release that logged it."""
+    """Wraps the text of a format 1 command, which is hashed and applied as in that format."""
 
     original: str

@@ -13,11 +13,12 @@ class Outbox:
         self._answers: list[fx.Answer] = []
 
     def begin(self) -> None:
-        """Begin a step with empty effects. Uncollected results are kept."""
+        """Begin a step with empty effects. Queued results stay until `take_answers` is called."""
         self.effects = fx.Effects()
 
     def send(self, replica: int, message: object) -> None:
-        """Send a message after everything of this step is on stable storage."""
+        """Queue a message to a peer, to be sent once this step's transaction is on stable
+        storage."""
         self.effects.send.append((replica, message))
 
     def report(self, name: str, detail: str = "") -> None:
@@ -25,7 +26,7 @@ class Outbox:
         self.effects.events.append(fx.Event(name, detail))
 
     def persist(self) -> fx.Persist:
-        """This step's transaction."""
+        """Return this step's storage transaction, which is created on first use."""
         if self.effects.persist is None:
             self.effects.persist = fx.Persist()
         return self.effects.persist

@@ -32,7 +32,7 @@ class Outliers:
         self.impaired: frozenset[int] = frozenset()
 
     def update(self, costs_ms: Mapping[int, float], now: float) -> None:
-        """Compare the current latencies, by replica id."""
+        """Recompute `suspects` and `impaired` from `costs_ms`, the latency of each replica id."""
         best_ms = min(costs_ms.values(), default=0.0)
         self.suspects = {
             replica: self.suspects.get(replica, now)

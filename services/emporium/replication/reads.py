@@ -59,7 +59,7 @@ class BackupRead:
 
 
 class Reads:
-    """The reads that wait at this replica."""
+    """Queues this replica's reads, and tells the service when each may be served."""
 
     def __init__(
         self, replica: ReplicaState, outbox: Outbox, tracker: Tracker, rounds: Rounds
@@ -103,8 +103,8 @@ class Reads:
         return max(self.replica.commit, self.replica.noop_index)
 
     def _needs_no_round(self) -> bool:
-        """Whether the lease is valid and the read index is applied. The response may be sent later,
-        because the read is linearized at this moment."""
+        """Whether a read can be served at once: the lease is valid and the read index is applied.
+        The response may be sent later, because the read is linearized at this moment."""
         return self._leased() and self._index() <= self.replica.applied
 
     def _leased(self) -> bool:
@@ -193,7 +193,8 @@ class Reads:
         return None
 
     def on_read_index(self, _peer: PeerState, answer: m.ReadIndex) -> ev.Happened:
-        """Assign the confirmed index to the reads it covers. Later reads need their own request."""
+        """Assign the leader's read index to the reads that were waiting when it was requested.
+        Reads that arrived later need another request."""
         replica = self.replica
         if answer.epoch != replica.epoch:
             return None

@@ -54,7 +54,8 @@ class Replicator:
         return new_round
 
     def idle_until(self) -> float:
-        """The earliest time at which another `flush` of the same state can send something."""
+        """Return the earliest time at which `flush` can have work, unless an event arrives
+        first."""
         return min(self._batch_due, self._retry_due)
 
     def wake_at(self) -> float:

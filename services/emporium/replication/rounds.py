@@ -50,7 +50,8 @@ class Rounds:
         return bool(self._unconfirmed)
 
     def confirm(self, echoed: int) -> None:
-        """A majority has echoed every round up to `echoed`."""
+        """Mark the rounds up to number `echoed` as confirmed, because a majority has echoed
+        them."""
         while self._unconfirmed and self._unconfirmed[0][0] <= echoed:
             self.confirmed, self.confirmed_sent = self._unconfirmed.popleft()
 

@@ -177,7 +177,7 @@ texts. Raises ValueError if a row is not a valid successor."""
 
 
 class Rows:
-    """The rows of one state machine."""
+    """Appends and reads a state machine's rows, whether they are in memory or on disk."""
 
     def __init__(self, table: RowTable, keys_of: KeysOf) -> None:
         """Start with an empty state, even if the table has rows."""
@@ -186,7 +186,7 @@ class Rows:
         self.clear()
 
     def clear(self) -> None:
-        """Begin with an empty state."""
+        """Reset the state to zero rows, without changing the table on disk."""
         self.resume(0)
 
     def resume(self, length: int) -> None:
@@ -323,8 +323,11 @@ class Rows:
         return list(map(Row, *self.take_columns()))
 
     def take_columns(self) -> tuple[Sequence[int], list[str], list[str]]:
-        """The numbers, keys and texts of the waiting rows that the table lacks, for the next batch.
-        After a restart, the table already has nearly all rows that the replay recreates."""
+        """Mark the waiting rows as batched, and return their numbers, keys and texts for writing.
+
+        Rows that the table already has are omitted. After a restart, those are nearly all rows that
+        the replay of the log recreates.
+        """
         taken, start = self._taken, self._taken - self._on_disk
         numbers = range(taken + 1, self.length + 1)
         keys, texts = self._keys[start:], self._texts[start:]

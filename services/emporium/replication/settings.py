@@ -10,12 +10,13 @@ from emporium.replication.incoming_rows import BATCH_ROWS
 
 GROUP_SIZES: Final = (1, 3, 5)
 DRIFT: Final = 1.01
-"""Clocks may differ in speed by 1 %."""
+"""The assumed maximum ratio between the speeds of two clocks: they differ by at most 1%."""
 
 
 @dataclass(frozen=True, slots=True)
 class CoreSettings:
-    """One replica's settings. Times in milliseconds. Raises ValueError, naming the field."""
+    """The consensus settings of one replica, with times in ms. An invalid value raises a ValueError
+    that names the field."""
 
     role: str
     replica: int

@@ -41,7 +41,7 @@ class _Shifted(Protocol):
 
 
 class StampedTime:
-    """The clock of the group, as this replica knows it."""
+    """Maintains this replica's estimate of the group's log time."""
 
     def __init__(self, replica: ReplicaState, machine: StateMachine) -> None:
         self.replica, self.machine = replica, machine
@@ -53,7 +53,7 @@ class StampedTime:
         self._first_epoch = 0  # stamps in heartbeats of earlier epochs are ignored
 
     def begin(self) -> None:
-        """Start a leadership at a time no earlier than any known stamp."""
+        """Advance log time to at least the newest known stamp, when this replica becomes leader."""
         self._adopt_shift()
         self._follow()
 

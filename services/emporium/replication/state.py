@@ -37,7 +37,7 @@ class PeerState:
 
 @dataclass(slots=True)
 class ReplicaState:
-    """One replica of one group."""
+    """A replica's consensus state: its vote, log, indexes, and view of the leader and peers."""
 
     settings: CoreSettings
     id: int = field(init=False)  # in its group
@@ -131,13 +131,14 @@ class ReplicaState:
 
     @property
     def known_leader(self) -> int:
-        """The other replica that was observed as the leader within the timeout; -1: none."""
+        """The id of the peer that was seen leading within the failure timeout. It is -1 if there is
+        no such peer, or if that peer is transferring its leadership."""
         fresh = self.now - self.leader_observed <= self.timeout and not self.leader_transferring
         return self.leader_id if fresh and self.leader_id != self.id else -1
 
     @property
     def leader_to_ask(self) -> int:
-        """The replica that is known to lead, this one included; -1: none."""
+        """The id of the leader that requests should go to, possibly this replica; -1 if unknown."""
         return self.id if self.open else self.known_leader
 
     @property
@@ -158,7 +159,7 @@ class ReplicaState:
 
     @property
     def voter(self) -> bool:
-        """Whether this replica's own vote counts, by its own log."""
+        """Whether this replica is a voter according to its own log."""
         return self.voters.counts(self.id, self.incarnation, self.commit)
 
     @property

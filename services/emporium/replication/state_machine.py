@@ -24,7 +24,8 @@ class Outcome:
 
 
 class StateMachine(Protocol):
-    """Deterministic: the same commands in the same order give the same state and outcomes."""
+    """The replicated state of a role. It must be deterministic: the same sequence of commands gives
+    the same state and outcomes."""
 
     stamp: int  # the newest applied timestamp, in ms since 1970; 0 if the machine has none
     rows: Rows  # the append-only, unbounded part of the state
@@ -50,14 +51,14 @@ class StateMachine(Protocol):
 
 @runtime_checkable
 class Leveled(Protocol):
-    """A state machine that applies `SetLevel`."""
+    """A state machine that has a feature level, which the `SetLevel` command raises."""
 
     level: int
 
 
 @runtime_checkable
 class Sectioned(Protocol):
-    """A state machine with large tables, which are stored over several steps before a snapshot."""
+    """A state machine whose large tables can be encoded over several steps before a snapshot."""
 
     def changed_sections(self, stored: Container[str]) -> Iterator[Section]:
         """Lazily yield the sections that are expensive to write, except those named in `stored`."""

@@ -41,7 +41,8 @@ _MAX_CHARACTERS = 160 * 1024
 
 
 class StateTransfer:
-    """Both sides: the replica that lacks the state, and the one that sends it."""
+    """Fetches a peer's state for this replica, and sends the local state to peers that
+    request it."""
 
     def __init__(self, replica: ReplicaState, outbox: Outbox, applier: Applier) -> None:
         self.replica, self.outbox, self.applier = replica, outbox, applier
@@ -145,7 +146,8 @@ class StateTransfer:
         return self.go_on()
 
     def take_waiting(self) -> None:
-        """Check and buffer the page whose processing was deferred."""
+        """Check and buffer the received page in `waiting`, which `on_part` set aside so that it
+        could request the next page first."""
         if self.waiting is not None:
             part, self.waiting = self.waiting, None
             self._take_rows(part)
@@ -248,7 +250,7 @@ class StateTransfer:
         return None
 
     def _rows_after(self, after: int) -> tuple[str, ...]:
-        """The next rows, as many as fit in one message."""
+        """Return as many rows after row `after` as fit in one message."""
         rows, size = self.applier.machine.rows, self.replica.settings.part_bytes
         page = rows.after(after, rows.length, _MOST_ROWS, _MAX_CHARACTERS)
         while len(page) > 1 and wire_bytes("".join(page)) > size:

@@ -43,7 +43,7 @@ TRANSITIONS: dict[tuple[State, State], str] = {
 
 
 def diagram() -> str:
-    """The table as a Mermaid state diagram, for docs/internals/protocols.md."""
+    """Render `TRANSITIONS` as a Mermaid state diagram, for docs/internals/protocols.md."""
     lines = ["stateDiagram-v2", f"    [*] --> {State.EMPTY.value}"]
     # Mermaid rejects a hyphen in a state's id.
     lines += (f'    state "{s.value}" as {s.name.lower()}' for s in State if "-" in s.value)

@@ -40,7 +40,8 @@ class Progress:
 
 
 class Tracker:
-    """The progress of all peers within one leadership."""
+    """Holds each peer's `Progress` during one leadership, and computes what a majority has
+    reached."""
 
     def __init__(self, replica: ReplicaState, rounds: Rounds) -> None:
         self.replica, self.rounds = replica, rounds
@@ -91,7 +92,8 @@ class Tracker:
             self.rounds.confirm(self.reached(_ROUND, self.rounds.sent))
 
     def within_batch(self, replica: int) -> bool:
-        """Whether a peer is a voter that has answered this leader and lacks at most one batch."""
+        """Whether a peer is a voter that has acknowledged this leader's no-op, and lags by at most
+        one batch of log entries."""
         own, progress = self.replica, self.progress(replica)
         return (
             own.counts(replica, progress.incarnation)

@@ -43,7 +43,7 @@ LONGEST_STEADY_MS = 60_000
 
 
 class LeadershipTransfer:
-    """Both sides of a transfer: the leader, and its target."""
+    """Transfers this replica's leadership to a peer, and takes over when a leader asks it to."""
 
     def __init__(
         self, replica: ReplicaState, outbox: Outbox, tracker: Tracker, policy: Policy
@@ -96,7 +96,8 @@ class LeadershipTransfer:
         return next(filter(self._steady, self._able(self._failback_targets())), None)
 
     def _failback_targets(self) -> list[int]:
-        """The peers that the mode prefers to this leader, unless an operator has chosen it."""
+        """Return the ids of the peers that the mode prefers to this leader. The list is empty if an
+        operator has chosen this leader."""
         replica, preference = self.replica, self.policy.preference
         own = preference(replica.id)
         return [] if replica.chosen else [peer for peer in replica.peers if preference(peer) < own]
@@ -260,8 +261,8 @@ class LeadershipTransfer:
         return ev.TimeoutNowReceived(request.epoch)
 
     def table_for(self, won: ev.Won) -> m.TimeoutNow | None:
-        """Return the `TimeoutNow` with its lease table, and adopt its `chosen` flag, if the new
-        epoch directly follows the transferred epoch. Otherwise return None."""
+        """Return the previous leader's `TimeoutNow`, which has its lease table, and adopt its
+        `chosen` flag. Return None unless `won` is the election which that request started."""
         request, self._request = self._request, None
         if request is None or not won.transferring_epoch or request.epoch + 1 != won.epoch:
             return None

@@ -13,7 +13,8 @@ from typing import Final
 SUCCESS_TIMEOUTS: Final = 30
 MAX_FAILBACK_DELAY_MS: Final = 600_000.0
 MAX_HANDOVER_DELAY_MS: Final = 30_000.0
-"""Shorter than for failback, because an impaired leader slows every order while it waits."""
+"""The maximum backoff when the leader hands over because it is impaired. It is shorter than the
+maximum for a failback, because an impaired leader slows every order while it waits."""
 MAX_DOUBLINGS: Final = 16
 
 
@@ -24,7 +25,7 @@ class _Failures:
 
 
 class TransferBackoff:
-    """The transfers that this replica began and that failed, by target. Times are in ms."""
+    """Counts this replica's failed leadership transfers to each target. Times are in ms."""
 
     def __init__(self, first_delay_ms: float, timeout_ms: float) -> None:
         """The delay is `first_delay_ms`, doubled for each consecutive failure."""
@@ -32,11 +33,13 @@ class TransferBackoff:
         self._failures: dict[int, _Failures] = {}
 
     def started(self, target: int, now: float) -> None:
-        """Record the start of a transfer."""
+        """Count a new transfer to `target` as failed, until `leads` or `forgive` clears the
+        count."""
         self._failures[target] = _Failures(self.failures(target) + 1, now)
 
     def leads(self, target: int, now: float, since: float) -> None:
-        """Record that a replica has led without interruption from `since` to `now`."""
+        """Forget the failures of `target` if its leadership, begun at `since`, has lasted for
+        `SUCCESS_TIMEOUTS` failure timeouts."""
         if now - since >= SUCCESS_TIMEOUTS * self._timeout_ms:
             self.forgive(target)
 
@@ -45,11 +48,11 @@ class TransferBackoff:
         self._failures.pop(target, None)
 
     def failures(self, target: int) -> int:
-        """The number of consecutive failures."""
+        """Return the number of consecutive failed transfers to `target`."""
         return self._failures[target].count if target in self._failures else 0
 
     def allows(self, target: int, now: float, max_delay_ms: float) -> bool:
-        """Whether the delay after the last failure is over."""
+        """Whether the backoff for `target`, capped at `max_delay_ms`, is over."""
         failures = self._failures.get(target)
         if failures is None:
             return True

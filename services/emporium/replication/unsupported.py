@@ -14,12 +14,13 @@ from typing import Final
 from emporium.replication import wire
 
 TITLE: Final = "Unsupported data"
-"""Starts the log message by which `emporium up` recognizes that a restart cannot help."""
+"""The prefix of the error message. `emporium up` looks for it in a process's output, to recognize
+that a restart cannot help."""
 ADVICE: Final = "use the release that wrote it, or a newer one (see docs/operating/upgrading.md)"
 
 
 def explain(error: wire.Unsupported) -> str:
-    """The one-line message for an operator."""
+    """Format an Unsupported error as one line that tells an operator what to do."""
     return f"{TITLE}: {error}. The data is intact; {ADVICE}"
 
 
@@ -33,7 +34,7 @@ def located(place: str) -> Iterator[None]:
 
 
 def unknown(what: str, value: object) -> wire.Unsupported:
-    """The error for an unknown value, which is escaped and shortened."""
+    """Build the Unsupported error "unknown WHAT VALUE", with the value escaped and shortened."""
     return wire.Unsupported(f"unknown {what} {value!r:.80}")
 
 

@@ -20,13 +20,14 @@ class Visibility(Protocol):
     """Decides up to which log index the state may be revealed to clients."""
 
     def begin(self, request: TimeoutNow | None) -> None:
-        """Start a leadership. `request` is the previous leader's transfer request, if any."""
+        """Start managing leases, because this replica has become the leader. `request` is the
+        previous leader's transfer request, if any."""
 
     def end(self) -> None:
-        """End the leadership."""
+        """Forget all lease sessions, because this replica no longer leads."""
 
     def proposed(self, index: int, keys: tuple[str, ...]) -> None:
-        """Handle an appended entry that will invalidate at most `keys`.
+        """Handle a newly appended entry. `keys` has every cache key that it may invalidate.
 
         The command may still be rejected when it is applied, or never be committed. Index 0 means
         that nothing was appended.

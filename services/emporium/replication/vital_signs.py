@@ -13,6 +13,7 @@ VITALS_VERSION: Final = 6
 """The first message version that knows `Vitals`."""
 UNREACHABLE: Final = 1e9
 """The round-trip time of a link that is down, in ms. JSON has no infinity."""
+# The interval between two reports, as a fraction of the failure timeout.
 INTERVAL_TIMEOUTS: Final = 0.5
 SLOW_TIMEOUTS: Final = 0.125
 """A round trip or a disk sync is slow above this share of the failure timeout."""
@@ -57,7 +58,7 @@ class Vitals(Record, frozen=True):
 
     @property
     def name(self) -> Name:
-        """The sender."""
+        """The role and id of the process that sent this report."""
         return self.role, self.replica
 
     @property

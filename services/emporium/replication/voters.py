@@ -46,7 +46,7 @@ def majority(size: int) -> int:
 
 
 def reached_by_majority(values: Iterable[int], needed: int) -> int:
-    """The greatest number that `needed` of the values have reached; 0 when there are fewer."""
+    """Return the `needed`-th highest of `values`, or 0 if there are fewer than `needed` values."""
     reached = sorted(values, reverse=True)
     return reached[needed - 1] if len(reached) >= needed else 0
 
@@ -68,7 +68,7 @@ def removal(replica: int, incarnation: str) -> str:
 
 @dataclass(frozen=True, slots=True)
 class VoterChange:
-    """One entry that changes the set."""
+    """An ADD, REMOVE or REPLACE log entry in parsed form."""
 
     index: int
     kind: str
@@ -83,7 +83,7 @@ class Voters:
     majority: int  # the quorum size
 
     def __init__(self, base: VoterList = ()) -> None:
-        """`base` is the set at the log's base or in its bootstrap entry."""
+        """`base` is the initial voter set, from a snapshot or the bootstrap entry."""
         self._base = dict(base)
         self._changes: list[VoterChange] = []
         self._update()
@@ -125,7 +125,7 @@ class Voters:
             self.add(entry)
 
     def at(self, index: int) -> VoterList:
-        """The set after the entry at `index`, sorted."""
+        """Return the sorted voter set as of log index `index`."""
         voters = dict(self._base)
         for change in self._changes:
             if change.index <= index:

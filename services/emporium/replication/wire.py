@@ -12,9 +12,12 @@ from typing import Annotated, Any, ClassVar
 import msgspec
 
 NEWEST_MESSAGE_VERSION = 12
-"""Incremented when records are added. Existing records never change, and a new record is sent only
-to peers that know it. Two processes agree on the newest version that both know
-(`net/frames.py`)."""
+"""The newest message version that this release supports.
+
+It is incremented when records are added. Existing records never change, and a new record is sent
+only to peers that know it. Two processes agree on the newest version that both know
+(`net/frames.py`).
+"""
 OLDEST_MESSAGE_VERSION = 3
 """The oldest supported message version. It must not exceed the previous release's newest version,
 because both releases need a common version during a rolling upgrade or rollback."""
@@ -56,12 +59,12 @@ class Record(msgspec.Struct, frozen=True, array_like=True, tag=True, forbid_unkn
 
 
 def to_plain(record: object) -> object:
-    """The record as lists, strings and numbers."""
+    """Convert a record to nested lists, strings and numbers."""
     return msgspec.to_builtins(record)
 
 
 def from_plain(plain: object) -> Record:
-    """The inverse of `to_plain`. Raises WireError."""
+    """Build a record from the form that `to_plain` returns. Raises WireError."""
     record = _any_record(object, plain)
     if record is None:
         raise _no_record(plain)
@@ -69,7 +72,8 @@ def from_plain(plain: object) -> Record:
 
 
 def _any_record(_: type, plain: Any) -> Record | None:
-    """Convert the value of an `object` field."""
+    """Build the record whose class name is `plain[0]`, or return None for None. msgspec calls this
+    to decode fields of type `object`."""
     if plain is None:
         return None
     try:

@@ -27,12 +27,15 @@ class PickedLeader:
     takes_nominations = True
 
     def preference(self, replica: int) -> int:
-        """Prefer higher ids."""
+        """Return a sort key that puts higher ids first."""
         return -replica
 
     def campaign_delay(self, view: CampaignView) -> float:
-        """The nominee campaigns at once, except for a backoff after failed campaigns. Any other
-        replica first waits for a nomination, and then for each voter that is preferred to it."""
+        """Return the wait before a campaign, in ms.
+
+        The nominee campaigns at once, except for a backoff after failed campaigns. Any other
+        replica first waits for a nomination, and then for each voter that is preferred to it.
+        """
         if view.nominated:
             return delay_after_failures(view)
         head_start = HEAD_START_HEARTBEATS * view.heartbeat_interval_ms
@@ -40,5 +43,5 @@ class PickedLeader:
         return wait + delay_by_rank(self, view) + delay_after_failures(view)
 
     def pre_vote_interval(self, view: CampaignView) -> float:
-        """Less preferred replicas retry less often."""
+        """Return the pre-vote retry interval in ms, which is longer for lower ids."""
         return interval_by_rank(self, view)

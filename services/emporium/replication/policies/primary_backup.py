@@ -22,13 +22,14 @@ class PrimaryBackup:
     takes_nominations = False
 
     def preference(self, replica: int) -> int:
-        """Prefer lower ids."""
+        """Return a sort key that puts lower ids first."""
         return replica
 
     def campaign_delay(self, view: CampaignView) -> float:
-        """Wait for each preferred voter, and back off after failed campaigns."""
+        """Return the wait before a campaign, in ms. It grows with the number of voters that should
+        campaign first, and includes a backoff after failed campaigns."""
         return delay_by_rank(self, view) + delay_after_failures(view)
 
     def pre_vote_interval(self, view: CampaignView) -> float:
-        """Less preferred replicas retry less often."""
+        """Return the pre-vote retry interval in ms, which is longer for higher ids."""
         return interval_by_rank(self, view)

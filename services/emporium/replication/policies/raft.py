@@ -21,17 +21,21 @@ class Raft:
     takes_nominations = False
 
     def preference(self, _replica: int) -> int:
-        """All replicas are equally preferred."""
+        """Return the same sort key for every replica, because none is preferred as the leader."""
         return 0
 
     def campaign_delay(self, view: CampaignView) -> float:
-        """A pseudo-random delay of up to one timeout, or half of that if the leader is known to be
-        gone. A replica that should campaign last (`goes_last`) waits one timeout longer."""
+        """Return a pseudo-random wait before a campaign, in ms.
+
+        It lasts up to one failure timeout, or half of that if the leader is known to be gone. A
+        replica that should campaign last (`goes_last`) waits one timeout longer.
+        """
         longest = view.timeout_ms / 2 if view.leader_gone else view.timeout_ms
         return self.fraction(view) * longest + view.timeout_ms * view.goes_last
 
     def pre_vote_interval(self, view: CampaignView) -> float:
-        """One to two heartbeat intervals, so that two replicas do not retry in lockstep."""
+        """Return the pre-vote retry interval in ms. It varies between one and two heartbeat
+        intervals, so that two replicas do not retry in lockstep."""
         return view.heartbeat_interval_ms * (1 + self.fraction(view))
 
     def fraction(self, view: CampaignView) -> float:
