@@ -56,8 +56,8 @@ class Control:
         self._number = 0
 
     def operator_tokens(self) -> list[str]:
-        """Read the token file again, because tokens can be rotated while `up` runs. Returns an
-        empty list if the file is unreadable."""
+        """Return the valid operator tokens, or an empty list if their file is unreadable. Each call
+        reads the file, because tokens can be rotated while `emporium up` runs."""
         try:
             return read_tokens(self._launcher.folder.token_file)
         except (OSError, UnicodeError):
@@ -79,7 +79,8 @@ class Control:
             self._changed.notify_all()
 
     def state(self, after: int) -> dict[str, object]:
-        """Return the state once its version exceeds `after`, or after `WAIT_S` seconds."""
+        """Return the process states, events, load and lesson steps. Waits until their version
+        (`number`) exceeds `after`, for at most `WAIT_S` seconds."""
         with self._changed:
             self._changed.wait_for(lambda: self._number > after, WAIT_S)
             return {
@@ -149,6 +150,7 @@ class _ControlHandler(BaseHTTPRequestHandler):
             self._write(HTTPStatus.ACCEPTED, {})
 
     def _may(self) -> bool:
+        """Whether the request carries a valid operator token."""
         token = self.headers.get("Authorization", "").removeprefix("Bearer ")
         accepted = self.server.control.operator_tokens() or [self.server.token]
         return any(hmac.compare_digest(token.encode(), each.encode()) for each in accepted)

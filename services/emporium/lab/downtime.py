@@ -26,12 +26,13 @@ class Downtime:
         self._longest, self._last = self.longest(at), at
 
     def longest(self, now: float | None = None) -> float:
-        """The longest interval. With `now`, the interval that is still open counts too."""
+        """The longest time without a purchase. With `now`, the time since the last purchase counts
+        too."""
         return self._longest if now is None else max(self._longest, now - self._last)
 
 
 def measure(times: Iterable[float], keep_from: float = math.inf) -> Downtime:
-    """The downtime between the earliest and the latest of `times`."""
+    """Measure the intervals between the purchase `times`, which need not be sorted."""
     first, *rest = sorted(times) or [0.0]
     downtime = Downtime(first, keep_from)
     for at in rest:

@@ -1,4 +1,4 @@
-"""For each failure that `check-lab` finds in a student's store: its usual cause, and a lesson."""
+"""Maps each failure that `check-lab` finds in a student's store to its cause and a lesson."""
 
 from __future__ import annotations
 
@@ -113,7 +113,7 @@ ADVICE: Final = {
         f"{_LESSON}beyond-the-lab",
     ),
 }
-"""Keyed by the name of the violated rule, or of a check that injects faults."""
+"""The advice for each violated rule and for each check that injects faults, by name."""
 
 
 def advice_for(check: str, rule: str) -> Advice:

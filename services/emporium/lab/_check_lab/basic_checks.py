@@ -21,7 +21,7 @@ purchase could otherwise wait forever."""
 
 
 def api(shopper: Shopper) -> str:
-    """Impossible requests are rejected, and an order can be read back."""
+    """Check that impossible requests are rejected, and that an order can be read back."""
     lab, client = shopper.lab, shopper.client
     # First verify that order lookups work at all. Otherwise a store that lacks the route could be
     # blamed below for not rejecting an unknown order number.
@@ -56,6 +56,7 @@ def api(shopper: Shopper) -> str:
 
 
 def _is_doubtful(call: Call) -> bool:
+    """Whether a response can count neither as a correct rejection nor as a wrong response."""
     outage = call.meaning.outcome == UNKNOWN and call.reply.status not in (0, 500)
     return outage or call.reply.gave_up or call.meaning.outcome == UNCLEAR
 
@@ -67,7 +68,7 @@ def _is_rejection(call: Call, edition: str) -> bool:
 
 
 def cache(shopper: Shopper) -> str:
-    """Lookups show each purchase, without and then with concurrent readers."""
+    """Check that lookups show each purchase, first without and then with concurrent readers."""
     alone = crowded = 0
     for _ in rounds(min(shopper.scale, 4), 3):
         item = shopper.pick_trusted(1)
@@ -127,7 +128,8 @@ def _buy_among_readers(shopper: Shopper, item: Item) -> bool:
 
 
 def restock(shopper: Shopper) -> str:
-    """A sold-out item is restocked, and lookups show that although its stock of 0 was cached."""
+    """Check that a sold-out item is restocked, and that lookups then show the new stock instead of
+    the cached stock of 0."""
     lab = shopper.lab
     shopper.pick_trusted(0)
     item = min(shopper.trusted(), key=lambda each: shopper.accounts[each].lowest)

@@ -24,8 +24,9 @@ _DIVERGED: Final = "The replicas diverged. Fix Recovery first."
 
 
 class FaultChecks:
-    """Each check returns a summary of what it verified, or raises a `Problem`. Except in `restart`
-    and `replicas`, at most one process is down at a time."""
+    """Runs the fault checks against one store. Each check returns a summary of what it verified, or
+    raises a `Problem`. Except in `restart` and `replicas`, at most one process is down at a
+    time."""
 
     def __init__(
         self, shopper: Shopper, processes: Processes, progress: Callable[[str], None]
@@ -44,7 +45,7 @@ class FaultChecks:
     def crash(self) -> str:
         """Kill and restart each replica in turn, and check that the store keeps serving. From the
         second kill on, a restarted replica may become the leader. Failures that its restart caused
-        count against the `recovery` check instead."""
+        count against the `recovery` check instead of this check."""
         doubt = self._buy_concurrently() if self._lab.api.numbered else None
         for group in self._lab.groups():
             for name in group:
@@ -60,8 +61,8 @@ class FaultChecks:
                     if first_kill or not self._is_due_to_restart(failure):
                         raise
                     self.revised["recovery"] = failure
-                    # Wrong stock could also come from faulty replication, so this check cannot pass
-                    # either.
+                    # The failure counts against `recovery`. But wrong stock could also come from
+                    # faulty replication, so `crash` cannot pass either.
                     if failure.rule in ("wrong_stock", "oversold"):
                         raise NotChecked(_DIVERGED) from None
                     self._shopper.forget_orders()
@@ -123,6 +124,8 @@ class FaultChecks:
         return False
 
     def _finish_turn(self, name: str) -> None:
+        """After a failure that counts against `recovery`, check again that the store serves without
+        replica `name`. Raises NotChecked if it does not."""
         try:
             if name in self._processes.down:
                 self._serve(read_first=False)
@@ -266,6 +269,8 @@ class FaultChecks:
         self._serve(read_first=self._kills % 2 == 0)
 
     def _serve(self, *, read_first: bool) -> None:
+        """Check that the store accepts purchases, and returns the correct orders and stock. With
+        `read_first`, the earlier orders are looked up before the first purchase."""
         if read_first:
             self._shopper.verify_orders()
         # Buy at least once per replica, so that a round-robin frontend tries the dead replica.

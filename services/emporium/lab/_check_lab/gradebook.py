@@ -61,7 +61,7 @@ class Gradebook:
         self._write()
 
     def add(self, index: int, plain: Plain) -> None:
-        """Write the report of a submission's next run, and count it."""
+        """Write the report `plain` of a run of submission `index`, and update the summary files."""
         row = self._rows[index]
         runs, name = row["runs"], re.sub(r"\W+", "-", row["submission"])[-50:].strip("-")
         directory = f"{index + 1:03}-{name or 'lab'}/run-{len(runs) + 1}"
@@ -83,7 +83,7 @@ class Gradebook:
         self._write()
 
     def to_plain(self) -> Plain:
-        """The summary as JSON objects."""
+        """Return the content of `summary.json`: the overall verdict, and a row per submission."""
         verdict = report.worst([each["verdict"] for each in self._rows])
         return {
             "verdict": verdict,
@@ -93,7 +93,8 @@ class Gradebook:
         }
 
     def blocks(self) -> tuple[list[Block], list[Block]]:
-        """The overview, and a section for each submission."""
+        """Return the blocks of the summary page in two lists: the overview of all verdicts, and the
+        details, with a section for each submission."""
         rows: list[list[Text]] = [
             [
                 Span(row["submission"], link=f"s{index}"),

@@ -37,7 +37,7 @@ STANDARD: Final[dict[str, dict[str, Any]]] = {
         "fields": {},
     },
 }
-"""The requests of each edition."""
+"""The default `[api]` settings of each edition: its routes, and the body fields of a purchase."""
 _QUERIES: Final = {"lookup": "GET /lookup?item_number={item}", "buy": "GET /buy?item_number={item}"}
 _DESIGNS: Final[dict[str, dict[str, Any]]] = {
     "000": _QUERIES,
@@ -90,7 +90,7 @@ class Api(Struct, frozen=True):
 
 
 class ProcessSpec(Struct, frozen=True):
-    """One `[[process]]`."""
+    """A `[[process]]` table of lab.toml, which says how to start one process of the store."""
 
     name: Word
     role: str
@@ -121,11 +121,11 @@ class Lab(Struct, frozen=True):
     restock_seconds: Seconds = 12
 
     def shows_data_of(self, name: str) -> bool:
-        """Whether responses depend on what this process has stored."""
+        """Whether the store's responses depend on the data that process `name` has stored."""
         return self.api.numbered or self.has_stock(name)
 
     def has_stock(self, name: str) -> bool:
-        """Whether this process may store or cache the stock."""
+        """Whether process `name` may store or cache the stock."""
         return any(each.name == name and each.role != "order" for each in self.process)
 
     def names(self, role: str) -> list[str]:
@@ -154,7 +154,7 @@ def _numbers(name: str) -> list[int]:
 
 
 def read(path: Path) -> Lab:
-    """The file's settings. Raises FileError."""
+    """Read and validate a lab.toml file. Raises FileError."""
     table = read_table(path)
     with blaming(path):
         return parse(table, path)
@@ -257,7 +257,8 @@ def _validate_api(api: Api) -> None:
 
 
 def template(edition: str, design: str = "") -> str:
-    """A commented file for `--init`, with the items, ports and requests of a design, if any."""
+    """Return the commented lab.toml that `--init` writes. If `design` names a course design, the
+    file has that design's items, ports and requests."""
     changed, preset = _DESIGNS.get(design, {}), find_edition(edition, design)
     values = {
         each.name: each.default for kind in (Lab, Api) for each in msgspec.structs.fields(kind)

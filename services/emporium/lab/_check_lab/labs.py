@@ -34,6 +34,7 @@ _UNLESS_PASSED: Final = {
 
 
 def _usual(lab: Lab | None) -> set[str]:
+    """Return the names of the checks that run if the user selects none."""
     if lab is None:
         return _CHECKS[""]
     is_lab_3 = lab.edition != "bookstore" and lab.groups()

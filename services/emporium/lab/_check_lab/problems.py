@@ -25,7 +25,7 @@ _RESPONSE_SETTINGS: Final = {
 
 
 class Problem(Exception):
-    """A message, and the requests that show it."""
+    """The reason why a check did not pass. `calls` are the requests that demonstrate it."""
 
     def __init__(self, message: str, *calls: Call) -> None:
         super().__init__(message)

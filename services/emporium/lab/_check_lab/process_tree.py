@@ -30,7 +30,7 @@ class ProcessTree:
     buffer that keeps the last `MAX_OUTPUT` bytes."""
 
     def __init__(self, command: str, cwd: Path, env: Mapping[str, str], output: bytearray) -> None:
-        """Raises OSError."""
+        """Start `command` in a new session, and append its output to `output`. Raises OSError."""
         self._known: set[psutil.Process] = set()  # the latest result of `members`
         self._marker = uuid.uuid4().hex
         # The shell's PID is also the ID of its process group. The shell is reaped only in `kill`,
@@ -64,11 +64,12 @@ class ProcessTree:
                 del output[:-MAX_OUTPUT]
 
     def shell_runs(self) -> bool:
-        """Whether the command itself has not ended."""
+        """Whether the shell that runs the command is alive. Its descendants may outlive it."""
         return processes.runs(self._key)
 
     def alive(self) -> bool:
-        """Whether any process is running. The slow scan is needed only after the shell exits."""
+        """Whether any process of the tree is running. The slow scan in `members` is needed only
+        after the shell exits."""
         return self.shell_runs() or bool(self.members())
 
     def members(self) -> set[psutil.Process]:

@@ -32,7 +32,7 @@ PORT_TAKEN: Final = re.compile(
 
 
 class Event(NamedTuple):
-    """A process was started, killed, paused or resumed."""
+    """Records when a process was started, killed, paused or resumed."""
 
     at: int
     process: str

@@ -66,8 +66,8 @@ def crowd(shopper: Shopper, contested: Item | None = None) -> Iterator[list[Call
 
 
 def too_few_orders(shopper: Shopper) -> Inconclusive | None:
-    """Return Inconclusive if too few concurrent orders were placed to reveal a race for order
-    numbers or between updates."""
+    """Return Inconclusive if too few concurrent orders were placed to reveal a race condition in
+    order numbering or replication. Otherwise return None."""
     # In a store without order numbers, a race is visible only in the stock. `_race_for_last_units`
     # tests the stock, so many concurrent orders are not needed.
     needed = MIN_ORDERS if shopper.lab.api.numbered else 2
@@ -99,7 +99,7 @@ def _varied_purchases(shopper: Shopper, left: dict[Item, int]) -> list[Trade]:
 
 
 def race(shopper: Shopper) -> str:
-    """Concurrent buyers get no more than the stock, and each gets an order of their own."""
+    """Check that concurrent buyers get no more than the stock, and each get a separate order."""
     shopper.pick_trusted()
     units = {each: shopper.accounts[each].lowest - shopper.spare for each in shopper.trusted()}
     contested = min(units, key=lambda each: (units[each] < 1, units[each] == 1, units[each]))
@@ -164,8 +164,8 @@ def _race_for_last_units(shopper: Shopper, item: Item) -> int:
     failed: list[Call] = []
     for number in rounds(initial, SELL_OUT_S):
         stock = account.start - shopper.spare
-        # If `crowd` had too little stock, start with orders of one unit, so that several buyers
-        # succeed and compete for order numbers.
+        # If there was too little stock for `crowd` to place many orders, start with orders of one
+        # unit, so that several buyers succeed and compete for order numbers.
         single = number <= 1 and len(shopper.concurrent) < 2 * BUYERS
         quantity = 1 if single else min(account.start // 2 + 1, shopper.lab.api.largest_order)
         winners = stock // quantity
@@ -213,6 +213,7 @@ def _restocks_otherwise(shopper: Shopper, item: Item) -> bool:
 
 
 def _rush(shopper: Shopper, trades: Sequence[Trade]) -> list[Call]:
+    """Send all trades at the same moment, each from its own thread, and return the calls."""
     calls, waiting, gate = list[Call](), list(trades), threading.Barrier(len(trades))
 
     def buy() -> None:

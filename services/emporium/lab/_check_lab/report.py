@@ -49,7 +49,7 @@ def _printable(text: str) -> str:
 
 
 def one_line(name: object) -> str:
-    """A name that is safe to show, with escapes for its control characters."""
+    """Return `name` as a single printable line, with its control characters escaped."""
     return "".join(c if c.isprintable() else ascii(c)[1:-1] for c in str(name))
 
 
@@ -59,12 +59,12 @@ def worst(verdicts: Sequence[str]) -> str:
 
 
 def origin() -> dict[str, Any]:
-    """When a report was written, and by which version."""
+    """Return the report fields with the current date and Emporium's version."""
     return {"date": datetime.now().astimezone().isoformat(timespec="seconds"), "version": VERSION}
 
 
 def to_plain(run: Run) -> dict[str, Any]:
-    """The report as JSON objects."""
+    """Return the content of `report.json`, from which the other formats are rendered."""
     output = run.processes.output if run.processes else {}
     passed = [name for name, result in run.results.items() if result.verdict == PASSED]
     return {
@@ -172,7 +172,7 @@ def _lesson_line(link: str) -> tuple[str, Span]:
 
 
 def details(report: Plain) -> list[Block]:
-    """A section for each problem. Checks that share a problem share its section."""
+    """Build a report section for each problem. Checks that share a problem share its section."""
     problems: dict[tuple[str, str, str], list[str]] = {}
     for check in report["checks"]:
         if check["verdict"] != PASSED:
@@ -194,14 +194,15 @@ def to_read(report: Plain) -> list[Block]:
 
 
 def colored(verdict: str) -> Span:
-    """A verdict in its color."""
+    """Return a verdict as text that is colored for passed, failed or not checked."""
     if verdict == NOT_CHECKED:
         return Span(verdict, color="soft")
     return Span(verdict, color="passed" if verdict == PASSED else "failed")
 
 
 def headline(verdict: str, parts: Sequence[str], more: str = "") -> Paragraph:
-    """The verdict, with a count of the verdicts of its parts."""
+    """Build the line that states the overall `verdict`, and counts the individual verdicts in
+    `parts`. The text `more` follows the counts."""
     detail = ", ".join(f"{parts.count(each)} {each}" for each in dict.fromkeys(parts)) + more
     if verdict == NOT_CHECKED:
         return Paragraph((Span(f"Verdict: {verdict}", "strong"), f" ({detail})"))
@@ -291,13 +292,13 @@ def _junit(report: Plain) -> str:
 
 
 def clear(directory: Path) -> None:
-    """Remove `FILES`. Raises OSError."""
+    """Remove the report files of an earlier run from `directory`. Raises OSError."""
     for name in FILES:
         (directory / name).unlink(missing_ok=True)
 
 
 def write(report: Plain, directory: Path) -> None:
-    """Write `FILES`. Raises OSError."""
+    """Write the report to `directory` as HTML, JSON and JUnit XML. Raises OSError."""
     page, plain, junit = (directory / name for name in FILES)
     writer.write_text(page, _page(report))
     writer.write_json(plain, report)

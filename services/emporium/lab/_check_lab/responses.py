@@ -40,7 +40,7 @@ _LABELLED: Final = re.compile(
 
 @dataclass(frozen=True, slots=True)
 class Meaning:
-    """An outcome, and what a successful response contains."""
+    """An interpreted response: its outcome, such as OK or REFUSED, and the data of a success."""
 
     outcome: str
     number: str = ""  # a purchase's order number; empty if the store has none
@@ -55,7 +55,7 @@ def _key(name: str) -> str:
 
 
 def integer(value: object) -> int | None:
-    """The value of a number or a numeral without a fraction."""
+    """Parse a value such as 12, "1,200" or "12.0" as an integer. Returns None if it is not one."""
     found = re.fullmatch(r"(-?[0-9]{1,30}(,[0-9]{3}){0,9})(\.0*)?", str(value).strip())
     return int(found[1].replace(",", "")) if found else None
 
@@ -99,7 +99,7 @@ class _Body:
         return accepted | {REFUSED for each in texts if _REJECTED.search(each)}
 
     def flag(self) -> bool | None:
-        """The value of a Boolean such as `success`, if there is one."""
+        """Return the body's Boolean success indicator, such as a `success` field, or None."""
         for name, value in {"": self.value, **self._fields}.items():
             word = str(value).strip().casefold()
             if _ACCEPTED.search(name) and not _REJECTED.search(name):
@@ -112,7 +112,7 @@ class _Body:
 
 
 def interpret(api: Api, kind: str, reply: Reply) -> Meaning:
-    """The meaning of the response to a request of this kind."""
+    """Extract the outcome and data of a response. `kind` is READ, BUY, SELL or ORDER."""
     body = _Body(reply.text)
     error = body.field("error")
     # Some stores include an error object with empty fields in a successful response.

@@ -53,12 +53,12 @@ class Result:
     seconds: float = 0.0
     notes: Sequence[str] = ()
     required: bool = True  # false for a default check that does not apply to this store
-    began: int = 0  # 0 if it did not run
+    began: int = 0  # the check's start time in ns; 0 if it did not run
     advice: Advice = field(default=Advice("", ""))
 
     @property
     def verdict(self) -> str:
-        """Passed, failed or not checked."""
+        """The check's verdict: passed, failed or not checked."""
         if isinstance(self.outcome, str):
             return PASSED
         return FAILED if isinstance(self.outcome, Failure) else NOT_CHECKED
@@ -66,7 +66,7 @@ class Result:
 
 @dataclass(slots=True)
 class Run:
-    """One run, and everything that its report needs."""
+    """One execution of the selected checks against a store, with the data for its report."""
 
     path: Path
     seed: int
@@ -148,7 +148,8 @@ class Run:
             self.progress(f"{title(name)}: {self.results[name].verdict}")
 
     def _obstacle(self, name: str) -> str:
-        """The earlier check whose result makes this check meaningless, if any."""
+        """Return the name of an earlier check that must pass before check `name` is meaningful, but
+        did not. Returns an empty string if there is none."""
         earlier = WITH_FAULTS if name in WITH_FAULTS else ["hits"] * (name == "invalidation")
         unfinished = [
             each

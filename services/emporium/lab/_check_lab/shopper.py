@@ -92,7 +92,7 @@ class Shopper:
         self.orders: dict[str, Call] = {}  # acknowledged purchases, by number
         self.concurrent: list[Call] = []  # purchases that succeeded concurrently with others
         self.reserve = RESERVE  # the units that the checks with faults need
-        self.notes: list[str] = []  # for the result of the current check
+        self.notes: list[str] = []  # remarks to report with the current check
         self.faulty = False  # whether a fault has been injected
         self.scale = 1  # a factor for the repetitions in checks, which grows with the stock
         # The units of each item that may be unsellable. The stock-trading assignment allows a
@@ -111,7 +111,7 @@ class Shopper:
         self.scale = max(1, self.units() // UNITS_PER_ROUND)
 
     def units(self) -> int:
-        """The units that are certainly for sale."""
+        """The total units, over all items, that are certainly still for sale."""
         return sum(max(each.lowest - self.spare, 0) for each in self.accounts.values())
 
     def trusted(self) -> list[Item]:
@@ -137,7 +137,7 @@ class Shopper:
                 self.verify_stock(item)
 
     def unknown_item(self, number: int = 0) -> Item:
-        """A name of the right form that the store does not have."""
+        """Return an item name or ID that the store does not have, in the form of its real items."""
         usual = self.lab.items[0]
         name = f"{987_654 + number}" if str(usual).isdigit() else "NoSuchItem" + "s" * number
         return name if isinstance(usual, str) else int(name)
@@ -231,7 +231,9 @@ class Shopper:
             self.notes.append("Orders were not read back, because api.order is empty.")
 
     def _insist(self, step: Callable[[], T]) -> T:
-        """Repeat a step until all of its requests succeed, or one fails after the failover time."""
+        """Retry `step` until all of its requests succeed. Raises Failure or NotChecked if a request
+        still fails after `failover_seconds`, or fails definitively before any fault was
+        injected."""
         deadline, pause_s = time.monotonic() + self.lab.failover_seconds, 0.25
         call: Call | None = None
         while True:
@@ -311,8 +313,8 @@ class Shopper:
             was_stale = True
             time.sleep(0.05)
         for each in lookups:
-            # Skip a lookup above `highest`. It may show the stock from before the account's last
-            # verified lookup, and the account no longer knows when that stock was current.
+            # Skip a lookup above `account.highest`. It may show the stock from before the item's
+            # last verified lookup, and `account` no longer records when that stock was current.
             if each.meaning.quantity <= account.highest and not account.explains(each, stale_s):
                 raise fail(each)
         if was_stale:

@@ -82,8 +82,9 @@ class StockAccount:
         return not found
 
     def failure(self, lookup: Call, stale_rule: str) -> Failure:
-        """Build the Failure for a lookup that the trades cannot explain. A stock that was correct
-        earlier is reported under `stale_rule`."""
+        """Build the Failure for a lookup that the trades cannot explain. If the lookup shows a
+        stock that was correct earlier, the violated rule is `stale_rule` instead of
+        "wrong_stock"."""
         done = [each for each in self.trades if each.ok and each.sent < lookup.received]
         change = sum(each.change for each in done)
         message = f"The stock of {lookup.item} was {self.start}"

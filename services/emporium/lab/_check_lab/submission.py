@@ -50,7 +50,7 @@ class Submission:
     _first_stock: dict[Item, int] = field(default_factory=dict)
 
     def check_in_place(self, seed: int) -> report.Plain:
-        """The report of a run in the submission's own directory."""
+        """Run the checks in the submission's own directory, and return the report."""
         run = Run(self.path, seed, self.selected, self.progress)
         self._execute(run)
         return report.to_plain(run)

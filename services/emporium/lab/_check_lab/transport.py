@@ -30,7 +30,7 @@ class Reply(NamedTuple):
 
 
 def address_of(url: str) -> tuple[str, int]:
-    """The host and the port. Raises ValueError."""
+    """Return the host and port of an `http://` URL. Raises ValueError for any other URL."""
     with suppress(ValueError):
         parts = urlsplit(url)
         if parts.scheme == "http" and parts.hostname and not set(url) & set("?#@ "):
@@ -63,14 +63,15 @@ class _BoundedStream(io.RawIOBase):
 
 
 class Transport:
-    """Sends each request once, on a new connection. Threads share it, and its cookies."""
+    """Sends each request once, on a new connection. Threads may share an instance, and then also
+    share the cookies that the server has set."""
 
     def __init__(self, url: str, timeout_s: float) -> None:
         self._address, self._url, self._timeout_s = address_of(url), urlsplit(url), timeout_s
         self._cookies: dict[str, str] = {}
 
     def send(self, method: str, path: str, body: str = "", content_type: str = "") -> Reply:
-        """Wait for the response until the timeout. Redirects are not followed."""
+        """Send a request, and wait for its response until the timeout. Follows no redirects."""
         headers = {"Accept": "*/*"}
         if body:
             headers["Content-Type"] = content_type

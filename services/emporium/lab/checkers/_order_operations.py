@@ -99,7 +99,7 @@ class Tally:
         ]
 
     def __str__(self) -> str:
-        """For example "9 plain purchases, 5 holds (3 confirmed, 2 expired)"."""
+        """Format the counts, for example "9 plain purchases, 5 holds (3 confirmed, 2 expired)"."""
         parts = []
         for kind, states in LATER_STATES.items():
             later = [f"{n:,} {state}" for state in states if (n := self._counts[kind, state])]

@@ -6,10 +6,11 @@ from emporium.client.orders import Order
 
 
 def terms(order: object) -> tuple[object, ...]:
-    """The immutable fields of an order. Any other object is compared as it is."""
+    """Return a comparison key with the immutable fields of an order. For any other value, such as
+    None for a missing order, the key holds the value itself."""
     return (order, order.customer, order.lines) if isinstance(order, Order) else (order,)
 
 
 def in_full(order: object) -> tuple[object, ...]:
-    """The immutable fields of an order, and its state."""
+    """Return a comparison key with the immutable fields of an order and its state."""
     return (*terms(order), order.state) if isinstance(order, Order) else (order,)

@@ -46,12 +46,12 @@ class ShopFeed:
         self._start = 0  # the number of pending events before the current run
 
     def begin(self, client: Client) -> None:
-        """Note where a run begins. Raises StoreError."""
+        """Record the current end of the feed as the start of a test run. Raises StoreError."""
         self._read(client)
         self._start = len(self._pending)
 
     def events(self, client: Client) -> list[Event]:
-        """The events that have not been checked. Raises StoreError."""
+        """Read the feed to its end, and return the events not yet checked. Raises StoreError."""
         self._read(client)
         return self._pending
 

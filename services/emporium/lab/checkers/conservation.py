@@ -28,7 +28,7 @@ def _finding(name: str, wrong: Sequence[str], passed: str) -> Finding:
 
 
 def numbers_without_gap(orders: Iterable[Order], length: int) -> Finding:
-    """Order numbers are 1 to n, each once, and n equals `length`, the ledger's count of orders."""
+    """Check that the order numbers are 1 to `length` (the ledger's order count), each once."""
     counts = Counter(order.number for order in orders)
     newest = max(counts, default=0)
     wrong = [f"order {number} is missing" for number in range(1, newest + 1) if not counts[number]]
@@ -40,14 +40,15 @@ def numbers_without_gap(orders: Iterable[Order], length: int) -> Finding:
 
 
 def one_order_per_request(orders: Iterable[Order]) -> Finding:
-    """No idempotency key has two orders, so no client paid twice."""
+    """Check that no idempotency key has two orders, so that no client paid twice."""
     counts = Counter(order.request_id for order in orders)
     wrong = [f"request {name} has {count} orders" for name, count in counts.items() if count > 1]
     return _finding("no duplicate order", wrong, f"{len(counts)} idempotency keys")
 
 
 def acknowledged_are_there(orders: Iterable[Order], history: Iterable[Operation]) -> Finding:
-    """Every acknowledged purchase has a matching order, and no rejected purchase has an order."""
+    """Check that every acknowledged purchase has a matching order, and that no rejected purchase
+    has an order."""
     by_request = {order.request_id: order for order in orders}
     wrong, count = [], 0
     for operation in history:
@@ -71,8 +72,8 @@ def _contradictions(operation: Operation, order: Order | None) -> list[str]:
 
 
 def conserved(digests: Iterable[Digest], orders: Iterable[Order]) -> Finding:
-    """On every catalog replica, each item has stock = initial + restocked + sold back - bought.
-    Each replica's totals of bought and sold-back units must also match `orders`."""
+    """Check that stock = initial + restocked + sold back - bought, for each item on every catalog
+    replica. Each replica's totals of bought and sold-back units must also match `orders`."""
     bought, sold = _totals(orders)
     wrong, count = [], 0
     for digest in digests:
@@ -142,7 +143,7 @@ def _item_errors(
 def nothing_oversold(
     digests: Iterable[Digest], orders: Iterable[Order], reduced: Container[str] = ()
 ) -> Finding:
-    """No final stock is negative, and replaying the orders never makes a stock negative.
+    """Check that no stock is negative, either at the end or during a replay of the orders.
 
     The times of restocks are unknown, so the replay applies them all first. An operator may have
     lowered the stock of the `reduced` items. Applying that first could make a valid order look
@@ -165,8 +166,8 @@ def nothing_oversold(
 
 
 def replicas_equal(digests: Iterable[Digest]) -> Finding:
-    """The replicas of a group have the same applied index, digest and ledger, and both groups have
-    the same ledger."""
+    """Check that the replicas of a group have the same applied index, digest and ledger, and that
+    the catalog and order groups have the same ledger."""
     replicas = list(digests)
     wrong = []
     for role in sorted({digest.role for digest in replicas}):

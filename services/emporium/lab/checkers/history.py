@@ -25,14 +25,14 @@ OUTCOMES = (OK, REFUSED, UNKNOWN)
 
 
 def now_ns() -> int:
-    """The time on the clock of a history."""
+    """Return the monotonic time in nanoseconds, with which all operations are timestamped."""
     return time.monotonic_ns()
 
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """One operation. A read has `stock` when it is OK. A buy or sell that is OK has `number`, or 0
-    if the response has no order number (the bookstore's `/buy`)."""
+    """A client's request, with its times and outcome. A successful read sets `stock`. A successful
+    buy or sell sets the order `number`, unless the response has none (the bookstore's `/buy`)."""
 
     process: str
     kind: str

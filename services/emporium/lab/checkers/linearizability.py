@@ -46,8 +46,9 @@ SHRINK_TRIES = 200
 
 @dataclass(frozen=True, slots=True)
 class _SearchState:
-    """The number of linearized sales, the linearized restocks (a bit mask), the reads and
-    rejections that are not yet linearized, and the units added by automatic restocks."""
+    """A partial linearization: the number of linearized sales, the linearized restocks (a bit
+    mask), the reads and rejections that are not yet linearized (`open`), and the units `added` by
+    automatic restocks."""
 
     sales: int
     restocks: int
@@ -60,7 +61,8 @@ class _BudgetError(Exception):
 
 
 class _Search:
-    """The search for one item. `run` returns an operation that cannot be linearized, or None."""
+    """Searches for a linearization of one item's history. `run` returns an operation that cannot be
+    linearized, or None."""
 
     def __init__(self, item: ItemHistory, budget: int) -> None:
         self._writes, self._restocks, self._observations = (
@@ -336,7 +338,8 @@ def check(
     budget: int = DEFAULT_BUDGET,
     restock: AutomaticRestock | None = None,
 ) -> list[Violation]:
-    """All violations, at most one per item from the search; an empty list means linearizable.
+    """Check a history, and return its violations. An empty list means that it is linearizable. The
+    search stops at the first violation of each item.
 
     `initial` is the stock of each item before the history, `orders` the final order list of the
     sales during it. `budget` bounds the search steps of each item. `restock` describes the store's

@@ -185,8 +185,9 @@ class _History:
                 heapq.heappush(pending, (call.returned, position))
 
     def _only_counts(self, position: int) -> bool:
-        """Whether the event only adjusts a used item for orders that were placed before an edit of
-        `uses`. The catalog adds such events by itself (PROTOCOL 6.11)."""
+        """Whether the event at `position` only recounts the stock of a used item. For example, if a
+        ticket is edited to use a hall, the catalog may add an event that deducts the tickets sold
+        earlier from the hall's stock (PROTOCOL 6.11)."""
         item = self._model.events[position - 1].subject
         if not isinstance(item, ItemState):
             return False

@@ -25,9 +25,10 @@ from emporium.contracts._messages.shop_requests import (
 
 @dataclass(frozen=True, slots=True)
 class SeenOrder:
-    """An order in one state. `expires_at` is in ms since 1970, and 0 unless the order is held or
-    expired. `state` is empty if the response to a `Purchase` did not show it. `used` has the units
-    that the order took of used items, such as the hall of a ticket. Only feed events include it."""
+    """An order as a response or feed event showed it. `expires_at` is in ms since 1970, and 0
+    unless the order is held or expired. `state` is empty if the response to a `Purchase` did not
+    show it. `used` has the units that the order took of used items, such as the hall of a ticket.
+    Only feed events include `used`."""
 
     number: int
     state: str
@@ -70,7 +71,7 @@ class Page:
 
 @dataclass(frozen=True, slots=True)
 class ReadAvailability:
-    """One item of a request to `/v1/availability`."""
+    """A read of one item's availability. A request to `/v1/availability` may contain several."""
 
     item: str
 
@@ -105,6 +106,6 @@ class Call:
     response: SeenOrder | Page | Rejection | SeenAvailability | None
 
     def __str__(self) -> str:
-        """One line, with times in ms."""
+        """Format the request and its response as one line, with times in ms."""
         times = f"{self.invoked / 1e6:.3f} to {self.returned / 1e6:.3f} ms"
         return f"{self.process}, {times}: {self.request!s:.600} -> {self.response!s:.1200}"

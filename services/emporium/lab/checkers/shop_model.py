@@ -61,7 +61,7 @@ class IllegalEventError(Exception):
 
 
 class _Versions(Generic[_Key, _Value]):
-    """A mapping that can be read at any position."""
+    """A mapping that keeps old values, so that it can be read as of any feed position."""
 
     def __init__(self) -> None:
         self._versions: dict[_Key, list[tuple[int, _Value]]] = {}
@@ -78,7 +78,7 @@ class _Versions(Generic[_Key, _Value]):
         return versions[count - 1][1] if count else None
 
     def values(self, position: int) -> Iterator[_Value]:
-        """The values in order of creation."""
+        """Yield each key's value at `position`, in the sequence in which the keys were added."""
         for key in self._versions:
             if (value := self.get(key, position)) is None:
                 return
@@ -99,7 +99,7 @@ def quantities(lines: tuple[CartLine, ...]) -> Counter[str]:
 
 
 def as_cart(request: shop.PlaceOrder | Purchase) -> tuple[shop.PlaceOrder, str]:
-    """Either form of an order as a cart, with its side."""
+    """Convert a cart or plain purchase to a cart request. Also returns its side, BUY or SELL."""
     if isinstance(request, shop.PlaceOrder):
         return request, BUY
     line = CartLine(request.item, request.quantity)
@@ -107,7 +107,7 @@ def as_cart(request: shop.PlaceOrder | Purchase) -> tuple[shop.PlaceOrder, str]:
 
 
 def edited(item: ItemState, edit: shop.ItemEdit) -> ItemState:
-    """The item after the edit."""
+    """Return a copy of `item` with `edit` applied."""
     fields = structs.asdict(edit)
     given, names = fields.pop("attributes", None), fields.pop("names", ())
     later = structs.replace(_later(item), **{name: getattr(given, name) for name in names})
@@ -119,6 +119,7 @@ def edited(item: ItemState, edit: shop.ItemEdit) -> ItemState:
 
 
 def _later(item: ItemState | None) -> ItemAttributes:
+    """Return an item's optional attributes, such as `uses` and `capacity`, or their defaults."""
     return getattr(item, "attributes", NO_ITEM_ATTRIBUTES)
 
 
@@ -158,15 +159,17 @@ def _keeps(old: SeenOrder | None, item: str, quantity: int) -> bool:
 
 
 def awaited_successor(event: object) -> int:
-    """The number of the order that replaces this event's order, or 0. Its event must come next."""
+    """If `event` ends an order because another order replaces it, return the new order's number,
+    and otherwise 0. The event that places the new order must come next in the feed."""
     return getattr(getattr(event, "subject", None), "replaced_by", 0)
 
 
 class ShopModel:
-    """All states of one shop. The first `legacy` events describe the time before feature level 3,
-    when price changes and restocks had no events, so their prices and stock are not checked. With
-    `level_5`, the replacement of an expired hold may also keep the hold's `uses`, as it does at
-    feature level 5."""
+    """Replays a store's feed, and keeps the state after each event. The first `legacy` events
+    describe the time before feature level 3, when price changes and restocks had no events, so
+    their prices and stock are not checked. With `level_5`, the rule of feature level 5 is allowed
+    too: the replacement of an expired hold may keep the hold's `uses` instead of following the
+    item's current `uses`."""
 
     untimed = 0
     """The number of initial events whose timestamps are not relied on. An operator may have reset
@@ -181,7 +184,7 @@ class ShopModel:
         self.orders: _Versions[int, SeenOrder] = _Versions()
         self._units: _Versions[tuple[str, str], int] = _Versions()  # by customer and item
         self._placements: dict[int, tuple[str, _Uses]] = {}  # by order: its key and its uses
-        self._numbers: defaultdict[str, list[int]] = defaultdict(list)  # by customer
+        self._numbers: defaultdict[str, list[int]] = defaultdict(list)  # order numbers by customer
         self._occupied: _Versions[str, int] = _Versions()
         # The held and confirmed units of each item that were ordered directly, not through `uses`.
         self._ordered: Counter[str] = Counter()
@@ -270,7 +273,8 @@ class ShopModel:
         return seats
 
     def _occupy(self, seats: Counter[str], position: int) -> None:
-        """Add to the occupied units of these items, and compare them with the feed."""
+        """Add `seats` to each item's occupied units. Record in `miscounted` the items whose stock
+        in the feed disagrees with the result."""
         wrong = dict(self.miscounted.get(position - 1, {}))
         for name, units in seats.items():
             occupied = (self._occupied.get(name, position) or 0) + units
@@ -330,8 +334,8 @@ class ShopModel:
     def _possible_uses(
         self, cart: shop.PlaceOrder, position: int, times: tuple[float, float]
     ) -> list[_Uses]:
-        """The `uses` that may apply to a cart. A replacement can keep the `uses` of the old order,
-        unless that is an expired hold (but see `level_5`)."""
+        """List the versions of `uses` that may apply to a cart. A replacement can keep the `uses`
+        of the old order. If that order is an expired hold, this is allowed only with `level_5`."""
         old = self.orders.get(order_attributes(cart).replaces, position)
         end = old.expires_at if old and old.state in (HELD, EXPIRED) else math.inf
         sources = [None] * (old is not None and times[1] >= end) + [old] * (

@@ -44,7 +44,8 @@ CUT_NODE, HEAL_NODE, DRAIN_NODE, UNCORDON_NODE = (
 EVICT_POD, CRASH_NODE, RESTART_NODE = "evict-pod", "crash-node", "restart-node"
 UPGRADE, ROLLBACK, API_OUTAGE, COLLECT = "upgrade", "rollback", "api-outage", "collect"
 SCALE: Final = "scale"
-"""Scales a StatefulSet. It is not in `VERBS`, because the job's pod needs no agent for it."""
+"""The verb that scales a StatefulSet. It is not among the fault agent's `VERBS`, because the job's
+pod has the permission to scale."""
 VERBS: Final = (
     *(KILL_PROCESS, FREEZE, THAW, LOSE_DISK),
     *(CUT_NODE, HEAL_NODE, DRAIN_NODE, UNCORDON_NODE),
@@ -63,7 +64,7 @@ class FaultRequest:
     parameters: dict[str, str]
 
     def to_json(self) -> str:
-        """The request on one line."""
+        """Serialize the request as one line of JSON."""
         return json.dumps({"id": self.id, "verb": self.verb, "parameters": self.parameters})
 
 
@@ -71,7 +72,7 @@ class CommandQueue:
     """Fault requests and their responses, stored as files in one directory."""
 
     def __init__(self, report: Path) -> None:
-        """The queue of the job whose report goes into `report`."""
+        """Use the queue in the scenario job's report directory, `report`."""
         self.folder = report / FOLDER
 
     def ask(

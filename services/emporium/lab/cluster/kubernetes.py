@@ -68,8 +68,8 @@ class RefusedError(OSError):
 
 
 class PodApi(Protocol):
-    """The requests to the API server. All raise RefusedError if the request is rejected, and
-    OSError if it gets no response."""
+    """The Kubernetes API calls that `KubernetesCluster` needs. All raise RefusedError if the
+    request is rejected, and OSError if it gets no response."""
 
     def pods(self) -> list[dict[str, Any]]:
         """The pods of this namespace, as JSON objects."""
@@ -110,8 +110,9 @@ class KubernetesCluster(HttpCluster):
         self._uids: dict[str, str] = {}  # by pod
 
     def injectable(self) -> frozenset[str]:
-        """Pod deletion and scaling (through the API server), partitions and slow disks (through the
-        store's fault routes), and the faults that the agent supports."""
+        """Return the supported faults: pod deletion and scaling (through the API server),
+        partitions and slow disks (through the store's fault routes), and those of the fault
+        agent."""
         found = {KILL, CUT, SLOW_DISK, fault_injection.SCALE} | self._agent_verbs
         if {fault_injection.FREEZE, fault_injection.THAW} <= self._agent_verbs:
             found.add(PAUSE)
@@ -120,7 +121,8 @@ class KubernetesCluster(HttpCluster):
         return frozenset(found)
 
     def members(self) -> list[Member]:
-        """Every pod in the settings. Returns the previous list if the API server is unreachable."""
+        """Return a `Member` for each process that the store's settings list, running or not.
+        Returns the previous list if the API server is unreachable."""
         with contextlib.suppress(OSError):
             pods = {pod["metadata"]["name"]: pod for pod in self._api.pods()}
             self._uids = {name: str(pod["metadata"]["uid"]) for name, pod in pods.items()}
@@ -155,12 +157,14 @@ class KubernetesCluster(HttpCluster):
         return str(self._settings.cache_mode)
 
     def operator_token(self) -> str:
-        """The token of the mounted Secret, which the kubelet updates up to a minute late."""
+        """Read the operator token from its Secret, whose mount may be up to a minute out of
+        date."""
         return self._token() if self._token else self._settings.operator_token
 
     def secret_generations(self) -> tuple[int, int]:
-        """The generations of the group secret and the operator token, from the pods' annotations.
-        Returns the newest during a rotation. Raises FaultInjectionError."""
+        """Read the rotation counters of the processes' shared secret and of the operator token from
+        the `SECRETS` annotation. If pods disagree during a rotation, the newest values win. Raises
+        FaultInjectionError."""
         annotations = [
             pod["metadata"].get("annotations", {}).get(SECRETS, "").split()
             for pod in self._list()
@@ -294,8 +298,8 @@ class KubernetesCluster(HttpCluster):
         return self._queue.ask(verb, parameters)
 
     def logs(self, name: str) -> list[str]:
-        """The activity log of the running process; empty when none runs. Raises FaultInjectionError
-        if the API server is unreachable."""
+        """Return the activity log of member `name`, which is empty if the member is not running.
+        Raises FaultInjectionError if the API server is unreachable."""
 
         def log() -> str:
             try:
@@ -307,7 +311,8 @@ class KubernetesCluster(HttpCluster):
         return [line for line in text.splitlines() if not NOT_ACTIVITY.match(line)]
 
     def wait_until(self, condition: Callable[[], object], deadline_s: float, what: str) -> None:
-        """Poll a condition at this module's longer `POLL_S`. Raises DeadlinePassedError."""
+        """Poll a condition until it is true, less often than for a local store (see `POLL_S`).
+        Raises DeadlinePassedError."""
         wait_until(condition, deadline_s, what, POLL_S)
 
 
@@ -353,7 +358,7 @@ class InPodApi:
     TIMEOUT_S: Final = 5.0
 
     def __init__(self, namespace: str) -> None:
-        """Connect. Raises OSError outside of a pod."""
+        """Create API clients with the pod's credentials. Raises OSError outside of a pod."""
         # Only the client image has this package, and only a pod can use it.
         from kubernetes import client, config  # noqa: PLC0415
 
@@ -375,8 +380,8 @@ class InPodApi:
         self._namespace = namespace
 
     def pods(self) -> list[dict[str, Any]]:
-        """The pods as plain JSON. Building the Kubernetes client's model objects would cost ten
-        times as much."""
+        """List the namespace's pods as plain JSON. Building the Kubernetes client's model objects
+        would cost ten times as much."""
         with _as_os_error():
             answer = self._core.list_namespaced_pod(
                 self._namespace, _preload_content=False, _request_timeout=self.TIMEOUT_S
@@ -399,7 +404,7 @@ class InPodApi:
             )
 
     def log(self, pod: str) -> str:
-        """The log as text."""
+        """Return the output of a pod's container since its start."""
         with _as_os_error():
             answer = self._core.read_namespaced_pod_log(
                 pod, self._namespace, _preload_content=False, _request_timeout=self.TIMEOUT_S
@@ -407,7 +412,8 @@ class InPodApi:
             return bytes(answer.data).decode("utf-8", "replace")
 
     def scale(self, statefulset: str, replicas: int) -> None:
-        """Patch only the scale: this pod may change nothing else of a StatefulSet."""
+        """Set a StatefulSet's number of pods through its `scale` subresource, which is the only
+        part that the job has permission to change."""
         with _as_os_error():
             self._apps.patch_namespaced_stateful_set_scale(
                 statefulset,

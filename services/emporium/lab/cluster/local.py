@@ -47,7 +47,8 @@ def temporary_plan(
     faults: bool = True,
     settings: tuple[tuple[str, str], ...] = (),
 ) -> Plan:
-    """A launch plan on a free block of ports. Only cache mode `server` gets a cache process."""
+    """Plan a store on free ports, with `counts` processes per role. Only cache mode `server` gets a
+    cache process."""
     counts = counts | {"cache": 1 if cache_mode == "server" else 0}
     endpoints = default_endpoints(counts, HOST, free_base(HOST, port_offsets(counts)))
     return Plan(edition, cache_mode, endpoints, items_file, faults, settings)
@@ -64,7 +65,7 @@ class LocalCluster(HttpCluster):
 
     @classmethod
     def running(cls, folder: StoreFolder) -> LocalCluster:
-        """The store that runs in `folder`. Raises LocalError."""
+        """Attach to the running store whose data directory is `folder`. Raises LocalError."""
         return cls(Launcher.running(folder))
 
     @classmethod
@@ -113,7 +114,8 @@ class LocalCluster(HttpCluster):
             shutil.rmtree(root, ignore_errors=True)
 
     def injectable(self) -> frozenset[str]:
-        """Kills, pauses and disk loss, plus link and disk faults if the fault routes are on."""
+        """Return the supported faults: kills, pauses and disk loss. Partitions and slow disks are
+        included if the store was started with its `/v1/faults` routes."""
         faults = {KILL, PAUSE, LOSE_DISK}
         return frozenset(faults | {CUT, SLOW_DISK} if self.launcher.plan.faults else faults)
 
@@ -150,7 +152,7 @@ class LocalCluster(HttpCluster):
         return self.launcher.plan.cache_mode
 
     def operator_token(self) -> str:
-        """The token in the data directory."""
+        """Read the operator token from the store's data directory."""
         return self.folder.token()
 
     def kill(self, name: str, signal: int = signal.SIGKILL) -> None:
@@ -165,13 +167,13 @@ class LocalCluster(HttpCluster):
         return True
 
     def pause(self, name: str) -> None:
-        """Send SIGSTOP."""
+        """Freeze a process with SIGSTOP."""
         with _as_fault_injection_error():
             self.launcher.pause(name)
         self._paused.add(name)
 
     def resume(self, name: str) -> None:
-        """Send SIGCONT."""
+        """Resume a frozen process with SIGCONT."""
         with _as_fault_injection_error():
             self.launcher.resume(name)
         self._paused.discard(name)
@@ -184,8 +186,9 @@ class LocalCluster(HttpCluster):
         shutil.rmtree(self.folder.replica(name), ignore_errors=True)
 
     def logs(self, name: str) -> list[str]:
-        """The lines of the activity log, in which a process records its operations. The file has a
-        different name while a replica is the only member of its group, so both names are tried."""
+        """Return the lines of the activity log, in which a process records its operations. The
+        file's name depends on whether the replica is alone in its group, so both names are
+        tried."""
         endpoint = self.launcher.plan.endpoint(name)
         names = [file_name(endpoint.role, endpoint.replica, alone=alone) for alone in (True, False)]
         paths = [self.folder.output / each for each in dict.fromkeys(names)]

@@ -63,7 +63,7 @@ class Member:
 @dataclass(frozen=True, slots=True)
 class MemberStatus:
     """One process with the status that it reports. If it did not respond, `answers` is False and
-    the later fields are meaningless."""
+    the fields below `answers` are meaningless."""
 
     name: str
     role: str
@@ -173,8 +173,8 @@ class Cluster(Protocol):
         process does not respond."""
 
     def digest(self, name: str) -> dict[str, Any]:
-        """The fields of the replica's StateDigest, with `items` decoded from JSON. Raises
-        FaultInjectionError."""
+        """Fetch a replica's summary of its state, for comparison with other replicas. Returns the
+        fields of `StateDigest`, with `items` decoded from JSON. Raises FaultInjectionError."""
 
     def wait_until(self, condition: Callable[[], object], deadline_s: float, what: str) -> None:
         """Wait until the condition is true. Raises DeadlinePassedError, which names `what`."""
@@ -233,11 +233,11 @@ class HttpCluster:
         raise NotImplementedError
 
     def operator_token(self) -> str:
-        """An empty token, unless an adapter overrides this method."""
+        """Return the operator token, which is empty unless an adapter overrides this method."""
         return ""
 
     def member(self, name: str) -> Member:
-        """The member of that name. Raises FaultInjectionError."""
+        """Find a process by its name, such as `catalog-0`. Raises FaultInjectionError."""
         for member in self.members():
             if member.name == name:
                 return member
@@ -258,15 +258,15 @@ class HttpCluster:
             return [with_status(m, status) for m, status in zip(chosen, found, strict=True)]
 
     def pods(self, role: str) -> dict[str, bool]:
-        """The running members."""
+        """Map the name of each running process of a role to True, meaning that it has started."""
         return {m.name: True for m in self.members() if m.role == role and m.running}
 
     def secret_generations(self) -> tuple[int, int]:
-        """Raise FaultInjectionError, unless an adapter overrides this method."""
+        """Raise FaultInjectionError. Adapters that support secret rotation override this."""
         raise FaultInjectionError("this store does not support secret rotation")
 
     def reachable(self) -> bool:
-        """True by default, for platforms without a control plane."""
+        """Whether the control plane responds. Always True on a platform that has none."""
         return True
 
     def kill(self, name: str, signal: int = 9) -> None:
@@ -279,7 +279,7 @@ class HttpCluster:
             list(pool.map(lambda name: self.kill(name, signal), names))
 
     def inject(self, verb: str, **parameters: str) -> dict[str, Any]:
-        """Raise FaultInjectionError, unless an adapter overrides this method."""
+        """Raise FaultInjectionError. Adapters with platform-specific faults override this."""
         raise FaultInjectionError(f"this cluster does not support the fault {verb} {parameters}")
 
     def cut(self, source: str, target: str) -> None:
@@ -307,7 +307,7 @@ class HttpCluster:
             raise FaultInjectionError("; ".join(errors))
 
     def event_counts(self, name: str) -> dict[str, int]:
-        """The event counts in the metrics of the health port."""
+        """Read a process's event counters from the metrics on its health port."""
         return read_event_counts(self.member(name).health)
 
     def digest(self, name: str) -> dict[str, Any]:

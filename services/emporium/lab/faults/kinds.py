@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from emporium.lab.cluster.port import Cluster
 
 Action = Callable[[str], object]
-"""Acts on the named process."""
+"""A function that injects or ends a fault, given the name of the target process."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,31 +39,31 @@ def per_process(inject: Action, recover: Action | None = None) -> FaultKind:
 
 
 def kill(cluster: Cluster, signal: int | None = None) -> FaultKind:
-    """Kill all targets simultaneously, by default with SIGKILL."""
+    """A fault that kills all targets at once, by default with SIGKILL. Recovery restarts them."""
     if signal is None:
         return FaultKind(cluster.kill_all, cluster.start)
     return FaultKind(lambda names: cluster.kill_all(names, signal), cluster.start)
 
 
 def pause(cluster: Cluster) -> FaultKind:
-    """Freeze the targets."""
+    """A fault that freezes the targets. Recovery resumes them."""
     return per_process(cluster.pause, cluster.resume)
 
 
 def lose_disk(cluster: Cluster) -> FaultKind:
-    """Kill the targets and delete their data."""
+    """A fault that kills the targets and deletes their data. Recovery restarts them."""
     return per_process(cluster.lose_disk, cluster.start)
 
 
 def partition(cluster: Cluster, peers: Sequence[str], *, outgoing: bool = True) -> FaultKind:
-    """Drop messages in one direction between the targets and `peers`."""
+    """A fault that drops the targets' messages to `peers`, or from `peers` if not `outgoing`."""
     if outgoing:
         return _links(cluster, peers, cluster.cut)
     return _links(cluster, peers, lambda name, peer: cluster.cut(peer, name))
 
 
 def two_way_partition(cluster: Cluster, peers: Sequence[str]) -> FaultKind:
-    """Drop messages in both directions between the targets and `peers`, which are replicas."""
+    """A fault that drops all messages between the targets and `peers`, which must be replicas."""
 
     def cut(name: str, peer: str) -> None:
         cluster.cut(name, peer)
@@ -73,7 +73,7 @@ def two_way_partition(cluster: Cluster, peers: Sequence[str]) -> FaultKind:
 
 
 def slow_disk(cluster: Cluster, milliseconds: float) -> FaultKind:
-    """Delay each durable write of the targets."""
+    """A fault that delays each durable write of the targets."""
 
     def begin(names: Sequence[str]) -> None:
         for name in names:
@@ -83,7 +83,7 @@ def slow_disk(cluster: Cluster, milliseconds: float) -> FaultKind:
 
 
 def delay(cluster: Cluster, peers: Sequence[str], milliseconds: float) -> FaultKind:
-    """Delay messages from the targets to `peers`."""
+    """A fault that delays messages from the targets to `peers`."""
     return _links(cluster, peers, lambda name, peer: cluster.delay(name, peer, milliseconds))
 
 

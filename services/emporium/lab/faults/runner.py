@@ -32,7 +32,7 @@ LEADER, RAFT = "leader", "raft"
 
 @dataclass(frozen=True, slots=True)
 class Deadlines:
-    """Maximum waits, in seconds."""
+    """How long a `FaultRunner` waits for each stage of a store's recovery, in seconds."""
 
     takeover_s: float  # for a new leader
     healthy_s: float  # for replicas to become voters, catch up and serve
@@ -55,7 +55,7 @@ class Outage:
 
     @property
     def leaders(self) -> list[MemberStatus]:
-        """The targets that led a group."""
+        """The targets that were leaders before the fault."""
         return [target for target in self.targets if target.leading]
 
 
@@ -126,11 +126,11 @@ class FaultRunner:
     # --- targets ---
 
     def replicas(self, role: str) -> list[MemberStatus]:
-        """All replicas of a role."""
+        """Return the current status of every process of a role."""
         return self.cluster.replicas(role)
 
     def replica(self, name: str) -> MemberStatus:
-        """One process. Raises FaultInjectionError for an unknown name."""
+        """Return the current status of a process. Raises FaultInjectionError if it is unknown."""
         for replica in self.cluster.replicas(name.rsplit("-", 1)[0]):
             if replica.name == name:
                 return replica
@@ -142,7 +142,7 @@ class FaultRunner:
         return max(leading, key=lambda replica: replica.epoch, default=None)
 
     def primary(self, role: str) -> MemberStatus:
-        """The leader of a group; waits for one. Raises DeadlinePassedError."""
+        """Wait until a group has a leader, and return its status. Raises DeadlinePassedError."""
         return self.wait_leader(role, 0)
 
     def settled_primary(self, role: str) -> MemberStatus:

@@ -105,6 +105,7 @@ class LessonPlayer:
             self._load.run(clients)
 
     def _tell(self, lesson: Lesson, place: int, state: str, detail: str = "") -> None:
+        """Publish the state of step number `place` (counted from 1) to the web UI."""
         step = lesson.steps[place - 1]
         self._count += 1
         told: dict[str, object] = {
@@ -163,7 +164,8 @@ class LessonPlayer:
         return f"{self._orders() - before} purchases so far"
 
     def _verdict(self, began_ms: float) -> tuple[str, bool]:
-        """Stop the load, let the replicas converge, and read the verdict."""
+        """Stop the load, let the replicas converge, and read the frontends' consistency checks.
+        Returns a summary of the result, and whether the lesson passed."""
         self._load.run(0)
         audit: dict[str, Any] = {}
 

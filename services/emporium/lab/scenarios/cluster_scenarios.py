@@ -63,8 +63,8 @@ def _on_its_node(
     proof: tuple[str, Compare],
     threshold: Threshold | None = None,
 ) -> None:
-    """Inject a fault into a leader's node and recover the node, `times` times. The leader's pod
-    must be unreachable until the recovery."""
+    """Inject a fault into a leader's node and recover the node, `times` times. `faults` names the
+    actions that begin and end the fault. The leader's pod must be unreachable between them."""
     begin, end = faults
     nodes: list[str] = []
     silent: list[bool] = []

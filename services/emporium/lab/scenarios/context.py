@@ -52,7 +52,7 @@ class NotPossibleError(Exception):
 
 
 class ScenarioContext(FaultRunner):
-    """A fault runner with the clients and findings of one scenario."""
+    """Extends `FaultRunner` with one scenario's clients and the results of its checks."""
 
     def __init__(
         self,
@@ -63,7 +63,8 @@ class ScenarioContext(FaultRunner):
         progress: Callable[[str], None],
         memory: dict[str, MemberStatus] | None = None,
     ) -> None:
-        """`progress` takes one line of progress; `memory` is shared by the scenarios of a run."""
+        """`progress` prints a progress line. The scenarios of a run share `memory`, so that a
+        scenario can restart and verify a replica that the previous scenario killed."""
         self.timeline = RunTimeline(cluster)
         deadlines = Deadlines(options.takeover_s, options.healthy_s, options.settle_s)
         super().__init__(self.timeline.cluster, deadlines)

@@ -17,11 +17,14 @@ from emporium.lab.scenarios.timed_faults import longest_gap_s
 BOOK = "4"
 COPIES = 3
 FAILBACK_S = 60.0
-"""The timeout for a failback, whose delay grows each time the replica loses leadership."""
+"""How long to wait for a failback. It is long, because the preferred replica waits longer to take
+over each time it has lost leadership."""
 
 
 def _buy_copies(context: ScenarioContext, before: int, number: int, marks: golden.Marks) -> None:
-    """Buy three copies of book 4, or as many as there are, and check that the stock shows it."""
+    """Try three purchases of book 4, whose stock is `before`, and check the resulting stock. If
+    there was enough stock, also compare the activity logs with the golden logs of scenario
+    `number`."""
     store = context.store()
     results = [store.buy_book(BOOK) for _ in range(COPIES)]
     expected = min(before, COPIES)
@@ -59,7 +62,8 @@ def _crash(context: ScenarioContext, victim: MemberStatus, number: int) -> None:
 
 
 def _dead(context: ScenarioContext) -> MemberStatus | None:
-    """The status of the dead replica before it was killed, or None if all replicas are running."""
+    """Find a dead catalog replica, and return its status from before the kill, if that was saved.
+    Returns None if all replicas are running."""
     for replica in context.replicas("catalog"):
         if not replica.pid and not replica.process:
             return context.memory.get(replica.name, replica)

@@ -73,7 +73,8 @@ def _pause(context: ScenarioContext, before: MemberStatus, others: list[str]) ->
         found.update(_refused(context, others))
         return any(count > before_pause.setdefault(name, count) for name, count in found.items())
 
-    # A timeout is harmless, because a replica that has counted no event yet reports no counters.
+    # Read the followers' counters before the pause, as a baseline. A timeout is harmless, because a
+    # replica that has counted no event yet reports no counters.
     with contextlib.suppress(DeadlinePassedError):
         context.cluster.wait_until(
             all_counted, context.options.settle_s, "all followers report event counts"

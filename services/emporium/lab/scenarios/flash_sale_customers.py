@@ -25,7 +25,7 @@ ABANDONED_HOLD_S: Final = 3
 
 @dataclass(slots=True)
 class Customer:
-    """A customer, whose number determines the behavior."""
+    """A simulated customer and the responses that it received. `number` determines its behavior."""
 
     number: int
     order: Order | None = None  # the hold, as the store first acknowledged it
@@ -35,7 +35,7 @@ class Customer:
 
     @property
     def name(self) -> str:
-        """The customer id."""
+        """The customer ID that is sent with each order."""
         return f"customer-{self.number}"
 
     @property

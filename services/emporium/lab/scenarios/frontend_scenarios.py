@@ -21,8 +21,8 @@ def _picks(context: ScenarioContext) -> list[int | None]:
     for frontend in context.cluster.frontends():
         view = view_of(frontend)
         leader = view["leaders"][GROUP]
-        # Check the link too, because a partitioned frontend still learns from the followers who
-        # leads.
+        # Check that the frontend has a direct link to the leader, because a partitioned frontend
+        # still learns from the followers who leads.
         direct = leader["id"] if leader and reaches(view, GROUP, leader["id"]) else None
         found.append(view["nominated"].get(GROUP, direct))
     return found

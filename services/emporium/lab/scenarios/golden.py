@@ -75,15 +75,15 @@ def _names(context: ScenarioContext) -> list[str]:
 
 
 def _marked(context: ScenarioContext) -> tuple[str, ...]:
-    """The roles whose logs can get a marker, which is a logged search (see `log_marks`). Order
-    replicas serve no searches, but the previous `compare` has already waited for all their
-    lines."""
+    """Return the roles whose activity logs `mark` synchronizes with, by sending a unique search and
+    waiting for its log line. Order replicas serve no searches, but the previous `compare` has
+    already waited for all their lines."""
     return ("cache", "catalog") if context.cluster.cache_mode() == "server" else ("catalog",)
 
 
 def mark(context: ScenarioContext, away: str = "") -> Marks:
-    """Record the current end of each log. `away` is a replica that is down. Raises
-    DeadlinePassedError if a marker does not reach its log."""
+    """Record the current end of each activity log, after waiting for delayed lines. `away` is a
+    replica that is down. Raises DeadlinePassedError if the wait times out."""
     marked = [replica for role in _marked(context) for replica in context.replicas(role)]
     lengths = log_marks.mark(context, [replica for replica in marked if replica.name != away])
     others = [name for name in _names(context) if name not in lengths]
@@ -92,7 +92,7 @@ def mark(context: ScenarioContext, away: str = "") -> Marks:
 
 
 def without(marks: Marks, name: str) -> Marks:
-    """The marks without replica `name`, which is down during the comparison."""
+    """Exclude the log of replica `name`, which will be down, from the comparison."""
     rest = {each: length for each, length in marks.lengths.items() if each != name}
     return dataclasses.replace(marks, lengths=rest)
 

@@ -44,8 +44,8 @@ def _wait(seconds: float) -> None:
 def _draw(
     context: ScenarioContext, chance: random.Random, targets: list[MemberStatus]
 ) -> tuple[MemberStatus, str, float]:
-    """A random target, action and duration. Reordering these draws would change the faults that a
-    given random seed produces."""
+    """Choose a random target, kind of fault and duration in seconds. Reordering these draws would
+    change the faults that a given random seed produces."""
     actions = sorted(_KINDS.keys() & context.cluster.injectable())
     return chance.choice(targets), chance.choice(actions), chance.uniform(SHORTEST_S, LONGEST_S)
 
@@ -99,8 +99,8 @@ def run(
     progress: Callable[[str], None] = print,
     options: Options | None = None,
 ) -> Report:
-    """Inject `n` faults that are drawn from `seed`. The report is `kill-loop.html`, `.md`
-    and `.json` in `output_dir`."""
+    """Inject `n` random faults, which `seed` determines, and check the store. Writes the report to
+    `kill-loop.html`, `.md` and `.json` in `output_dir`, and returns it."""
     output_dir.mkdir(parents=True, exist_ok=True)
     form = "waiting" if waiting else "without waiting"
     summary = f"Inject {n} faults into random catalog and order replicas ({form}, seed {seed})."

@@ -61,7 +61,7 @@ def slow_disk(context: ScenarioContext) -> None:
 
 
 def _expect_handover(context: ScenarioContext, outage: Outage) -> MemberStatus:
-    """Wait until another replica leads the target's group, and return that replica."""
+    """Wait until the leader that `outage` affects has handed over, and return its successor."""
     (before,) = outage.targets
     found: list[MemberStatus] = []
 

@@ -42,7 +42,7 @@ def process_killed(context: ScenarioContext) -> None:
 
 
 def _container_restarted(before: MemberStatus, after: MemberStatus) -> bool:
-    """Whether another container runs in the same pod."""
+    """Whether the replica runs in the same pod as before, but in a new container."""
     (pod, _, container), (now, _, another) = (r.process.partition("/") for r in (before, after))
     return bool(pod) and now == pod and another not in ("", container)
 

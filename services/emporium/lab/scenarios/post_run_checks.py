@@ -115,8 +115,8 @@ def stock_before(context: ScenarioContext, audit: StoreAudit) -> tuple[dict[str,
 def check_store(
     context: ScenarioContext, audit: StoreAudit, initial: dict[str, int], ordered: int
 ) -> None:
-    """Add the findings on the replicas, the orders, the history and its linearizability to the
-    context."""
+    """Check the replicas, the orders and the history's linearizability, and add the results to
+    `context`. `initial` and `ordered` are the stock and the order count from `stock_before`."""
     history = context.recorder.operations()
     digests = audit.digests(context)
     if len(digests) < FEWEST_DIGESTS:

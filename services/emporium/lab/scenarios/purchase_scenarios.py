@@ -212,11 +212,12 @@ def check_even_load(context: ScenarioContext) -> None:
 
 
 def _view(store: Store) -> list[tuple[object, ...]]:
-    """The catalog replicas that a frontend sends reads to, by its own view."""
+    """Return each catalog replica's ID, and whether the client's frontend considers it serving."""
     rows = store.get("/v1/cluster").get("replicas", [])
     return [(row["id"], row.get("serving")) for row in rows if row["role"] == "catalog"]
 
 
 def _identities(replicas: list[MemberStatus]) -> list[tuple[object, ...]]:
-    """The properties of the replicas that decide where reads go."""
+    """Return each replica's name, process, health and epoch. If any of them changes, reads may have
+    been routed differently."""
     return [(r.name, r.process or r.pid, r.healthy, r.epoch) for r in replicas]

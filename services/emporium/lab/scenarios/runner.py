@@ -50,7 +50,8 @@ longer."""
 
 @dataclass(frozen=True, slots=True)
 class Scenario:
-    """One scenario. With `under_load`, the background load runs and its results are checked."""
+    """A scenario's function, and the conditions under which it runs. With `under_load`, the
+    background load runs and its results are checked."""
 
     number: int
     name: str
@@ -64,14 +65,15 @@ class Scenario:
     unsupported: Callable[[Cluster], str] = lambda _: ""
 
     def options(self, run: Options) -> Options:
-        """The run's options, with `gap_s` as the write downtime limit if both limits are set."""
+        """Return the options `run`, with `longest_gap_s` replaced by this scenario's `gap_s` if
+        neither is 0."""
         if not (self.gap_s and run.longest_gap_s):
             return run
         return dataclasses.replace(run, longest_gap_s=self.gap_s)
 
     @property
     def summary(self) -> str:
-        """The fault and its expected effect, in one line."""
+        """The scenario's description in reports: the first paragraph of `run`'s docstring."""
         return " ".join((self.run.__doc__ or "").split("\n\n")[0].split())
 
 
@@ -167,8 +169,8 @@ def catalogue(known: Sequence[Scenario] = ONE_MACHINE) -> list[tuple[int, str, s
 
 
 def choose(names: Sequence[str], known: Sequence[Scenario] = ONE_MACHINE) -> list[Scenario]:
-    """The scenarios of these names, numbers or ranges (`9-16`); all when empty. Raises ValueError,
-    which lists the names or explains what is wrong with a range."""
+    """Select scenarios by name, number or range (`9-16`), or all if `names` is empty. Raises
+    ValueError, which lists the valid names or explains what is wrong with a range."""
     chosen: set[int] = set()
     by_name = {scenario.name: scenario.number for scenario in known}
     numbers = {scenario.number for scenario in known}
@@ -289,7 +291,7 @@ def play(
 
 
 def _attempt(context: ScenarioContext, part: Callable[[], object]) -> None:
-    """Do one part of a scenario. An error goes into the result."""
+    """Run one phase of a scenario, and record any exception in `context.result`."""
     try:
         part()
     except NotPossibleError as error:

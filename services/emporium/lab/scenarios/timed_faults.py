@@ -24,7 +24,8 @@ from emporium.lab.scenarios.context import ScenarioContext
 FaultAction = Callable[[str], None]
 """Injects a fault into the named process, or ends it."""
 Compare = Callable[[MemberStatus, MemberStatus], bool]
-"""Whether a fault had its effect, by the status of the replica before and after it."""
+"""A function that tells whether a fault had its effect, given the replica's status before and after
+the fault."""
 LATENCY_S = 5.0
 """The maximum latency at which a purchase counts as timely."""
 SELLS_AGAIN_S = 30.0
@@ -40,7 +41,7 @@ class Threshold:
     most_s: float
 
     def verdict(self, gaps: Sequence[float]) -> str:
-        """The figures and the threshold in one line."""
+        """Return a report line that says whether the write downtimes `gaps` meet both limits."""
         median, most = statistics.median(gaps), max(gaps)
         word = "met" if median <= self.median_s and most <= self.most_s else "MISSED"
         return (

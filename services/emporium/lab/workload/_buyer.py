@@ -61,7 +61,7 @@ class StoreFeatures:
     """Tracks whether the store supports carts and requires a token for orders. Thread-safe."""
 
     def __init__(self, frontends: Sequence[str]) -> None:
-        """Raises StoreError."""
+        """Read the store's feature level and access settings. Raises StoreError."""
         self._frontends = frontends
         self._lock = threading.Lock()
         self._polled = time.monotonic()

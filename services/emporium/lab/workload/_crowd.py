@@ -47,7 +47,8 @@ STALL_S: Final = 60.0
 DASHBOARD_S: Final = 2.0  # the polling interval of the web UI's Sale page
 LATE_CONNECTIONS: Final = 64  # connections that stay to serve checkouts once no new buyer is left
 
-# Equal records share one object, because even a million responses have few distinct values.
+# Creates `SeenAvailability` records, and reuses equal records to save memory. Even a million
+# responses have few distinct values.
 _seen = cache(SeenAvailability)
 
 

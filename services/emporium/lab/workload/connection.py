@@ -13,7 +13,7 @@ from emporium.lab.workload import event_loop
 from emporium.lab.workload.event_loop import Steps
 
 LoadRequest = tuple[str, str, bytes | None, dict[str, str]]
-"""Method, path, body, headers."""
+"""An HTTP request, as its method, path, body and headers."""
 
 READ_BYTES: Final = 64 * 1024
 _STATUS: Final = re.compile(rb"HTTP/1\.([01]) (\d{3})")
@@ -39,13 +39,13 @@ class LoadResponse(NamedTuple):
 
     @property
     def retry_after_s(self) -> float:
-        """The delay that the server requests, or 0."""
+        """The `Retry-After` header in seconds, or 0 if it is absent."""
         found = _RETRY.search(self.headers.lower())
         return float(found[1]) if found else 0.0
 
 
 def encode(request: LoadRequest, host: str) -> bytes:
-    """The bytes of a request."""
+    """Serialize a request in the HTTP/1.1 wire format."""
     method, path, body, headers = request
     text = f"{method} {path} HTTP/1.1\r\nHost: {host}\r\n"
     for name, value in headers.items():
@@ -56,8 +56,9 @@ def encode(request: LoadRequest, host: str) -> bytes:
 
 
 def parse(received: bytes, *, ended: bool, method: str = "GET") -> LoadResponse | None:
-    """The response, or None while it is incomplete. `ended`: the server closed the connection.
-    Raises ConnectionError for a malformed or truncated response."""
+    """Parse the bytes received so far. Returns None while the response is incomplete. `ended` says
+    that the server closed the connection. Raises ConnectionError for a malformed or truncated
+    response."""
     headers, separator, body = received.partition(b"\r\n\r\n")
     if separator:
         line = _STATUS.match(headers)
@@ -95,7 +96,7 @@ class LoadConnection:
     def __init__(self, address: str, timeout_s: float, source: str = "") -> None:
         """`address` is host:port. `timeout_s` limits each wait for the server. `source` is the
         local address to connect from."""
-        self.latency_ms = 0.0  # of the last request
+        self.latency_ms = 0.0  # the duration of the last request
         self._received = b""  # the last response
         self._parsed = "", LoadResponse(0)  # the last method and response
         self._source = source
@@ -167,7 +168,7 @@ class LoadConnection:
         return (_unchunked(body) or b"") if _CHUNKED.search(headers.lower()) else body
 
     def send(self, request: LoadRequest, header: str = "Server-Timing") -> tuple[int, str]:
-        """A blocking `exchange`. Returns the status and one header."""
+        """Send a request and block until its response. Returns the status and `header`'s value."""
         response = LoadResponse(0)
 
         def client() -> Steps[None]:

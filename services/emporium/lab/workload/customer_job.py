@@ -125,7 +125,7 @@ def _wait_for_sigterm() -> None:
 
 
 def _write(folder: Path, text: str, reports: Mapping[float, CustomerReport]) -> None:
-    """Write the report, its figures, and a line for each request."""
+    """Write the report as Markdown, its statistics as JSON, and the individual requests as CSV."""
     figures = [{"p": p, **report.figures()} for p, report in reports.items()]
     rows = ([str(p), *request_row(r)] for p, one in reports.items() for r in one.requests)
     writer.write_text(folder / "customers.md", text)

@@ -37,7 +37,8 @@ PROGRESS_S = 0.2
 
 @dataclass(frozen=True, slots=True)
 class CustomerSettings:
-    """The behaviour of the customers. Shares and `p` are from 0 to 1."""
+    """The behaviour of the customers. `p` is the probability that a trade follows a lookup. `p` and
+    `sell_share` are from 0 to 1."""
 
     edition: str = ""  # if empty, the store is asked for its edition
     p: float = 0.5
@@ -84,7 +85,8 @@ class _Visit:
 
     @contextmanager
     def session(self, number: int, chance: random.Random) -> Iterator[Iteration]:
-        """A customer looks up and trades, and finally checks its orders."""
+        """Connect a customer, and yield the function that runs one iteration. On exit, verify the
+        customer's orders."""
         with Client(self._frontends, first=number) as store:
             customer = _Customer(number, store, chance, self)
             yield customer.look_up
@@ -97,7 +99,8 @@ class _Visit:
             progress(line.format_map(self.engine.counts()))
 
     def report(self) -> CustomerReport:
-        """The results. Raises the first exception that ended a customer."""
+        """Build the report of all customers' requests and order checks. If a customer's thread
+        failed, raise the first such exception."""
         if self._errors:
             raise self._errors[0]
         counts, seconds = self.engine.counts(), time.monotonic() - self.began
@@ -108,7 +111,8 @@ class _Visit:
 
 
 class _Customer:
-    """One customer, in a thread of its own."""
+    """A simulated customer, which runs in its own thread and remembers the orders that it
+    placed."""
 
     def __init__(self, number: int, store: Client, chance: random.Random, visit: _Visit) -> None:
         self._number = number
@@ -122,7 +126,7 @@ class _Customer:
         self._orders: list[tuple[str, dict[str, Any]]] = []  # the idempotency key and the order
 
     def check_orders(self) -> None:
-        """Compare each remembered order with the store's."""
+        """Read back each order that this customer placed, and record any mismatch."""
         for request_id, order in self._orders:
             if not self._visit.aborted:
                 self._check(request_id, order)

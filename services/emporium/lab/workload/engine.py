@@ -43,8 +43,8 @@ class LoadEngine(Generic[T]):
         on_error: Callable[[str, Exception], None] | None = None,
         max_samples: int | None = None,
     ) -> None:
-        """An exception ends its client and goes to `on_error`, or else to `threading.excepthook`.
-        With `max_samples`, only the newest samples are kept."""
+        """If a client raises an exception, its thread ends and the exception goes to `on_error`
+        (default: `threading.excepthook`). With `max_samples`, only the newest samples are kept."""
         self._seed = seed
         self._on_error = on_error
         self._stopping = threading.Event()
@@ -60,8 +60,9 @@ class LoadEngine(Generic[T]):
             thread = threading.Thread(
                 target=self._client, args=(behavior, number, name), name=f"load-{name}", daemon=True
             )
-            # List the name only after the thread has started, so that `wait` cannot hang if the
-            # start fails. The lock keeps the thread from removing its name before that.
+            # Add the name to `_running` only after the thread has started, so that `wait` cannot
+            # hang if the start fails. The lock keeps the thread from removing its name before it is
+            # added.
             with self._changed:
                 thread.start()
                 self._running.append(name)

@@ -17,8 +17,9 @@ from typing import Final, TypeVar
 
 T = TypeVar("T")
 Wait = tuple[socket.socket | None, int, float]
-"""A socket, its selector events, and the monotonic time at which TimeoutError is raised in the
-coroutine. Without a socket, the coroutine sleeps until that time."""
+"""The value that a coroutine yields in order to wait: a socket, its selector events, and the
+monotonic time at which TimeoutError is raised in the coroutine. Without a socket, the coroutine
+sleeps until that time."""
 Steps = Generator[Wait, None, T]
 
 TICK_S: Final = 0.05
@@ -40,7 +41,7 @@ class _Loop:
     def __init__(self, selector: selectors.BaseSelector) -> None:
         self._selector = selector
         self._waiting: dict[Steps[None], tuple[selectors.SelectorKey, float]] = {}
-        self._sleeping: list[tuple[float, int, Steps[None]]] = []  # a heap
+        self._sleeping: list[tuple[float, int, Steps[None]]] = []  # a heap, by wake-up time
 
     def run(self, clients: Iterable[Steps[None]], until: float) -> None:
         for client in clients:

@@ -35,12 +35,12 @@ GOOD = (200, 201)
 
 
 def get(path: str) -> LoadRequest:
-    """A GET request: a read, or a purchase through the bookstore edition's `/buy`."""
+    """Build a GET request: a read, or a purchase through the bookstore edition's `/buy`."""
     return "GET", path, None, {}
 
 
 def buy(item: str) -> LoadRequest:
-    """A purchase under a new idempotency key."""
+    """Build a request that buys one unit of `item` under a new idempotency key."""
     body = json.dumps({"item": item, "quantity": 1}).encode()
     headers = {"Content-Type": "application/json", "Idempotency-Key": new_request_id()}
     return "POST", "/v1/orders", body, headers
@@ -60,7 +60,7 @@ class RequestSequence:
             self._arguments = itertools.cycle(arguments[start:] + arguments[:start])
 
     def next(self) -> LoadRequest:
-        """The next request."""
+        """Build the request for the next path or item of the list."""
         return self._make(next(self._arguments))
 
 
@@ -89,7 +89,8 @@ class _Mode:
 
 
 class Measure(_Mode):
-    """Measures for `seconds`, or for `requests` in total, after `warm` requests per client.
+    """Measures request latencies for `seconds`, or for `requests` in total, after `warm` warm-up
+    requests per client.
 
     Returns the duration, the number of failures, and the latencies of successful requests, with
     their `Server-Timing` headers if `timings` is set.
@@ -233,7 +234,8 @@ MODES: dict[str, type[_Mode]] = {
 
 
 def main(mode: str = "") -> None:
-    """Run the task on standard input. `mode` overrides the task's own."""
+    """Read a task from standard input, run it, and print the result. A nonempty `mode` overrides
+    the task's `mode` field."""
     task = json.loads(sys.stdin.readline())
     json.dump(MODES[mode or task["mode"]](task).run(), sys.stdout)
 

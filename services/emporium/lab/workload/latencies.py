@@ -9,8 +9,8 @@ from dataclasses import dataclass
 
 
 def percentile(values: Sequence[float], share: float) -> float:
-    """The smallest value that at least `share` (0 to 1) of all values don't exceed. Raises
-    ValueError for no values."""
+    """Return the nearest-rank percentile, such as p99 for a `share` of 0.99. Raises ValueError if
+    `values` is empty."""
     found = sorted(values)
     if not found:
         raise ValueError("no values")
@@ -32,7 +32,7 @@ class LatencySummary:
 
     @classmethod
     def of(cls, latencies_ms: Sequence[float], failed: int) -> LatencySummary:
-        """The summary of these response times."""
+        """Summarize the latencies of successful requests. `failed` counts the other requests."""
         count = len(latencies_ms) + failed
         if not latencies_ms:
             return cls(count, failed)

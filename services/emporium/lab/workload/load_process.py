@@ -25,7 +25,7 @@ class LoadProcess:
 
     @property
     def clients(self) -> int:
-        """How many clients buy and read now."""
+        """The load generator's number of clients, or 0 if it is not running."""
         running = self._process is not None and self._process.poll() is None
         return self._clients if running else 0
 

@@ -51,7 +51,7 @@ class LoadSettings:
 
 @dataclass(frozen=True, slots=True)
 class LoadCounts:
-    """The results of the load so far."""
+    """The background load's request counts by outcome, and its longest write downtime."""
 
     longest_gap_s: float  # between two successful purchases of any client
     acknowledged: int = 0
@@ -77,9 +77,9 @@ class Load:
         sells: bool = False,
         operator_token: Callable[[], str] | None = None,
     ) -> None:
-        """Prepare the clients; `start` runs them. `sells`: customers may sell. With a function
-        that returns the current `operator_token`, buyers also place carts and holds and cancel
-        orders, as soon as the store supports that."""
+        """Prepare the clients; `start` runs them. With `sells`, some orders sell units back to the
+        store. If `operator_token` is given, it must return the current token. Buyers then also
+        place carts and holds and cancel orders, as soon as the store supports that."""
         self.settings = settings or LoadSettings()
         self.errors: list[str] = []
         self._frontends = list(frontends)
@@ -125,7 +125,7 @@ class Load:
         self.errors += [f"{name} did not stop within {JOIN_S:g} s" for name in stuck]
 
     def counts(self) -> LoadCounts:
-        """The results so far."""
+        """Return the request counts and the longest write downtime so far."""
         with self._gap_lock:
             longest = self._downtime.longest(time.monotonic() if self._running else None)
             return LoadCounts(longest, **self._engine.counts())

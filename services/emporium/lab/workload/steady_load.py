@@ -23,7 +23,7 @@ LATENCIES: Final = 10_000
 """The latency statistics cover at most this number of the most recent purchases."""
 LOW_STOCK: Final = 50
 RESTOCK: Final = 1_000
-PURCHASE_S: Final = 30.0  # for the retries of one purchase
+PURCHASE_S: Final = 30.0  # the deadline of one purchase, including its retries
 READ_S: Final = 5.0
 STOP_S: Final = 2.0
 """How long `stop` waits for requests in flight."""
@@ -61,12 +61,13 @@ class SteadyLoad:
         self._engine.start(behavior, self.settings.clients)
 
     def stop(self) -> None:
-        """Stop. Purchases whose outcome isn't known by then count as unknown."""
+        """Stop the clients. Each client that is still busy after `STOP_S` counts as one purchase
+        with an unknown outcome."""
         self._engine.stop()
         self._engine.record(unknown=len(self._engine.wait(STOP_S)))
 
     def figures(self) -> dict[str, float | int]:
-        """The counts so far, and the latencies of purchases in ms."""
+        """Return the numbers of purchases and reads by outcome, and purchase latencies in ms."""
         names = ("purchases", "refused", "unknown", "reads", "failed_reads")
         counts, latencies = self._engine.counts(), LatencySummary.of(self._engine.samples(), 0)
         found: dict[str, float | int] = {name: counts[name] for name in names}

@@ -49,7 +49,7 @@ class ClientLog:
             file.write(line + "\n")
 
     def lines(self) -> list[str]:
-        """All lines so far."""
+        """Read all lines of the log file. Returns an empty list if nothing was logged yet."""
         with self._lock:
             if not self._path.exists():
                 return []
@@ -57,7 +57,7 @@ class ClientLog:
 
 
 class Store(Client):
-    """One client of the store whose operations are checked afterwards."""
+    """A `Client` that records its purchases and lookups, for the consistency checkers."""
 
     def __init__(
         self,
@@ -85,7 +85,7 @@ class Store(Client):
         request_id: str = "",
         deadline_s: float | None = None,
     ) -> PurchaseOutcome:
-        """Like `Client.buy`. All attempts are recorded as one operation."""
+        """Buy or sell an item, and record all attempts as one operation of the history."""
         invoked = history.now_ns()
         outcome = super().buy(item, quantity, side, request_id, deadline_s)
         self._record_purchase(outcome, invoked, item, quantity, side)
@@ -123,7 +123,7 @@ class Store(Client):
     def lookup(
         self, item: str, read: ReadLevel | float = "linearizable", deadline_s: float | None = None
     ) -> ReadItem:
-        """Like `Client.lookup`. Only the successful attempt is recorded."""
+        """Read an item, and record only the successful attempt in the history."""
         # Older callers pass the deadline as the second argument (release c35b047).
         if not isinstance(read, str):
             return self.lookup(item, deadline_s=read)
@@ -131,7 +131,7 @@ class Store(Client):
         return self._record_read(found, msgspec.to_builtins(found))
 
     def lookup_book(self, item: str, deadline_s: float | None = None) -> ReadItem:
-        """Read an item through the bookstore's `/lookup`. Raises as `lookup`."""
+        """Read an item through the bookstore's `/lookup`. Raises the same errors as `lookup`."""
         call = self._new_call()
         call.limit(deadline_s)
         body, cached = run(call.read(path_to("/lookup", item_number=item)))
