@@ -224,7 +224,8 @@ def _picker(settings: FrontendSettings, view: ClusterView) -> Picker | None:
 def _cache_client(
     settings: FrontendSettings, connections: ConnectionManager, edition: Edition
 ) -> CacheClient:
-    """Build and start the in-memory cache, which makes this frontend a lease holder."""
+    """Build and start the in-memory cache, whose entries are valid under a lease from the
+    catalog."""
     name = f"{settings.name}-{new_suffix()}"
     holder = LeaseHolder(name, copies=settings.cache_items, lease_ms=float(settings.lease_ms))
     timeout_ms = float(settings.failure_timeout_ms)

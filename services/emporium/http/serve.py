@@ -94,7 +94,7 @@ class LineLogger(Logger):  # type: ignore[misc]
 
 
 class RoleServer(BaseApplication):  # type: ignore[misc]
-    """A role under gunicorn."""
+    """The gunicorn application that configures, builds and serves one role."""
 
     def __init__(self, found: settings.Settings) -> None:
         """`found` are the role's settings. Raises SettingsError for an unusable certificate."""
@@ -107,7 +107,8 @@ class RoleServer(BaseApplication):  # type: ignore[misc]
         super().__init__(prog=found.name)
 
     def load_config(self) -> None:
-        """Set everything here: no file, command line or environment of gunicorn's is read."""
+        """Configure gunicorn from the role's settings alone. Its own configuration file, command
+        line and environment variables are not read."""
         for name, value in options(self.found).items():
             self.cfg.set(name, value)
         check(self.cfg)
@@ -179,7 +180,8 @@ def options(found: settings.Settings) -> dict[str, Any]:
 
 
 def check(cfg: Any) -> None:
-    """Check the settings that must not change (PROTOCOL 5.2). Raises SettingsError."""
+    """Check that gunicorn runs exactly one worker, never restarts it, and builds the application
+    only after the fork (PROTOCOL 5.2). Raises SettingsError."""
     if cfg.workers != 1:
         raise SettingsError(f"gunicorn must run exactly one worker, got {cfg.workers}")
     if cfg.max_requests or cfg.reload or cfg.preload_app:

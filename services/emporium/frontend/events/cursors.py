@@ -1,4 +1,7 @@
-"""Positions in the feed. They depend only on the ledger, so they are valid at every frontend."""
+"""Cursors, which mark positions in the event feed.
+
+They depend only on the ledger, so they are valid at every frontend.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,7 @@ class Cursor(NamedTuple):
         return cls(int(position or 0), chain)
 
     def __str__(self) -> str:
-        """The URL-safe form."""
+        """Encode the cursor as the string that clients pass in the `after` parameter."""
         return f"{self.position}-{self.chain}" if self.position else "0"
 
 

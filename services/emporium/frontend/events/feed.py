@@ -25,8 +25,8 @@ class EventFeed:
         self.watcher = FeedWatcher(source, max_polls)
 
     async def respond(self, cursor: Cursor, wait_ms: float) -> bytes:
-        """The encoded page after `cursor`, waiting up to `wait_ms` for an event. Raises CursorGone,
-        FeatureNotEnabled, ServiceError."""
+        """Return the JSON page of the events after `cursor`, waiting up to `wait_ms` for an event.
+        Raises CursorGone, FeatureNotEnabled, ServiceError."""
         if wait_ms:
             poll = LongPoll(wait_ms)
             if not self.watcher.watches(cursor):

@@ -86,18 +86,18 @@ class EventPage(Struct):
 
 
 def has_events(page: FeedPage) -> bool:
-    """Whether the response would contain events. A page can have an entry but no events: the entry
-    that lists the initial items, in a store that started without any."""
+    """Whether the response would contain events. A nonempty page can have no events: in a store
+    that started without items, the ledger entry that lists the initial items produces none."""
     return any(isinstance(each.change, OrderChange) or each.change.items for each in page.entries)
 
 
 def cursor_after(page: FeedPage) -> Cursor:
-    """Where the next page begins."""
+    """Return the cursor from which to read the events that follow `page`."""
     return Cursor(page.position, page.chain) if page.position else Cursor()
 
 
 def encode(page: FeedPage) -> bytes:
-    """The response body."""
+    """Encode a page of ledger entries as the JSON body of `GET /v1/events`."""
     events = [
         event
         for _, row in groupby(page.entries, lambda entry: entry.position)

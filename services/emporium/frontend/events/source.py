@@ -1,4 +1,4 @@
-"""Reads the feed from the order group."""
+"""Reads the event feed from the order group."""
 
 from __future__ import annotations
 
@@ -28,8 +28,8 @@ class FeedSource:
         )
 
     async def read(self, cursor: Cursor) -> FeedPage:
-        """The page after `cursor`, which has events unless the feed ends there. Raises CursorGone,
-        FeatureNotEnabled, NotServing."""
+        """Read the page of the feed that follows `cursor`. It has events unless the feed ends
+        there. Raises CursorGone, FeatureNotEnabled, NotServing."""
         while True:
             page = await self._reader.ask_async("order", ReadFeed(*cursor), LINEARIZABLE)
             if isinstance(page, CursorInvalid):
@@ -41,9 +41,10 @@ class FeedSource:
             cursor = pages.cursor_after(page)
 
     def await_growth(self, length: int, wait_ms: int) -> None:
-        """Wait up to `wait_ms` for the feed to grow beyond `length` entries. This is only a hint.
-        It returns early if the replica fails or has fewer entries, and waits the full time if the
-        replica has not learned of the new entries."""
+        """Wait up to `wait_ms` for the feed to grow beyond `length` entries. The caller must read
+        the feed to learn whether it grew: this method returns early if the queried order replica
+        fails or has fewer entries, and waits the full time if the replica has not learned of the
+        new entries."""
         leader = self._cluster.leader("order")  # the leader learns of new entries first
         if leader is None:
             return

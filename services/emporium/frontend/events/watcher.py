@@ -1,4 +1,4 @@
-"""Watches the feed for all of a frontend's long polls, from one thread.
+"""Watches the event feed for all of a frontend's long polls, from one thread.
 
 In each round, the thread sends `AwaitFeed` to an order replica, which responds when its feed grows.
 That response is only a hint, because the replica may be stale. The round therefore ends with a
@@ -29,7 +29,7 @@ IDLE_MS: Final = 60_000.0
 
 
 class FeedWatcher:
-    """The waiting polls and their cursors. Thread-safe."""
+    """Tracks the waiting long polls, and ends each when events follow its cursor. Thread-safe."""
 
     def __init__(self, source: FeedSource, max_polls: int) -> None:
         """Polls receive events once `ticker` is started."""
@@ -81,8 +81,9 @@ class FeedWatcher:
         return 0.0 if any(ended) else started + MIN_ROUND_MS - SYSTEM.now_ms()
 
     def _deliver(self, cursor: Cursor, polls: list[LongPoll]) -> bool:
-        """Give the polls the current page, and return whether they ended. They all arrived before
-        this read, so even an empty page is linearizable for them."""
+        """Read the page after `cursor`, make it the response of all `polls`, and end them unless it
+        is empty. Returns whether they ended. They all arrived before this read, so even an empty
+        page is linearizable for them."""
         try:
             page = run_blocking(self._source.read(cursor))
         except errors.ServiceError:

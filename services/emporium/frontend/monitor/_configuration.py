@@ -22,7 +22,8 @@ reported. This allows for a restart, and for a resize to complete after its last
 
 
 class GroupWatch:
-    """Compares the reports of one group's replicas over time. Thread-safe."""
+    """Finds a group's absent voters and unpromoted learners from its replicas' configuration
+    reports. Thread-safe."""
 
     def __init__(self, role: str, clock: Clock) -> None:
         self._role, self._clock = role, clock
@@ -32,8 +33,8 @@ class GroupWatch:
         self._outside_since: dict[int, float] = {}
 
     def received(self, replica: int, report: ReplicaConfiguration) -> None:
-        """Record a report. The voter set is taken from the replica with the highest commit index,
-        so this works without a leader."""
+        """Record a replica's configuration report. The voter set is taken from the replica with the
+        highest commit index, so this works without a leader."""
         now = self._clock.now_ms()
         with self._lock:
             reports = self._recent(now)
@@ -57,7 +58,8 @@ class GroupWatch:
         return {each: report for each, (report, at) in self._reports.items() if now - at < VALID_MS}
 
     def problems(self, size: int) -> Iterator[HealthProblem]:
-        """`size` is the number of replicas whose addresses this frontend has."""
+        """Yield the group's lasting membership problems and its failed file reloads. `size` is the
+        number of replicas whose addresses this frontend has."""
         now, role = self._clock.now_ms(), self._role
         with self._lock:
             reports, absent, outside = self._recent(now), self._absent_since, self._outside_since

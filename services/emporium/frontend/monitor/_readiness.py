@@ -57,6 +57,8 @@ class Readiness:
         return f"{reason}, and {suspicion}" if suspicion else ""
 
     def _suspicion(self) -> str:
+        """Explain why the lack of a known leader may be this frontend's own fault. Returns "" if
+        the outage appears to affect all frontends."""
         cluster, peers = self._cluster, self._peers
         reached = [bool(cluster.heartbeats(role)) for role in GROUPS]
         if not any(reached):

@@ -10,7 +10,8 @@ from emporium.frontend.routing.cluster_client import ClusterClient
 def replica_rows(
     cluster: ClusterClient, divergence: Divergence, faults: FaultWatch | None
 ) -> list[dict[str, object]]:
-    """The replicas' rows of `/v1/cluster`."""
+    """Describe each replica for `/v1/cluster`: its last heartbeat, whether its state has diverged,
+    its gauges and its injected faults."""
     rows = cluster.rows()
     for row in rows:
         row.update(divergence.flags(row))

@@ -183,8 +183,8 @@ class Auditor:
         raise NotServing("no catalog replica returned its items")
 
     def _call(self, role: str, replica: int, query: object) -> object:
-        """The replica's response, or None if it fails or its release lacks the query. Raises
-        BadRequest."""
+        """Send `query` to a replica and return the response, or None if the call fails or the
+        replica's release does not support the query. Raises BadRequest."""
         if self._versions().get(f"{role}-{replica}", 0) < MESSAGE_VERSION:
             return None
         try:
@@ -224,7 +224,8 @@ class Auditor:
 
 
 def _sliced(audit: Audit, after: str, limit: int) -> Audit:
-    """One page of an audit that has all items. Raises BadRequest."""
+    """Cut a complete audit down to the `limit` items (0 means all) that follow the item `after`.
+    Raises BadRequest."""
     items, start = audit.items, 0
     if after:
         start = next((n for n, each in enumerate(items, 1) if each.item == after), 0)
@@ -236,7 +237,8 @@ def _sliced(audit: Audit, after: str, limit: int) -> Audit:
 
 
 def _compare_items(states: ComparedStates[str]) -> tuple[tuple[ItemAudit, ...], bool | None]:
-    """The audited items, and the value of `Audit.books_agree`.
+    """Compare the catalog's stock movements with the order group's totals. Returns the audited
+    items, and the value of `Audit.books_agree`.
 
     Uses the latest ledger position at which both groups were sampled, or else the latest sample of
     the catalog. Raises NotServing if no catalog replica responded.

@@ -111,7 +111,7 @@ class Checks:
         )
 
     def _audit(self) -> Audit:
-        """The latest audit, or a new one if it is due. Raises EmporiumError."""
+        """Run an audit if one is due, and return the latest audit result. Raises EmporiumError."""
         states = object()
         if self._monitor is not None:
             if self._monitor.items is None:
@@ -170,7 +170,8 @@ class Checks:
         return now - self._missed_at > LATE_MS
 
     def _first(self) -> int:
-        """The order number to start after. Only the last `KEPT` existing orders are read."""
+        """Return the order number after which to start reading the ledger, so that only the last
+        `KEPT` existing orders are read."""
         return max(0, self._reader.orders_since(LAST_NUMBER, LOCAL).watermark - KEPT)
 
     def _begin_again(self) -> None:

@@ -37,8 +37,9 @@ OF_REPLICAS: Final = (*OF_STREAMS, "slow-disk")
 GROUPS: Final = ("catalog", "order")
 FAULT_MS: Final = 1_000.0
 BLOCKING_WRITES: Final = 4
-"""How many disk writes can delay a request to a replica. The thread that reads the request may
-first run this many steps of the replica (`node.driver.READER_STEPS`)."""
+"""How many disk writes can delay a request to a replica. Before the replica's network thread reads
+the request, it may run this many processing steps of the replica (`node.driver.READER_STEPS`), each
+of which can write to disk."""
 SWITCHOVER_MS: Final = 5_000.0
 _POD: Final = re.compile(r"(?P<pod>[a-z0-9-]+)-0\.[a-z0-9-]+\.(?P<namespace>[a-z0-9-]+)\.svc\.")
 
@@ -63,7 +64,7 @@ class Controls:
         self.stopping = False  # this frontend has acknowledged its own kill or pause
 
     def describe(self) -> dict[str, object]:
-        """The available actions, for the web UI."""
+        """List the fault actions that this store supports, for `controls` in `/v1/cluster`."""
         processes = OF_PROCESSES if self._supervisor is not None else ()
         return {
             "by": "replicas" if self._supervisor is None else "supervisor",

@@ -52,14 +52,15 @@ class Divergence:
     ledger_mismatch: tuple[str, ...] = ()
 
     def flags(self, row: Row) -> dict[str, bool]:
-        """The fields that a row of the cluster view gets in `/v1/cluster`."""
+        """Return the `diverged` and `ledger_mismatch` fields of `/v1/cluster` for the replica that
+        `row` describes."""
         name = _name(row)
         return {"diverged": name in self.diverged, "ledger_mismatch": name in self.ledger_mismatch}
 
 
 @dataclass(slots=True)
 class _Replica:
-    """One incarnation of a replica, while it is running."""
+    """The latest checkpoints of a running replica. A restart gets a new record."""
 
     name: str
     role: str
@@ -68,7 +69,7 @@ class _Replica:
 
 
 class DivergenceMonitor:
-    """Runs the check in its own thread. Any thread may read `found` and `items`."""
+    """Runs the divergence check in its own thread. Any thread may read `found` and `items`."""
 
     def __init__(
         self,
@@ -134,7 +135,8 @@ class DivergenceMonitor:
             self._query_full_digest(replica, row)
 
     def _query_full_digest(self, replica: _Replica, row: Row) -> None:
-        """Older releases report only their current digest, together with all items."""
+        """Fetch the current digest from a replica of an older release, which has no checkpoints.
+        Its response includes all items, so `FULL_DIGEST_BACKOFF` throttles these queries."""
         started = self._clock.now_ms()
         if started < replica.full_digest_due or row["commit_index"] in dict(replica.report.digests):
             return

@@ -59,8 +59,9 @@ class FaultWatch:
         failure_timeout_ms: float,
         clock: Clock = SYSTEM,
     ) -> None:
-        """`report` is called with the changes. Faults that are not reported again within the
-        failure timeout are assumed to have ended with their process."""
+        """`report` is called with the cluster history changes when faults start or end. Faults that
+        are not reported again within the failure timeout are assumed to have ended with their
+        process."""
         self._report, self._timeout_ms, self._clock = report, failure_timeout_ms, clock
         self._lock = threading.Lock()
         self._reports: dict[tuple[str, int], _Report] = {}
@@ -119,7 +120,8 @@ class FaultWatch:
             return max((self._in_force(*who).disk_delay_ms for who in self._reports), default=0.0)
 
     def gauges(self, role: str, replica: int) -> dict[str, object]:
-        """The fields that a replica has recently reported for its row of `/v1/cluster`."""
+        """Return a replica's gauges, such as its free disk space, as fields of `/v1/cluster`. Empty
+        if it has not reported them recently."""
         gauges, received = self._gauges.get((role, replica), (None, 0.0))
         if gauges is None or self._clock.now_ms() - received > _GAUGES_VALID_MS:
             return {}
@@ -129,8 +131,9 @@ class FaultWatch:
         return fields
 
     def condition(self, role: str, replica: int, *, healthy: bool) -> dict[str, object]:
-        """The `ReplicaCondition` fields of a replica's row in `/v1/cluster`. A `healthy` replica
-        sends heartbeats, so it is neither halted nor starting, whatever the last reports say."""
+        """Return the fields of `/v1/cluster` that describe a replica's condition, such as whether
+        it is starting, stalled or halted. A `healthy` replica sends heartbeats, so it is neither
+        halted nor starting, whatever the last reports say."""
         now = self._clock.now_ms()
         group = {
             number: report
@@ -146,7 +149,8 @@ class FaultWatch:
         return fields | ({"caught_up": False} if own.stalled or own.halted else {})
 
     def lacks_orders(self) -> bool:
-        """Whether the catalog's leader recently reported missing orders, which stop sales."""
+        """Whether the catalog's leader recently reported that the store has lost committed orders,
+        and has therefore stopped selling."""
         since = self._clock.now_ms() - _CONDITION_VALID_MS
         return any(
             report.missing_orders and report.can_commit is not None and at >= since
@@ -165,7 +169,7 @@ class FaultWatch:
         return self._copying_until.get((role, replica), 0.0) > self._clock.now_ms()
 
     def of(self, role: str, replica: int) -> list[dict[str, object]]:
-        """The faults of one process."""
+        """List the active injected faults of one process, in the format of `/v1/cluster`."""
         with self._lock:
             state = self._states.get(_name(role, replica), "up")
             report = self._in_force(role, replica)

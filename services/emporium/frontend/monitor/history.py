@@ -23,8 +23,8 @@ from emporium.contracts._messages.frontend_reports import HistoryChange, History
 WINDOW_MS: Final = 600_000
 MOST_CHANGES: Final = 2_048
 SAME_MS: Final = 5_000
-"""Two frontends observe the same change at different times. A new historian drops an observation as
-a duplicate if the history has an equal change within this interval."""
+"""The interval within which two equal changes count as one. Frontends observe the same change at
+different times, and a new historian must not add it to the history again."""
 STATES: Final[Mapping[str, str]] = {"leader": "leader", "healthy": "alive", "silent": "alive"}
 """The kinds of change that make up the baseline, each mapped to the property that it sets."""
 
@@ -98,7 +98,8 @@ class History:
             self._remember(self.changes.popleft())
 
     def clock_stepped(self, now: int) -> None:
-        """Clamp all times to `now` after a clock step, so that changes stay in time order."""
+        """Clamp all times to `now` after a jump of the wall clock, so that changes stay in time
+        order."""
         self.began = min(self.began, now)
         self._known = {
             key: replace(each, at=min(each.at, now)) for key, each in self._known.items()

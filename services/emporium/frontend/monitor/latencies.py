@@ -14,7 +14,7 @@ LAST_BUCKET: Final = 160
 
 
 def bucket_of(took_ms: float) -> int:
-    """The bucket of a latency."""
+    """Return the index of the histogram bucket that counts this latency."""
     if took_ms <= SHORTEST_MS:
         return 0
     return min(LAST_BUCKET, 1 + int(math.log(took_ms / SHORTEST_MS, GROWTH)))

@@ -51,7 +51,7 @@ class PeerLink(Protocol):
     """The streams to the other frontends."""
 
     def send(self, replica: int, report: FrontendReport) -> None:
-        """Send a report without waiting."""
+        """Send this frontend's report to the frontend with the id `replica`, without waiting."""
 
     def fetch(self, replica: int, wanted: ShowHistory, timeout_ms: float) -> object:
         """Request the history from another frontend. Raises EmporiumError."""
@@ -198,7 +198,8 @@ class ClusterObserver:
     def _process_changes(
         self, reports: dict[int, FrontendReport], stamp: int
     ) -> list[ObservedChange]:
-        """The frontends and caches that came up or went down. The cluster view covers replicas."""
+        """Return a change for each frontend or cache that came up or went down since the last tick.
+        `_view_changes` reports the same for replicas."""
         alive = {(FRONTEND, replica): replica in reports for replica in self.peers.others}
         for replica in range(self._caches):
             alive["cache", replica] = self.cluster.connected("cache", replica)
@@ -282,8 +283,8 @@ class ClusterObserver:
             return list(self.history.after(last))
 
     def part(self, after: int) -> HistoryPart:
-        """The changes after number `after`. If `after` is 0, the result also has the state before
-        the first change, and the sales statistics."""
+        """Return the changes of the cluster history with numbers above `after`. If `after` is 0,
+        the result also has the state before the first change, and the sales statistics."""
         with self._lock:
             whole = after == 0
             return HistoryPart(

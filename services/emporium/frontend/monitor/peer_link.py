@@ -33,7 +33,8 @@ class PeerStreams:
         connections.on_disconnect(self._lost)
 
     def start(self) -> None:
-        """Listen. Raises FatalError when the port can't be opened."""
+        """Listen for the other frontends on the internal port. Raises FatalError when the port
+        can't be opened."""
         self._server.start()
 
     def close(self) -> None:
@@ -41,7 +42,7 @@ class PeerStreams:
         self._server.close()
 
     def send(self, replica: int, report: FrontendReport) -> None:
-        """Send a report, if there is a stream."""
+        """Send this frontend's periodic report to the frontend `replica`, if it is connected."""
         if self.degraded() and any(
             each.peer == Peer(FRONTEND, replica) and each.version >= DEGRADED_VERSION
             for each in self._connections.streams()

@@ -66,7 +66,7 @@ class Peers:
             }
 
     def last_change(self) -> int:
-        """The number of the newest change that any frontend has reported."""
+        """The number of the newest cluster history change that any other frontend has reported."""
         with self._lock:
             return max((peer.report.last_change for peer in self._peers.values()), default=0)
 

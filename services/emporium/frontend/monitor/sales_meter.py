@@ -61,8 +61,9 @@ class PurchaseTimer:
     def __init__(
         self, started: int, end: Callable[..., None] = lambda *_: None, arrived: float = 0.0
     ) -> None:
-        """`started` is in ms since 1970, and `arrived` is the request's monotonic time. `end` gets
-        the timer and the error, if any."""
+        """`started` is in ms since 1970, and `arrived` is the monotonic time at which the request
+        arrived. `end` is called when the `with` block exits, with this timer and the exception, if
+        any."""
         self._end = end
         self.started, self.arrived = started, arrived
         self.refused = ""
@@ -134,7 +135,7 @@ class SalesMeter:
             self._second(self._clock.stamp_ms()).reads += 1
 
     def clock_stepped(self) -> None:
-        """Forget the times from before a step of the wall clock."""
+        """Discard the recorded timestamps, because the wall clock has jumped."""
         with self._lock:
             self._seconds.clear()
             self._left_out = None
@@ -178,7 +179,8 @@ class SalesMeter:
         return self._seconds[at]
 
     def _forget_failures(self) -> None:
-        """Forget old failures. They indicate an outage only while clients keep trying."""
+        """Stop counting failed purchases as waiting after `FAILED_MS` without a new attempt. They
+        indicate an outage only while clients keep trying."""
         if not self._under_way and self._clock.stamp_ms() - self._failed_at > FAILED_MS:
             self._failed_since = 0
 

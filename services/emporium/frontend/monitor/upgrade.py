@@ -52,7 +52,8 @@ class Upgrade:
         return max(map(levels.of_heartbeat, started), default=None)
 
     def blockers(self) -> LevelChecked:
-        """The processes that prevent raising the level. Raises ServiceError."""
+        """Find the outdated and unreachable processes that prevent raising the feature level.
+        Raises ServiceError."""
         if self.level() == levels.NEWEST:
             return LevelChecked((), ())
         deadline = self.cluster.now_ms() + TIMEOUT_MS

@@ -29,13 +29,14 @@ class SaleClock:
         self._reading = (0, -math.inf, -1)
 
     def observe(self, stamp: int, sent_ms: float, view: int) -> None:
-        """Record the cluster time `stamp`. `sent_ms` is when its request was sent, and `view` is
-        the number of the cluster view's last change at that time."""
+        """Record the cluster time `stamp`. `sent_ms` is when its request was sent, and `view`
+        counts the cluster changes, such as new leaders, that this frontend had seen by then. Any
+        later change invalidates the reading."""
         self._reading = (stamp, sent_ms, view)
 
     def stamped(self, offers: Offers, now_ms: float, view: int) -> Offers | None:
-        """The cached items (`offers`), stamped with a cluster time that is accurate enough to
-        evaluate their sale windows, or None if the leader must be asked."""
+        """Return the cached items (`offers`), stamped with a cluster time that is accurate enough
+        to evaluate their sale windows, or None if the leader must be asked."""
         windows = [attributes_of(each) for each in offers.items]
         times = [at for each in windows for at in (each.sale_starts_at, each.sale_ends_at) if at]
         if not times:

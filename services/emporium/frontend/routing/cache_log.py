@@ -28,14 +28,14 @@ class LoggingCacheClient(CacheClient):
         )
 
     def get(self, key: str) -> object | None:
-        """Return the entry, and log a hit or a miss."""
+        """Return the cache entry for `key` or None, and log a hit or a miss."""
         entry = super().get(key)
         self._read(key, hit=entry is not None)
         return entry
 
     def get_quietly(self, key: str) -> object | None:
-        """Return the entry, and log only a hit. After a miss, the caller calls `get`, which logs
-        the miss."""
+        """Return the cache entry for `key` or None, and log only a hit. After a miss, the caller
+        calls `get`, which logs the miss."""
         entry = super().get_quietly(key)
         if entry is not None:
             self._read(key, hit=True)

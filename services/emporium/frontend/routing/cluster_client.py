@@ -55,7 +55,8 @@ class Caller(Protocol):
         timeout_ms: float,
         done: Callable[..., None] | None = None,
     ) -> PendingCall:
-        """Call a replica. `done` is called when the call ends; only the event loop passes it."""
+        """Call a replica. `done` is called when the call ends. Only callers on the event loop pass
+        it, because they cannot block in `wait`."""
 
     def connected(self, role: str, replica: int) -> bool:
         """Whether there is a stream to the replica."""
@@ -155,7 +156,7 @@ class ClusterClient:
         *,
         within_leadership: bool = False,
     ) -> tuple[object, dict[str, float]]:
-        """Call one replica, and return its response and the ms spent in each tier.
+        """Call one replica, and return its response and the ms spent in each service.
 
         With `within_leadership`, a change of leader abandons the call. Raises CallError (Abandoned
         if the view shows that no response will come), Overloaded, or the error that corresponds to
@@ -197,21 +198,23 @@ class ClusterClient:
     # --- the view ---
 
     def choose(self, role: str, *, without: frozenset[int] = frozenset()) -> int:
-        """See `ClusterView.choose`."""
+        """Pick the next serving replica round-robin, skipping the ids in `without`. Returns
+        NO_REPLICA if none is left."""
         with self._changed:
             return self._view.choose(role, without=without)
 
     def serving(self, role: str) -> tuple[int, ...]:
-        """See `ClusterView.serving`."""
+        """The ids of the role's healthy replicas that are caught up and reach a majority."""
         return self._view.serving(role)
 
     def healthy(self, role: str) -> tuple[int, ...]:
-        """See `ClusterView.healthy`."""
+        """The ids of the role's replicas that send heartbeats and receive this frontend's
+        messages."""
         with self._changed:
             return self._view.healthy(role)
 
     def heartbeats(self, role: str) -> list[Heartbeat]:
-        """See `ClusterView.reached`."""
+        """The newest heartbeat of each of the role's healthy, connected replicas."""
         with self._changed:
             return self._view.reached(role)
 
@@ -220,12 +223,12 @@ class ClusterClient:
         return self._view.addresses[role]
 
     def leader(self, role: str) -> ObservedLeader | None:
-        """See `ClusterView.leader`."""
+        """The leader of the role's group, or None if this frontend knows none."""
         return self._view.leader(role)
 
     def direct_leader(self, role: str) -> ObservedLeader | None:
-        """The leader, for requests that followers do not forward. Raises NotServing if it is known
-        but unreachable."""
+        """Return the role's leader, or None if it is unknown, for requests that followers do not
+        forward. Raises NotServing if it is known but unreachable."""
         leader = self.leader(role)
         if leader is not None and self._bypassed(role, leader.replica, leader):
             name = f"{role}-{leader.replica}"
@@ -233,7 +236,8 @@ class ClusterClient:
         return leader
 
     def wait_for_change(self, after: int, timeout_ms: float) -> int:
-        """Wait for a change with a number above `after`. Return the newest change's number."""
+        """Wait for a change of the cluster view with a number above `after`. Return the newest
+        change's number."""
         with self._changed:
             self._changed.wait_for(
                 lambda: self._view.last_change > after or self._closed,
@@ -270,21 +274,21 @@ class ClusterClient:
 
     @property
     def last_change(self) -> int:
-        """The number of the newest change."""
+        """The sequence number of the cluster view's newest change."""
         return self._view.last_change
 
     def changes(self, after: int) -> list[ClusterChange]:
-        """See `ClusterView.changes`."""
+        """The retained changes of the cluster view with numbers above `after`."""
         with self._changed:
             return self._view.changes(after)
 
     def rows(self) -> list[dict[str, object]]:
-        """See `ClusterView.rows`."""
+        """Describe each configured replica from its last heartbeat, for `/v1/cluster`."""
         with self._changed:
             return self._view.rows(self._clock.now_ms())
 
     def leaders(self) -> dict[str, ObservedLeader | None]:
-        """See `ClusterView.leaders`."""
+        """Each group's leader by role, or None where this frontend knows none."""
         with self._changed:
             return self._view.leaders()
 
@@ -294,15 +298,15 @@ class ClusterClient:
             return self._view.nominations()
 
     def problems(self) -> tuple[Problem, ...]:
-        """See `ClusterView.problems`."""
+        """The links and disks that are persistently down or slow."""
         return self._view.problems()
 
     def leader_reports_outage(self) -> bool:
-        """See `Diagnosis.leader_reports_outage`."""
+        """Whether a group's leader reports that the other group is unavailable."""
         return self._view.leader_reports_outage()
 
     def why_not_selling(self) -> str:
-        """See `ClusterView.why_not_selling`."""
+        """Why no order can succeed through this frontend; empty if nothing prevents it."""
         with self._changed:
             return self._view.why_not_selling()
 
@@ -319,8 +323,8 @@ class ClusterClient:
     # --- heartbeats and time ---
 
     def received(self, role: str, replica: int, message: object) -> None:
-        """Record a replica's vitals or its report that applying a log entry failed. Ignore other
-        messages."""
+        """Record a replica's vitals (its link and disk latencies), or its report that applying a
+        log entry failed. Ignore other messages."""
         self.stopped.observe(role, message)
         if isinstance(message, Vitals) and message.name == (role, replica):
             now = self._clock.now_ms()

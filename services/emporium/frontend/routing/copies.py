@@ -55,12 +55,12 @@ class CachedAnswer:
 
     @property
     def next(self) -> str:
-        """See `ItemList.next`."""
+        """The `after` value for a list's next page; empty for its last page or a single item."""
         return "" if isinstance(self.value, ItemFound) else self.value.next
 
     @property
     def index(self) -> int:
-        """The commit index at which it was read."""
+        """The catalog's commit index when `value` was read."""
         value = self.value
         return value.view.commit_index if isinstance(value, ItemFound) else value.commit_index
 
@@ -106,13 +106,13 @@ class NoCopies:
         """Store nothing."""
 
     def drop(self, item: str) -> bool:
-        """Return False."""
+        """Report that there was no entry to drop."""
         del item
         return False
 
 
 class OwnCopies:
-    """Cache mode `frontend`: this process is a lease holder."""
+    """Cache mode `frontend`: entries are in this process, under a lease from the catalog."""
 
     tier = ""
     keeps = True

@@ -34,7 +34,7 @@ class Problem:
     ms: int | None = field(default=None, compare=False)
 
     def __str__(self) -> str:
-        """A sentence for operators."""
+        """Describe the fault in a sentence for operators."""
         if self.kind == SLOW_DISK:
             return f"the disk of {self.processes[0]} is slow ({self.ms} ms per sync)"
         link = f"the link between {' and '.join(self.processes)}"
@@ -54,7 +54,7 @@ class Diagnosis:
         self._reports: Mapping[Name, Vitals] = {}
 
     def update(self, reports: Mapping[Name, Vitals], now: float) -> None:
-        """Evaluate the current vitals, including this frontend's."""
+        """Recompute `problems` from each process's latest vitals, including this frontend's."""
         self._reports = reports
         found = _problems(reports, SLOW_TIMEOUTS * self._timeout_ms)
         self._since = {problem: self._since.get(problem, now) for problem in found}

@@ -28,7 +28,8 @@ POLL_MS: Final = 50.0
 
 @dataclass(frozen=True, slots=True)
 class Page:
-    """Orders by ascending number. `more` tells whether others follow."""
+    """A page of orders, oldest first. `more` tells whether further orders follow, and `watermark`
+    is the highest order number in the store."""
 
     orders: tuple[Sale, ...]
     more: bool
@@ -42,7 +43,8 @@ confirmed: Final = as_order
 @dataclass(frozen=True, slots=True)
 class OrderReader:
     """Reads orders from the order group. The methods make several calls, so use them within
-    `single_permit`. They raise the errors of `Reader.ask`."""
+    `single_permit`, which keeps one slot under the frontend's concurrency limit for all those
+    calls. They raise the errors of `Reader.ask`."""
 
     cluster: ClusterClient
     reader: Reader
@@ -60,8 +62,8 @@ class OrderReader:
         return found.sale if isinstance(found, OrderFound) else None
 
     async def current(self, sale: Sale, level: str = LINEARIZABLE) -> Sale:
-        """The order in its current state. If the state cannot be read, this raises an error for an
-        `Order`, and returns a bare `Sale` unchanged."""
+        """Return `sale` with its current state, reading the order again if necessary. If the state
+        cannot be read, this raises an error for an `Order`, and returns a bare `Sale` unchanged."""
         if isinstance(sale, Order):
             return sale if level == LOCAL else await self._reread(sale, level, inf)
         deadline = self.cluster.now_ms() + STATE_TIMEOUT_MS
@@ -73,7 +75,8 @@ class OrderReader:
             return sale
 
     async def history(self, number: int) -> OrderHistory | None:
-        """The states of an order, if it exists. Needs feature level 5."""
+        """Read the states that an order has passed through, or None if it does not exist. Needs
+        feature level 5."""
         found = await self.reader.ask_async("order", ReadHistory(number), LEADER_FIRST)
         if not isinstance(found, OrderHistory | OrderMissing):
             raise errors.NotServing("unexpected response from the order replica")

@@ -35,8 +35,8 @@ class _SinglePermit(HeldPermit):
 
 def single_permit(gate: SharedGate | None = None) -> AbstractAsyncContextManager[None]:
     """Keep the permit of the block's first call until the block ends. The permit comes from `gate`,
-    or by default from the gate that the call would use. A request that the dispatcher has admitted
-    already holds a permit."""
+    or by default from the gate that the call would use. This has no effect if the request already
+    holds a permit, such as an order that queued for it before its handler started."""
     return _SinglePermit(gate) if HELD_PERMIT.get() is None else _ALREADY_HELD
 
 
@@ -73,7 +73,7 @@ class SharedGate:
         return self._gate.__enter__()
 
     async def __aexit__(self, *_: object) -> None:
-        """Release the permit, unless the request keeps it."""
+        """Release the permit, unless the request keeps it for later calls (`HELD_PERMIT`)."""
         if HELD_PERMIT.get() is not None:
             return
         if self._loop_gate is not None and on_loop():

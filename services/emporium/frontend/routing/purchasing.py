@@ -65,8 +65,8 @@ class Writer:
     async def purchase_async(
         self, purchase: Purchase, *, in_turn: bool = False
     ) -> tuple[PurchaseOutcome, dict[str, float]]:
-        """Return the outcome of a purchase and the ms spent in each tier. Raises OutcomeUnknown,
-        Overloaded, NotServing, BadRequest."""
+        """Submit a plain purchase, and return its outcome and the ms spent in each service. Raises
+        OutcomeUnknown, Overloaded, NotServing, BadRequest."""
         outcome, timings = await self.order_async(purchase, in_turn=in_turn)
         return cast("PurchaseOutcome", outcome), timings
 
@@ -103,7 +103,7 @@ class Writer:
         self, role: str, payload: object, request_id: str, *, in_turn: bool
     ) -> tuple[object, dict[str, float]]:
         """Send a write to a group, with retries. Returns the response and the ms spent in each
-        tier. Raises the same errors as `purchase`."""
+        service. Raises the same errors as `purchase`."""
         async with self._gate as waited_ms:
             left_ms = self._timeout_ms - waited_ms
             return await self._submit(role, payload, request_id, left_ms, in_turn=in_turn)

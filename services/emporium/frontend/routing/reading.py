@@ -59,8 +59,8 @@ class ReadResult:
 
     `answer` is None if the item does not exist. `key` is the cache key, or empty if the read
     bypassed the cache, and `hit` says whether the cache served it. `timings` has the ms spent in
-    each tier. `again` and `again_async` repeat the read. They are None for queries that are never
-    cached, such as the later pages of a list.
+    the cache and the catalog. `again` and `again_async` repeat the read. They are None for queries
+    that are never cached, such as the later pages of a list.
     """
 
     answer: CachedAnswer | None

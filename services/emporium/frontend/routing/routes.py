@@ -16,7 +16,7 @@ from emporium.replication.vital_signs import INTERVAL_TIMEOUTS, UNREACHABLE, Nam
 
 
 class Routes:
-    """The links of one frontend, and the replicas that are slow to reach. Times are in ms."""
+    """Tracks one frontend's links, and which replicas are slow to reach. Times are in ms."""
 
     def __init__(self, own: Name, roles: Iterable[str], timeout_ms: float) -> None:
         """`timeout_ms` is the failure timeout."""
@@ -27,7 +27,8 @@ class Routes:
         self._reported = -math.inf
 
     def report(self, now: float) -> Vitals | None:
-        """This frontend's vitals, if they are due. Also updates which replicas count as slow."""
+        """Return this frontend's vitals if it is time to send them again, and otherwise None. Also
+        updates which replicas count as slow."""
         if now - self._reported < INTERVAL_TIMEOUTS * self._timeout_ms:
             return None
         self._reported = now

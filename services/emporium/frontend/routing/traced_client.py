@@ -26,7 +26,7 @@ class TracedClusterClient(ClusterClient):
         *,
         within_leadership: bool = False,
     ) -> tuple[object, dict[str, float]]:
-        """See `ClusterClient.call_async`."""
+        """Call one replica, within a client span if the current trace is sampled."""
         context, rest = logs.trace_id(), {"within_leadership": within_leadership}
         if not sampled(context):
             return await super().call_async(role, replica, payload, deadline, **rest)

@@ -21,10 +21,11 @@ class View(Protocol):
     """The part of the cluster view that the retry policy uses."""
 
     def choose(self, role: str, *, without: frozenset[int] = frozenset()) -> int:
-        """See `ClusterView.choose`."""
+        """Pick the next serving replica round-robin, skipping the ids in `without`. Returns
+        NO_REPLICA if none is left."""
 
     def leader(self, role: str) -> ObservedLeader | None:
-        """See `ClusterView.leader`."""
+        """The leader of the role's group, or None if the frontend knows none."""
 
 
 class Tries:
@@ -71,7 +72,8 @@ class Tries:
         self._tried |= {target}
 
     def pause_ms(self) -> float:
-        """The backoff before the next attempt. A change of the view ends the wait early."""
+        """The backoff before the next attempt. The caller stops waiting early if the cluster view
+        changes, for example when a leader is elected."""
         pause, self._pause_ms = self._pause_ms, min(2 * self._pause_ms, LONGEST_PAUSE_MS)
         return pause
 

@@ -1,7 +1,8 @@
 """Derives a frontend's view of the cluster from the replicas' heartbeats and vitals.
 
-The view does no I/O: time is passed in, and callers hold a lock. It decides only where requests go
-and what is displayed. The groups themselves ensure safety (docs/internals/architecture.md).
+Vitals are a process's periodic report about its links and disk. The view does no I/O: time is
+passed in, and callers hold a lock. It decides only where requests go and what is displayed. The
+groups themselves ensure safety (docs/internals/architecture.md).
 
 A replica is *healthy* while its last heartbeat is younger than the failure timeout and it receives
 this frontend's messages. It is *serving* if it is also caught up and reaches a majority of its
@@ -200,7 +201,7 @@ class ClusterView:
         ]
 
     def leader(self, role: str) -> ObservedLeader | None:
-        """Return the known leader."""
+        """Return the leader of the role's group, or None if this frontend knows none."""
         return self._leaders.get(role)
 
     def serving(self, role: str) -> tuple[int, ...]:
@@ -271,7 +272,7 @@ class ClusterView:
         return self._diagnosis.problems
 
     def leader_reports_outage(self) -> bool:
-        """See `Diagnosis.leader_reports_outage`."""
+        """Whether a group's leader reports that the other group is unavailable."""
         return self._diagnosis.leader_reports_outage()
 
     def why_not_selling(self) -> str:
@@ -291,7 +292,7 @@ class ClusterView:
         return dict(self._nominated)
 
     def rows(self, now: float) -> list[dict[str, object]]:
-        """Return a row for each configured replica, with its last heartbeat."""
+        """Describe each configured replica from its last heartbeat, for `/v1/cluster`."""
         return [
             self._row(role, replica, address, now)
             for role, addresses in self.addresses.items()
@@ -335,7 +336,7 @@ class ClusterView:
     # --- changes ---
 
     def _compare(self, before: _Replica | None, heartbeat: Heartbeat) -> list[ClusterChange]:
-        """Return how this heartbeat differs from the last."""
+        """Record and return the changes between a replica's previous heartbeat and `heartbeat`."""
         names: list[str] = []
         if (
             before is None
@@ -388,7 +389,9 @@ class ClusterView:
     def _relayed(
         self, role: str, direct: ObservedLeader | None, known: ObservedLeader | None
     ) -> ObservedLeader | None:
-        """The leader as reached through a follower, or `direct` if no follower hears from it."""
+        """Choose a follower to relay requests to the leader, and return the leader with `via` set
+        to that follower. If no follower hears from the leader, return `direct`, the leader
+        according to the heartbeats that this frontend receives."""
         followers: dict[ObservedLeader, list[int]] = {}
         for vitals, heard in self._routes.reports_of_leader(role, self._now):
             reported = ObservedLeader(vitals.leader, vitals.epoch, vitals.group)

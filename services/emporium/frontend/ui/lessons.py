@@ -14,7 +14,7 @@ BUY, LEADER, HEALTHY, VERDICT = "buy", "leader", "healthy", "verdict"
 KILL, START, PAUSE, RESUME, CUT, HEAL = "kill", "start", "pause", "resume", "cut", "heal"
 LED: Final = "-leader"
 """The suffix of a target such as `order-leader`, which means the replica that led the group when
-the lesson first used that target."""
+the scenario first used that target."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -58,7 +58,7 @@ def headers(others: Iterable[str] = ()) -> dict[str, str]:
 
 
 def read_files() -> dict[str, PageFile]:
-    """The files by their paths below `/page/`."""
+    """Load all static files of the web UI, keyed by their URL paths below `/page/`."""
     return dict(_files_in(resources.files(__package__) / "page", ""))
 
 

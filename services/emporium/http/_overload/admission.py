@@ -18,7 +18,7 @@ from emporium.ops.errors import Overloaded
 T = TypeVar("T")
 
 SWEEP_MS: Final = 20.0
-"""Requests that time out within this time are rejected together."""
+"""The minimum interval between checks for timed-out requests, which are rejected in batches."""
 
 
 class Admission(Generic[T]):
@@ -38,7 +38,8 @@ class Admission(Generic[T]):
         self._starting = self._sweeping = False
 
     def add(self, request: T) -> None:
-        """Start or reject a request, now or later."""
+        """Queue a request. It starts once it has a permit, and is rejected if the queue is full or
+        its wait times out."""
         permit = QueuedRequest(self._granted)
         if not self._line.request(permit):
             self._reject([request], self._line.rejection("queue-full"))

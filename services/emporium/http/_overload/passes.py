@@ -13,7 +13,8 @@ from contextvars import ContextVar
 from typing import Final
 
 MIN_ORDERS: Final = 8
-"""With fewer concurrent orders, the additional loop iterations would only add latency."""
+"""The number of concurrent orders at which batching starts. With fewer orders, the additional loop
+iterations would only add latency."""
 IN_PASSES: Final = ContextVar("in passes", default=False)
 
 

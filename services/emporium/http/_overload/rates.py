@@ -19,7 +19,7 @@ MINUTE_MS: Final = 60_000.0
 MOST_CLIENTS: Final = 10_000
 """The maximum number of buckets. Beyond it, the least recently used bucket is dropped."""
 MAX_KEYS: Final = 50_000
-"""The number of idempotency keys whose retries are recognized."""
+"""How many recent idempotency keys are remembered, so that their retries are not charged."""
 ADDRESS, KEY = "address", "key"
 
 
@@ -37,8 +37,9 @@ class PurchaseRate:
     _charged: OrderedDict[str, None] = field(default_factory=OrderedDict)
 
     def charge(self, address: str, request_id: str) -> float:
-        """Like `take`, but a retry with the same idempotency key is free. A retry cannot buy a
-        second time, and the client needs it to learn the outcome."""
+        """Charge a purchase to the client's bucket. Returns 0 if it is allowed, or else the ms to
+        wait. A retry with the same idempotency key is free. A retry cannot buy a second time, and
+        the client needs it to learn the outcome."""
         with self._lock:
             if request_id not in self._charged and (wait_ms := self.take(address, request_id)):
                 return wait_ms

@@ -82,7 +82,8 @@ class QueuedRequest(HeldPermit):
         return self.line is not None and now > self.until and self.line.withdraw(self)
 
     async def await_permit(self, granted: Wakeup) -> bool:
-        """Whether the permit came in time. The request's `wake` must set `granted`."""
+        """Wait for a permit, and return whether it was granted before the queue timeout. The
+        request's `wake` callback must set the `granted` argument."""
         line = self.line
         if line is None:
             return False
@@ -95,7 +96,8 @@ class QueuedRequest(HeldPermit):
 
 
 HELD_PERMIT: Final[ContextVar[HeldPermit | None]] = ContextVar("permit", default=None)
-"""Set by the dispatcher for an admitted request, and otherwise by `single_permit`."""
+"""The permit that the current request keeps across all its calls, or None. The dispatcher sets it
+for a request that queued before its handler ran, and a handler can set it with `single_permit`."""
 
 
 def arrival_ms(clock: Clock) -> float:
@@ -256,7 +258,7 @@ class Line:
         return Overloaded(max(round(self.wait_ms), RETRY_AFTER_MS), "the request queue is full")
 
     def now_ms(self) -> float:
-        """The time on the permits' clock."""
+        """The current monotonic time, on which the queue's deadlines are based."""
         return self._permits.clock.now_ms()
 
     def join(self, request: QueuedRequest) -> str | None:

@@ -38,7 +38,8 @@ class SharedReads(Generic[T]):
         self._newest: dict[Hashable, _Request[T]] = {}
 
     async def read(self, key: Hashable, fetch: Callable[[], Awaitable[T]]) -> T:
-        """The result or error of a `fetch` for this key that starts no earlier than this call."""
+        """Run `fetch`, or share the result or error of another reader's `fetch` for the same `key`.
+        Either way, that fetch starts no earlier than this call."""
         previous = self._newest.get(key)
         if previous is not None and self._may_join(previous):
             future: asyncio.Future[T] = asyncio.get_running_loop().create_future()

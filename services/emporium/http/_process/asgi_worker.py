@@ -102,8 +102,9 @@ class AsgiWorker(Worker):  # type: ignore[misc]
 
     @cached_property
     def config(self) -> Any:
-        """For subclasses that expect uvicorn's worker: its `Config`, or without uvicorn, an object
-        with the same settings. The server does not read it."""
+        """Return a `uvicorn.Config`, for subclasses that were written for uvicorn's worker. If
+        uvicorn is not installed, return a plain object with the same settings. This server does not
+        read it."""
         settings = {
             "app": None,
             "log_config": None,
@@ -124,7 +125,8 @@ class AsgiWorker(Worker):  # type: ignore[misc]
         self.notify()
 
     def init_process(self) -> None:
-        """In the new process: die with the master, then load the role and serve."""
+        """Initialize the forked worker: make it exit when gunicorn's master dies, then load the
+        role's application and serve it."""
         die_with_parent()
         super().init_process()
 

@@ -99,7 +99,7 @@ def _show_as(*words: str) -> None:
 
 
 def main() -> int:
-    """Serve the launcher on standard input."""
+    """Import all roles, then handle the launcher's fork requests from standard input."""
     requests = socket.socket(fileno=os.dup(0))
     with Path(os.devnull).open("rb") as nothing:
         os.dup2(nothing.fileno(), 0)

@@ -63,12 +63,12 @@ class Page:
 
 
 def _text(status: HTTPStatus, text: str) -> Page:
-    """A line of plain text."""
+    """Build a response whose body is one line of plain text."""
     return Page(status, "text/plain; charset=utf-8", f"{text}\n".encode())
 
 
 def page(path: str, health: Health, metrics: Metrics) -> Page:
-    """The response for a path."""
+    """Build the response to a GET of `path`, as listed in the module docstring."""
     match path.partition("?")[0]:
         case "/healthz":
             age = health.step_age_ms()
@@ -95,7 +95,8 @@ def page(path: str, health: Health, metrics: Metrics) -> Page:
 
 
 def _refusal(status: HTTPStatus, detail: str) -> Page:
-    """A problem document; `definite`, because these routes change nothing."""
+    """Build an error response (RFC 9457). It is always marked `definite`, meaning that the request
+    had no effect, because the health port is read-only."""
     told = (status, documents.slug_of(status), status.phrase, detail)
     body = documents.encode(documents.problem_document(*told, definite=True))
     return Page(status, "application/problem+json", body)
@@ -150,7 +151,7 @@ class _Handler(BaseHTTPRequestHandler):
             self.wfile.write(answer.body)
 
     def log_message(self, format: str, *values: object) -> None:  # noqa: A002 as in the base
-        """Requests are logged at level debug: probes come every second."""
+        """Log a request at level debug only, because probes arrive every second."""
         _log.debug(format % values)
 
 
@@ -242,7 +243,8 @@ class HealthServer(socketserver.ThreadingMixIn, HTTPServer):
             _end(late)
 
     def process_request_thread(self, request: Any, client_address: Any) -> None:
-        """Serve the connection and release its permit, even after an error."""
+        """Serve the connection and free its slot under the connection limit, even after an
+        error."""
         try:
             super().process_request_thread(request, client_address)
         finally:

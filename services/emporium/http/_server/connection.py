@@ -215,7 +215,7 @@ class ClientConnection(asyncio.Protocol):
             self._hold(0)
 
     def end_output(self) -> None:
-        """Write what must follow the last response. Plain HTTP has nothing."""
+        """A hook that runs before the sending side closes. HTTPS sends `close_notify` here."""
 
     def _linger(self) -> None:
         """Close the sending side, and keep reading for a while. Closing with unread input would
@@ -240,7 +240,8 @@ class ClientConnection(asyncio.Protocol):
     # --- receiving ---
 
     def data_received(self, data: bytes) -> None:
-        """Parse the data, or keep it for later."""
+        """Buffer the received bytes, and parse them once the previous request has been answered. A
+        closing connection discards them."""
         if self._closed:
             self._discarded += len(data)
             if self._discarded > DISCARDED_BYTES:
@@ -284,7 +285,9 @@ class ClientConnection(asyncio.Protocol):
             self._body.clear()
 
     def _buffered(self) -> None:
-        """Bound the input that this connection keeps."""
+        """Charge the buffered input to the process's memory budget, and pause reading if too much
+        is unparsed. If the budget is exhausted, reject the arriving request, or close the
+        connection after the current response."""
         if not self._hold(self._limits.memory_bytes() + len(self._unread)):
             if self._serving or self._responded:
                 self._unread.clear()
@@ -343,7 +346,7 @@ class ClientConnection(asyncio.Protocol):
             self._keep_alive = False
 
     def on_headers_complete(self) -> None:
-        """Check the headers."""
+        """Validate the request line and headers, and build the request's WSGI environment."""
         parser, headers = self._parser, self._headers or []
         self._upgrade = parser.should_upgrade()
         if self._upgrade:
@@ -380,7 +383,7 @@ class ClientConnection(asyncio.Protocol):
         self._receiving = self._upgrade
 
     def reject(self, refused: RequestRefused) -> None:
-        """Answer a request that is still arriving, and close the connection."""
+        """Send an error response to a request that is still arriving, and close the connection."""
         reasons = {HTTPStatus.REQUEST_ENTITY_TOO_LARGE: "too-large"}
         reasons[HTTPStatus.SERVICE_UNAVAILABLE] = "queue-full"
         REQUEST_LOAD.refuse(reasons.get(refused.status, "malformed"))
@@ -468,7 +471,8 @@ def _address(address: object) -> tuple[str, int] | None:
 
 
 def _split_target(target: bytes) -> tuple[bytes, str]:
-    """The origin form and the host of an absolute target. Raises RequestRefused."""
+    """Split a request target such as `http://host/path?query` into `/path?query` and `host`. Raises
+    RequestRefused."""
     if target == b"*":
         return target, ""
     origin = _ORIGIN.match(target)

@@ -81,7 +81,7 @@ class ConnectionTable:
         return len(self._states)
 
     def room(self, *, secure: bool) -> int:
-        """How many more connections of this kind fit into memory."""
+        """How many more HTTPS (if `secure`) or plain connections fit into memory."""
         free = MOST_PUBLIC - len(self._states) - (HTTPS_WEIGHT - 1) * len(self._secure)
         return free // HTTPS_WEIGHT if secure else free
 

@@ -65,7 +65,7 @@ class Responder:
     long_bodies: LongBodies | None = None
 
     def __init__(self, app: WSGIApplication, threads: int, queue_timeout_ms: float) -> None:
-        """Raises RuntimeError if the threads cannot be started."""
+        """Start the request threads. Raises RuntimeError if they cannot be started."""
         extensions = getattr(app, "extensions", {})
         self.queue_timeout_ms = queue_timeout_ms
         self.routes: LoopRoutes | None = extensions.get(LOOP_ROUTES)
@@ -73,7 +73,8 @@ class Responder:
         self._adapter = WsgiAdapter(app, threads, queue_timeout_ms)
 
     async def respond(self, environ: WSGIEnvironment) -> Reply:
-        """Raises RequestRefused under overload, and whatever the application raises."""
+        """Run the request's route, and return its response. Raises RequestRefused under overload,
+        and whatever the application raises."""
         if reply := self.routes and await self.routes.respond(environ):
             return reply
         if self.long_bodies:
@@ -98,8 +99,9 @@ class Responder:
 
 
 class Dispatcher:
-    """Schedules the requests of all connections on one event loop. After a stall of the process,
-    the `on_stall` callbacks must discard the connections that wait to be accepted."""
+    """Schedules the requests of all connections on one event loop. The `on_stall` callbacks run
+    after the process was suspended (see `_notice_stall`), and must discard the connections that
+    wait to be accepted."""
 
     def __init__(
         self,
@@ -249,8 +251,9 @@ class Dispatcher:
         return wait_ms if self._prompt > PROMPT_REJECTIONS else 0.0
 
     async def _stream(self, connection: ClientConnection, reply: Reply, viewer: Viewer) -> None:
-        """Send events until the stream ends. A slow client skips intermediate states, because new
-        events are collected only after the previous events have been sent."""
+        """Send server-sent events until the stream ends. A slow client skips intermediate snapshots
+        of the cluster's state, because new events are collected only after the previous events have
+        been sent."""
         viewer.feed.on_news(self._wake_viewers)
         connection.set_send_buffer(STREAM_BUFFER_BYTES)
         connection.on_interrupt(self._wake_viewers)

@@ -27,7 +27,8 @@ _log = logs.logger("worker")
 
 
 def certificate_of(settings: Settings) -> CertificateFiles[ssl.SSLContext]:
-    """The context for new connections. Raises OSError."""
+    """Load the HTTPS certificate into a TLS context, which is rebuilt when the files change. Raises
+    OSError."""
 
     def load() -> ssl.SSLContext:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -79,8 +80,9 @@ class HttpsConnection(ClientConnection):
                 self._handshakes.add(self, 0)
 
     def shake_hands(self, _expected_cost: int) -> int:
-        """Process the queued handshake input, and return its CPU time as a `Lane` cost. The time is
-        measured rather than assumed, because it depends on the certificate's key."""
+        """Process the queued handshake input, and return its CPU time in units of `REST_MS`, by
+        which the handshake queue throttles itself. The time is measured rather than assumed,
+        because it depends on the certificate's key."""
         started, data, self._waiting = time.thread_time(), self._waiting, b""
         if not self.closed:
             self._decrypt(data)

@@ -25,7 +25,7 @@ class Borrower(Protocol):
 
 
 class InputBudget:
-    """Lends the bytes of `batch_bodies.PROCESS` to connections."""
+    """Lends memory to connections from the process-wide budget, `batch_bodies.PROCESS`."""
 
     ALLOWANCE: ClassVar[int] = 3 * 1024
     """The bytes that each connection may use without a loan. A typical order request from a shop's

@@ -1,7 +1,7 @@
 """Accepts public connections, within the process's share of file descriptors.
 
 The event loop's own server accepts without a limit, and resets waiting clients when descriptors run
-out. Here they stay in the kernel's backlog.
+out. This listener leaves such clients in the kernel's backlog.
 """
 
 from __future__ import annotations

@@ -27,7 +27,8 @@ _log = logs.logger("worker")
 
 
 def long_body(first: bytes, rest: Iterator[bytes]) -> Iterator[bytes]:
-    """The body for a Flask response. `rest` runs outside of the request's context."""
+    """Return a Flask response body that sends `first`, followed by the chunks of `rest`. `rest`
+    runs outside of the request's context."""
     if REST not in request.environ or request.method == "HEAD":
         return itertools.chain([first], rest)
     request.environ[REST].append(rest)
@@ -35,7 +36,7 @@ def long_body(first: bytes, rest: Iterator[bytes]) -> Iterator[bytes]:
 
 
 class LongBodies:
-    """The long responses of one event loop."""
+    """Sends the streamed responses of one event loop, and counts those in progress."""
 
     def __init__(self) -> None:
         self._thread = ThreadPoolExecutor(1, "long-bodies")
@@ -43,7 +44,7 @@ class LongBodies:
 
     @property
     def full(self) -> bool:
-        """Whether another response must be rejected."""
+        """Whether `MAX_BODIES` responses are being streamed, so that no further one may start."""
         return self._open >= MAX_BODIES
 
     async def send(self, connection: ClientConnection, reply: Reply, rest: Iterator[bytes]) -> None:

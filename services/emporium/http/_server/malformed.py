@@ -1,4 +1,4 @@
-"""Responses to requests that never reach a route."""
+"""Builds error responses for requests that never reach a route, such as malformed requests."""
 
 from __future__ import annotations
 
@@ -39,7 +39,8 @@ def problem_parts(
     retry_after_ms: float = RETRY_AFTER_MS,
     form: Form | None = None,
 ) -> tuple[int, list[tuple[str, str]], bytes]:
-    """The status, headers and body of an error."""
+    """Build the status, headers and body of an error response. The body is a problem document (RFC
+    9457), unless `form` converts it to an edition's format."""
     slug = _SLUGS.get(status, "malformed-request")
     told = (status, slug, status.phrase, detail[:LONGEST_DETAIL] or status.phrase)
     document = documents.problem_document(*told, definite=definite)
@@ -54,7 +55,7 @@ def problem_parts(
 def raw_response(
     status: int, headers: Iterable[tuple[str, str]], body: bytes, *, close: bool = True
 ) -> bytes:
-    """A complete HTTP response."""
+    """Serialize a status, headers and body as an HTTP/1.1 response."""
     lines = (
         f"HTTP/1.1 {status} {HTTPStatus(status).phrase}",
         f"Connection: {'close' if close else 'keep-alive'}",

@@ -69,7 +69,7 @@ def check_host(host: str) -> None:
 
 
 def add_body(request: WSGIEnvironment, body: bytes | bytearray) -> int:
-    """Complete a request, and return the size of its body."""
+    """Attach the body to a request's WSGI environment, and return its size in bytes."""
     request["wsgi.input"] = io.BytesIO(body)
     return len(body)
 
@@ -106,7 +106,8 @@ def _environ_key(name: bytes) -> str:
 def response(
     request: WSGIEnvironment, reply: Reply, date: str, *, close: bool, stream: bool = False
 ) -> bytes:
-    """The whole response, or with `stream` its headers. Raises ValueError for an invalid header."""
+    """Serialize `reply` as an HTTP response. With `stream`, the body is left out. Raises ValueError
+    for an invalid header."""
     status, body = reply.status, reply.body
     lines = [_STATUS_LINES.get(status) or f"HTTP/1.1 {status} "]
     if date:
@@ -127,7 +128,8 @@ def response(
 
 
 def is_chunked(request: WSGIEnvironment) -> bool:
-    """Whether a stream is sent in chunks. Otherwise it ends with the connection."""
+    """Whether a streamed response to this request uses chunked encoding. Otherwise, closing the
+    connection marks the end of the body."""
     return bool(request["SERVER_PROTOCOL"] == "HTTP/1.1")
 
 

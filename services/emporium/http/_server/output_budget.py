@@ -26,7 +26,8 @@ _SO_NWRITE: Final = 0x1024  # from <sys/socket.h> of macOS
 
 
 def kernel_bytes(sock: socket.socket) -> int:
-    """The output that the peer has not acknowledged; 0 if the system cannot tell."""
+    """The bytes in the socket's send buffer that the peer has not acknowledged; 0 if the system
+    cannot tell."""
     try:
         if sys.platform == "darwin":
             size = sock.getsockopt(socket.SOL_SOCKET, _SO_NWRITE)
@@ -55,7 +56,8 @@ class _Backlog:
 
 
 class OutputBudget:
-    """The connections that may have queued output. For the event loop's thread only."""
+    """Tracks each connection's unsent output, and drops stalled connections when the total exceeds
+    `max_bytes`. For the event loop's thread only."""
 
     def __init__(
         self,
@@ -64,7 +66,8 @@ class OutputBudget:
         on_progress: Callable[[Any], None],
         drop: Callable[[Any], None],
     ) -> None:
-        """`drop` must close the connection and `forget` it."""
+        """`on_progress` is called with a connection whose client has read some output. `drop` is
+        called to evict a connection, and must close it and `forget` it."""
         self._max_bytes, self._clock = max_bytes, clock
         self._on_progress, self._drop = on_progress, drop
         self._backlogs: dict[Sender, _Backlog] = {}  # the longest stalled first
@@ -94,7 +97,7 @@ class OutputBudget:
             connection.reset_on_close()
 
     def forget(self, connection: Any) -> None:
-        """Free the connection's share."""
+        """Stop counting the connection's output against the limit."""
         if backlog := self._backlogs.pop(connection, None):
             self._total -= backlog.size
 

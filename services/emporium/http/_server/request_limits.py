@@ -77,7 +77,8 @@ class RequestLimits:
         return self._head + body + _PARSED_BYTES * min(body, SMALL_BODY_BYTES)
 
     def next_piece(self, data: bytearray) -> bytes:
-        """Remove and return what the parser may read next."""
+        """Remove the next fragment from `data`, check it against the limits, and return it for the
+        parser. A fragment is the whole header block, up to one line, or a part of the body."""
         if self._remaining:
             end = min(self._remaining, len(data))
             self._remaining -= end
@@ -98,7 +99,8 @@ class RequestLimits:
     def headers_complete(
         self, method: str, path: str, version: str, headers: Sequence[tuple[bytes, bytes]]
     ) -> None:
-        """Check the headers. The parser has rejected duplicate and conflicting lengths."""
+        """Validate the HTTP version and the headers, and select the route's body limit. The parser
+        has already rejected duplicate and conflicting body lengths."""
         if version not in ("1.1", "1.0"):
             raise RequestRefused(400, "the HTTP version must be 1.0 or 1.1")
         self._check_count(len(headers))
@@ -121,7 +123,8 @@ class RequestLimits:
                 raise RequestRefused(417, "Expect must be 100-continue")
 
     def chunk_begins(self) -> None:
-        """Check the size line that the parser has just read."""
+        """Validate the chunk size line that the parser has just read, and count the chunk against
+        the body limit."""
         size = _SIZE_LINE.fullmatch(self._line)
         if size is None:
             raise RequestRefused(400, "a chunk size line is malformed")

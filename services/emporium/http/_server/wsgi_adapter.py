@@ -41,16 +41,17 @@ class _Job:
 
 
 class WsgiAdapter:
-    """A WSGI application and its threads."""
+    """Lets the event loop call a WSGI application, which runs in a thread pool."""
 
     def __init__(self, app: WSGIApplication, threads: int, queue_timeout_ms: float) -> None:
-        """Raises RuntimeError if the threads cannot be started."""
+        """Start the request threads. Raises RuntimeError if they cannot be started."""
         self._app, self._queue_timeout_ms = app, queue_timeout_ms
         self._threads = RequestThreads(threads, operator.call)
         self._lines: dict[tuple[str, str], Line] = {}  # the queue last used, by method and URI
 
     async def respond(self, environ: WSGIEnvironment) -> Reply:
-        """Raises RequestRefused under overload, and whatever the application raises."""
+        """Run the application in a thread, and return its response. Raises RequestRefused under
+        overload, and whatever the application raises."""
         granted = Wakeup()
         request, target = (
             QueuedRequest(granted.set),

@@ -1,7 +1,7 @@
 """Authorization by bearer token.
 
-Tokens are ranked: operator > manage > sell > read. Each includes the access of all lower tokens.
-`Limits.faults` grants everything to every caller.
+Tokens are ranked: operator > manage > sell > read. Each includes the access of all lower tokens. If
+the setting `Limits.faults` is on, every caller is treated as an operator.
 
 The values of `Scope` are public API and cannot be renumbered, and no integer is free between SELL
 and OPERATOR. The manage token therefore has the scope SELL, and the item writes ask for it with
@@ -71,8 +71,8 @@ def token_of(limits: Limits, authorization: str | None) -> str:
 
 
 def _bearer(authorization: str | None) -> str:
-    """The bearer token. Empty for another scheme, such as Basic credentials that a proxy passes
-    on."""
+    """Extract the bearer token from an `Authorization` header. Empty for another scheme, such as
+    Basic credentials that a proxy passes on."""
     scheme, _, token = (authorization or "").partition(" ")
     return token.strip() if scheme.lower() == "bearer" else ""
 
@@ -112,7 +112,7 @@ def caller_token(limits: Limits, environ: WSGIEnvironment | None = None) -> str:
 
 
 def caller_scope(limits: Limits, environ: WSGIEnvironment | None = None) -> Scope:
-    """The scope of `caller_token`."""
+    """The scope that a request's token grants. Defaults to the current request."""
     return _SCOPES[caller_token(limits, environ)]
 
 
@@ -148,8 +148,8 @@ def reject_invalid_token(limits: Limits) -> None:
 
 @contextmanager
 def required_throughout(limits: Limits, scope: Scope) -> Iterator[None]:
-    """Check `scope` before and after the block. Its long polls end early if the token is
-    revoked."""
+    """Require the current request to have `scope` both before and after the block. A long poll
+    inside the block ends early if the request's token is revoked."""
     require(limits, scope)
     environ = current_request().environ
     if limits.named and (holder := caller(limits)).digest:
@@ -188,7 +188,7 @@ def require_to_order(limits: Limits, authorization: str | None) -> None:
 
 
 def require_buyer(limits: Limits, environ: WSGIEnvironment | None = None) -> None:
-    """Raises Unauthorized unless `may_order`."""
+    """Raises Unauthorized unless a request, by default the current one, may place an order."""
     if not may_order(limits, environ):
         raise _unauthorized("ordering", SELL)
 

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 TRACE_HEADER: Final = "X-Request-Id"
 TRACE_FORM: Final = re.compile(r"[A-Za-z0-9._:-]{1,128}")
 TRACED: Final = "emporium.traced"
-"""The key of an app's `Traced` in its extensions."""
+"""The key in Flask's `app.extensions` that holds the app's `Traced` middleware."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +62,7 @@ def make_app(
     metrics: Counted | None = None,
     ready_answers: ReadyAnswers = lambda _: None,
 ) -> Flask:
-    """An app without routes that answers every error with a problem document."""
+    """Create a Flask app without routes, which reports errors as problem documents (RFC 9457)."""
     app = Flask(name, static_folder=None)
     app.config["MAX_CONTENT_LENGTH"] = limits.max_body_bytes
     app.config["MAX_FORM_MEMORY_SIZE"] = limits.max_body_bytes
@@ -204,7 +204,7 @@ class Traced:
 
 
 def problem(error: errors.EmporiumError) -> Response:
-    """The error as a problem document."""
+    """Convert an error to a Flask response with a problem document (RFC 9457)."""
     return problems.problem_reply(error).to_flask()
 
 

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from _typeshed.wsgi import WSGIEnvironment
 
 LIMITS: Final = "emporium.limits"
-"""The key of an app's `Limits` in its extensions."""
+"""The key in Flask's `app.extensions` that holds the app's `Limits`."""
 _WRITE: Final = "emporium.audited_write"  # in a request's environment
 _STAFF: Final = ("manage", "operator")
 _UNWRITABLE: Final = "the audit log cannot be written"
@@ -48,8 +48,9 @@ class _Write:
 
 
 def start(limits: Limits, settings: CommonSettings) -> None:
-    """Start writing the totals periodically. A frontend also records whether the tokens in its
-    settings have changed since its previous start."""
+    """Start the thread that periodically writes the counts of routine reads and invalid tokens. A
+    frontend also records whether the tokens in its settings have changed since its previous
+    start."""
     if log := limits.audit:
         Ticker("audit", log.flush).start()
         PROCESS.on_stop(log.flush)
@@ -95,7 +96,7 @@ def written_with_key(limits: Limits, *, verified: bool = True) -> None:
 
 
 def denied() -> None:
-    """Count the current request if its token was found invalid."""
+    """Add the current request to the audit log's `denied` total if its token was invalid."""
     environ = current_request().environ
     if found := access.invalid_token(environ):
         limits, holder = found
@@ -126,8 +127,10 @@ def requeue_write(environ: WSGIEnvironment) -> None:
 def export(limits: Limits, *, routine: int | None = None, **extent: object) -> None:
     """Record that the current response contains customer ids. Raises NotServing.
 
-    For a read that programs make routinely, `routine` is its number of records. Such reads are only
-    counted, unless they use a staff token.
+    By default, the response gets its own audit log line, with the fields in `extent`, such as the
+    range of order numbers. Routes that a shop's backend calls constantly, such as an order lookup,
+    pass the number of returned records as `routine`. That number is added to a periodic total
+    instead of getting a line, unless the request has a manage or operator token.
     """
     environ = current_request().environ
     if limits.audit and _WRITE not in environ:
@@ -140,7 +143,8 @@ def export(limits: Limits, *, routine: int | None = None, **extent: object) -> N
 
 
 def export_orders(limits: Limits, numbers: list[int], *, of_customer: bool = False) -> None:
-    """`export` for a page of orders."""
+    """Record that the current response lists the orders with these `numbers`. A list of one
+    customer's orders (`of_customer`) counts as a routine read (see `export`)."""
     span = {"first": min(numbers), "last": max(numbers)} if numbers else {}
     export(limits, routine=len(numbers) if of_customer else None, orders=len(numbers), **span)
 

@@ -37,7 +37,7 @@ _NUMBER: Final = re.compile(r"[0-9]{1,15}")
 
 
 def origin(environ: WSGIEnvironment, holder: Holder) -> dict[str, object]:
-    """Who sent the request, from where, and to which route."""
+    """Return the audit log fields that say who sent the request, from where, and to which route."""
     forwarded = environ.get("HTTP_X_FORWARDED_FOR", "").rpartition(",")[2].strip()[:64]
     return {
         "name": holder.name,
@@ -50,7 +50,8 @@ def origin(environ: WSGIEnvironment, holder: Holder) -> dict[str, object]:
 
 
 def subjects(environ: WSGIEnvironment, *, with_fields: bool) -> list[dict[str, object]]:
-    """The targets of a write, with the submitted values. A batch has one entry per item."""
+    """Return the audit log fields that name the item, order or other target of a write. With
+    `with_fields`, they include the submitted values. A batch has one entry per item."""
     in_path = _in_path(environ[ROUTE], "/" + environ["PATH_INFO"].lstrip("/"))
     given = _form(environ.get("QUERY_STRING", "")) | _body(environ) if with_fields else {}
     batch = given.pop("items", None)

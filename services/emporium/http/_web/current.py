@@ -31,7 +31,7 @@ class LoopRequest(Request):
 
     @cached_property
     def headers(self) -> EnvironHeaders:  # type: ignore[override]
-        """Created on demand, because most routes use `header`."""
+        """The request's headers. They are wrapped lazily, because most routes use `header`."""
         return EnvironHeaders(self.environ)
 
     def get_data(self, *_: Any, **__: Any) -> Any:

@@ -1,4 +1,4 @@
-"""The response of a replica's `GET /v1/digest`."""
+"""Builds the response of `GET /v1/digest`, by which operators compare the states of replicas."""
 
 from __future__ import annotations
 
@@ -52,7 +52,8 @@ def _rows(text: str) -> tuple[int, ...]:
 
 
 def _chunks(copy: DigestCopy) -> list[bytes]:
-    """Encode the document in chunks. `items` and its deprecated alias share the same chunks."""
+    """Encode the digest response as chunks of JSON. The field `items` and its deprecated alias
+    share the same chunks, so that the items are encoded only once."""
     fields = msgspec.structs.asdict(copy.digest) | {"rows": copy.rows}
     del fields["items"]
     chunks = [dump(fields)[:-1].encode()]
@@ -62,7 +63,8 @@ def _chunks(copy: DigestCopy) -> list[bytes]:
 
 
 def _items(items: ColumnCopy) -> Iterator[bytes]:
-    """The members of a JSON object, escaped for use inside a JSON string."""
+    """Encode each item's counts as `"id":{...}`, one page at a time. The text is escaped, because
+    the response's `items` field is a string that contains a JSON object."""
     names, separator = items.names[1:], ""
     for columns in items.decoded():
         page = {

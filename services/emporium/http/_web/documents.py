@@ -38,7 +38,8 @@ _dump = json.JSONEncoder(
 
 
 def encode(value: object) -> bytes:
-    """A line of compact JSON. Half a surrogate pair, which UTF-8 can't encode, stays escaped."""
+    """Encode `value` as one line of compact JSON. Half a surrogate pair, which UTF-8 can't encode,
+    stays escaped."""
     return f"{_dump(value)}\n".encode(errors="backslashreplace")
 
 
@@ -48,7 +49,7 @@ def encode_struct(value: msgspec.Struct) -> bytes:
 
 
 def slug_of(status: int) -> str:
-    """The slug of the problem type of a bare HTTP status."""
+    """Return the last part of the problem `type` for an HTTP status, such as "not-found"."""
     return _SLUGS.get(status, "request")
 
 
@@ -60,7 +61,7 @@ def retry_after(milliseconds: float = RETRY_AFTER_MS) -> str:
 def problem_document(
     status: int, slug: str, title: str, detail: str, *, definite: bool
 ) -> dict[str, object]:
-    """The members that every problem document has."""
+    """Build a problem document with the fields that all errors have in common."""
     return {
         "type": PROBLEM_TYPE + slug,
         "title": title,

@@ -27,7 +27,8 @@ def add_edition(app: Flask, edition: Edition, role: str, dependencies: Any) -> N
 
 
 def _error_at(edition: Edition, path: str, problem: dict[str, Any]) -> tuple[int, Any]:
-    """The status and the body of an error at `path`."""
+    """Convert a problem document to the status and body of the edition's error format, unless
+    `path` matches `OWN_PATHS`."""
     return (problem["status"], problem) if OWN_PATHS.fullmatch(path) else edition.error(problem)
 
 

@@ -41,7 +41,8 @@ class Follows(BaseException):
 
 
 class Feed:
-    """The events of one process and their viewers. Safe for several threads."""
+    """Keeps a process's recent events, and tracks the viewers that receive them. Safe for several
+    threads."""
 
     def __init__(self, most_viewers: int, clock: Clock = SYSTEM) -> None:
         """`most_viewers` limits the number of concurrent viewers."""
@@ -149,7 +150,8 @@ class Viewer:
 
     @property
     def over(self) -> bool:
-        """Whether the stream ends after the next events."""
+        """Whether the stream must end once its pending events are sent, because the feed has ended,
+        the stream has reached its maximum duration, or the viewer's token was revoked."""
         return self.feed.ended or self.feed.late(self._until) or self.is_revoked()
 
     def new_events(self) -> bytes:

@@ -17,7 +17,8 @@ _PATH: Final = re.compile(r"(/[A-Za-z0-9._~%@:+=-]+)+")
 
 
 def prefix_of(environ: WSGIEnvironment) -> str:
-    """The sub-path without a trailing slash; empty if the header is missing or not a plain path."""
+    """Return the request's `X-Forwarded-Prefix` without a trailing slash; empty if the header is
+    missing or not a plain path."""
     prefix: str = environ.get("HTTP_X_FORWARDED_PREFIX", "").rstrip("/")
     return prefix if prefix and _PATH.fullmatch(prefix) else ""
 
@@ -41,7 +42,7 @@ class PrefixedLinks:
 
 
 def with_prefix(headers: Iterable[tuple[str, str]], prefix: str) -> list[tuple[str, str]]:
-    """The headers with the sub-path in their links."""
+    """Return `headers` with `prefix` prepended to the paths in `Location` and `Link`."""
     return [(name, _prefixed(name, value, prefix)) for name, value in headers]
 
 

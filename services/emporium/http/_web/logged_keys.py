@@ -34,5 +34,5 @@ def is_public(environ: WSGIEnvironment, status: int) -> bool:
 
 
 def loggable(environ: WSGIEnvironment, key: str, status: int) -> str:
-    """The key, or its digest."""
+    """Return the idempotency key as it may be logged: in plain text if public, or as a digest."""
     return key if is_public(environ, status) else key_digest(key)

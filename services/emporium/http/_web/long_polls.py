@@ -1,4 +1,5 @@
-"""Requests that wait for a result. On the event loop, they hold no thread."""
+"""Long polls: requests that stay open until a result or a timeout. On the event loop, they hold no
+thread."""
 
 from __future__ import annotations
 
@@ -51,9 +52,9 @@ class LongPoll:
         """Wait until the poll ends or times out.
 
         On the event loop, the poll also ends if the client disconnects or sends another request.
-        The gunicorn worker runs HEAD requests in a small thread pool instead. There, this method
-        returns immediately, so that polls cannot occupy the pool. Under any other server, it blocks
-        the calling thread.
+        The gunicorn worker runs HEAD requests in a small thread pool rather than on the event loop.
+        In that pool, this method returns immediately, so that polls cannot occupy the pool. Under
+        any other server, it blocks the calling thread.
         """
         timeout_ms = self.until - SYSTEM.now_ms()
         try:

@@ -37,9 +37,10 @@ if TYPE_CHECKING:
     from _typeshed.wsgi import WSGIEnvironment
 
 LOOP_ROUTES: Final = "emporium.loop_routes"
-"""The key of an app's `LoopRoutes` in its extensions."""
+"""The key in Flask's `app.extensions` that holds the app's `LoopRoutes`."""
 ON_LOOP_START: Final = "emporium.on_loop_start"
-"""The key of an extension that the worker calls with its event loop, in that loop's thread."""
+"""The key in `app.extensions` of an optional startup callback. The worker calls it with the event
+loop, in that loop's thread."""
 REMEMBERED_PATHS: Final = 4_096
 # The WSGI environment key under which `line_for` caches the route that it has matched.
 _MATCH: Final = "emporium.match"
@@ -84,7 +85,7 @@ class KnownReads(Protocol):
         """Whether the fast path has recorded this request's URI, and can serve it."""
 
     async def respond(self, environ: WSGIEnvironment) -> ReadyAnswer | None:
-        """The response, or None if the route has to make it."""
+        """Serve a request from the fast path, or return None if its route must handle it."""
 
 
 class _Match(NamedTuple):
@@ -101,7 +102,7 @@ class LoopRoutes:
     """Serves the `async_route`s of an app from `make_app`."""
 
     def __init__(self, app: Flask, limits: Limits, known: KnownReads) -> None:
-        """Create it after all routes and hooks are registered."""
+        """Register all routes and hooks of `app` before calling this constructor."""
         self._app, self.limits, self._known = app, limits, known
         self._traced: Traced = app.extensions[TRACED]
         self._checks = tuple(app.before_request_funcs[None])
@@ -110,7 +111,8 @@ class LoopRoutes:
         self._tracer = tracing.tracer()
 
     def respond(self, environ: WSGIEnvironment) -> Coroutine[Any, Any, Reply | None]:
-        """The response, or None if the request is for Flask."""
+        """Serve a request on the event loop. The result is None if Flask must handle it in a thread
+        instead."""
         method, match = environ["REQUEST_METHOD"], None
         known = method == "GET" and self._known.knows(environ)
         if not (known and may_skip_checks(self.limits, environ)):

@@ -21,7 +21,7 @@ class NamedTokens:
     thread of `ticker` reloads the file, so requests never read it."""
 
     def __init__(self, path: str, audit: AuditLog | None = None) -> None:
-        """Changes are recorded in `audit`."""
+        """Load the token file at `path`. Later additions and revocations are logged to `audit`."""
         self._path, self._audit = Path(path), audit
         self._polls: dict[LongPoll, Holder] = {}
         self.holders: dict[str, Holder] = {}
@@ -35,7 +35,8 @@ class NamedTokens:
         poll.on_end(self._polls.pop)
 
     def reload(self) -> float:
-        """Apply the file's changes. Returns the time until the next call."""
+        """Reload the token file if it has changed, and end the long polls of revoked tokens.
+        Returns the ms until the next check."""
         before = self.holders
         self._file.refresh()
         for poll, holder in self._polls.copy().items():

@@ -1,4 +1,7 @@
-"""Null in a request body means absent, because many JSON encoders write unset fields that way."""
+"""Drops null fields from request bodies.
+
+Null is treated as absent, because many JSON encoders write unset fields that way.
+"""
 
 from __future__ import annotations
 
@@ -7,5 +10,6 @@ from typing import Any
 
 
 def without_nulls(document: Mapping[str, Any], keep: Container[str] = ()) -> dict[str, Any]:
-    """The object without its null fields, except those in `keep`, where null has a meaning."""
+    """Return `document` without its null fields, except those in `keep`, where null has a
+    meaning."""
     return {name: value for name, value in document.items() if value is not None or name in keep}

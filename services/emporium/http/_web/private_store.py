@@ -27,7 +27,7 @@ class SignInRequired(errors.Unauthorized):
     title = "Private store"  # the web UI of 0.5.0 matches the title instead
 
     def members(self) -> dict[str, str | int]:
-        """The `reason`."""
+        """Return the extra field of the error response, by which the web UI recognizes it."""
         return {"reason": "private_store"}
 
 
@@ -37,7 +37,9 @@ def denies(limits: Limits, environ: WSGIEnvironment) -> bool:
 
 
 def require_token(limits: Limits) -> None:
-    """Raises Unauthorized unless the current request may reach its route's own checks."""
+    """Enforce a private store's token requirement on the current request. Outside `OPEN_ROUTES`, a
+    read needs any valid token, and a write at least the sell token. The route may require more.
+    Raises Unauthorized."""
     environ = current_request().environ
     if environ.get(ROUTE) in OPEN_ROUTES:
         return
@@ -54,7 +56,8 @@ def require_token(limits: Limits) -> None:
 
 
 def forbid_caching(response: Response) -> Response:
-    """Add `no-store`, because a proxy can be configured to cache despite `Authorization`."""
+    """Add `Cache-Control: no-store` to a response that requires a token, because a proxy can be
+    configured to cache despite `Authorization`."""
     if current_request().environ.get(ROUTE) not in OPEN_ROUTES:
         response.headers.set(*NO_STORE)
     return response

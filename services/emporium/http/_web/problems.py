@@ -23,7 +23,8 @@ _log = logs.logger("web")
 
 
 def reply_to(error: Exception) -> Reply:
-    """The response to any error of the current request. Internal errors are logged."""
+    """Convert any exception of the current request to an error response, and note the outcome for
+    the audit log. Internal errors are logged."""
     if isinstance(error, HTTPException):
         audit.note("rejected")
         return _http_problem(error)
@@ -40,7 +41,8 @@ def reply_to(error: Exception) -> Reply:
 
 
 def problem_reply(error: errors.EmporiumError) -> Reply:
-    """The response to an error of the store."""
+    """Build the response to an `EmporiumError`, with `Retry-After` or `WWW-Authenticate` where they
+    apply."""
     told = (error.status, error.slug, error.title, error.detail)
     definite = error.definite or _read_only()
     reply = _reply(documents.problem_document(*told, definite=definite) | error.members())

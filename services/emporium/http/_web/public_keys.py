@@ -16,7 +16,8 @@ from emporium.http._web.limits import Limits
 
 
 def note_outcome(limits: Limits, outcome: object, *, repeated: bool = False) -> None:
-    """Audit the outcome. If it is an order other than a cart, mark the request's key as public."""
+    """Note a purchase's outcome for the audit log. If the outcome is an order other than a cart,
+    also mark the request's idempotency key as public."""
     if isinstance(outcome, OrderRecorded):
         repeated, outcome = outcome.repeated, outcome.sale
     if not isinstance(outcome, Sale):

@@ -38,7 +38,8 @@ _FAULT_FIELDS: Final = ("to", "loss", "delay_ms", "duplicate", "cut", "disk_dela
 
 
 class Faults(Protocol):
-    """The part of the fault table that the routes use."""
+    """The interface to a replica's injected faults. Each *rule* describes one link or disk
+    fault."""
 
     def set_from_json(self, document: object) -> None:
         """Add a rule. Raises ValueError, naming the field."""
@@ -47,7 +48,7 @@ class Faults(Protocol):
         """Remove all rules."""
 
     def describe(self) -> list[dict[str, object]]:
-        """The active rules."""
+        """List the active fault rules as JSON objects."""
 
 
 class Replica(Protocol):
@@ -55,20 +56,20 @@ class Replica(Protocol):
 
     @property
     def up(self) -> bool:
-        """Whether the replica runs: no fault hook has shut it down."""
+        """Whether the replica is running, rather than in a crash simulated by `/shutdown`."""
 
     @property
     def faults(self) -> Faults:
-        """The faults of its streams."""
+        """The faults that are injected into this replica's links and disk."""
 
     def ask(
         self, payload: object, timeout_ms: float, request_id: str = ""
     ) -> tuple[object, dict[str, float]]:
         """Send a request to the replica's service, and return its response and the ms spent in each
-        tier. Raises EmporiumError."""
+        service. Raises EmporiumError."""
 
     def status(self) -> Mapping[str, Any]:
-        """The replica's status."""
+        """Return the replica's status fields for `GET /v1/status`."""
 
     def change_voters(
         self, replica: int, timeout_ms: float, *, voter: bool
@@ -84,13 +85,13 @@ class Replica(Protocol):
         """Write a record of `contracts.activity` to the activity log."""
 
     def require_started(self) -> None:
-        """Raises NotServing while the fault hooks cannot stop or restart the replica."""
+        """Raises NotServing while the replica is still starting."""
 
     def shutdown(self) -> None:
-        """Fault hook: stop as in a crash."""
+        """Simulate a crash of the replica, for `/shutdown`."""
 
     def recover(self, timeout_ms: float) -> None:
-        """Fault hook: start again. Raises NotServing."""
+        """Restart the replica after a simulated crash, for `/recover`. Raises NotServing."""
 
 
 def require_up(replica: Replica) -> None:

@@ -24,7 +24,7 @@ class Reply:
     sent: Callable[[], None] | None = None
 
     def to_flask(self) -> Response:
-        """The same response for Flask."""
+        """Convert this reply to a Flask `Response`."""
         if self.viewer is None:
             return Response(self.body, self.status, self.headers)
         response = Response(_stream(self.body, self.viewer), self.status, self.headers)

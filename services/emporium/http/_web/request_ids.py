@@ -13,8 +13,8 @@ from emporium.ops.random_ids import new_request_id
 
 
 def given(fields: Mapping[str, object]) -> str:
-    """The key from the header or the `request_id` field, or "" if there is none. Raises BadRequest
-    if it is malformed, or if the two differ."""
+    """Return the idempotency key from the `Idempotency-Key` header or `fields["request_id"]`, or ""
+    if there is none. Raises BadRequest if it is malformed, or if the two differ."""
     key, field = header(KEY_HEADER), fields.get("request_id")
     if key is not None and field is not None and key != field:
         raise errors.BadRequest("request_id", f"request_id and {KEY_HEADER} must be equal")
@@ -33,7 +33,9 @@ def of_purchase(fields: Mapping[str, object], limits: web.Limits) -> str:
 
 
 def of_change(fields: Mapping[str, object], limits: web.Limits) -> str:
-    """The caller's key or a new key, for a write whose key is not secret. Raises BadRequest."""
+    """Return the request's idempotency key, or generate one, and mark it as safe to log unless
+    `limits.keys_private` is set. Use this only for writes whose keys are not secret, such as item
+    changes. Raises BadRequest."""
     logged_keys.mark_public(current_request().environ, limits)
     return given(fields) or new_request_id()
 

@@ -35,7 +35,7 @@ class Answer(Struct, gc=False):
     key_is_public: bool
 
     def fields(self) -> dict[str, object]:
-        """The fields of the line."""
+        """Return the log line's fields. A secret idempotency key is replaced by its digest."""
         return {
             "method": self.method,
             "route": self.route,
@@ -61,7 +61,7 @@ def add(level: int, answer: Answer) -> None:
 
 
 def flush() -> None:
-    """Write the waiting lines. For the thread of the event loop."""
+    """Write the buffered log lines. Call this only in the event loop's thread."""
     lines, _waiting[:] = list(_waiting), []
     levels = [line[0] for line in lines]
     wanted = [each for each in set(levels) if logs.wanted(log, each, MESSAGE, levels.count(each))]

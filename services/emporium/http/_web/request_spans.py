@@ -44,7 +44,8 @@ class RequestSpans:
 
 @contextmanager
 def request_span(tracer: Tracer, environ: WSGIEnvironment) -> Iterator[Callable[[int], None]]:
-    """The span of a request. Yields a function that records the response's status."""
+    """Run the block within a server span for the request. Yields a function that records the
+    response's status."""
     method = environ.get("REQUEST_METHOD", "")
     known = method in HTTPMethod.__members__
     name = method if known else "HTTP"

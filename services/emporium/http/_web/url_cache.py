@@ -1,4 +1,4 @@
-"""Caches what is derived from a request's URL, within a bound on memory."""
+"""A memory-bounded cache for the results of parsing or routing a request's URL."""
 
 from __future__ import annotations
 

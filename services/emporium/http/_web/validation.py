@@ -29,7 +29,8 @@ T = TypeVar("T")
 S = TypeVar("S", bound=Struct)
 
 PORTABLE_PATTERN: Final = "x-pattern"
-"""The schema key of the pattern to publish; msgspec overwrites `pattern` with its own."""
+"""The JSON Schema key that carries a string's pattern for the OpenAPI document. The standard key
+`pattern` is unusable, because msgspec fills it with the Python regex used for validation."""
 _INVALID: Final = (msgspec.ValidationError, UnicodeEncodeError)  # the latter: lone surrogates
 _type_info: Final = cache(inspect.type_info)
 _fields: Final = cache(msgspec.structs.fields)
@@ -54,12 +55,13 @@ def field_names(struct: type[Struct]) -> tuple[str, ...]:
 
 
 def body(struct: type[S]) -> S:
-    """The request's JSON body. Raises BadRequest, and werkzeug's errors for HTTP 413 and 415."""
+    """Parse and validate the current request's JSON body as a `struct`. Raises BadRequest, and
+    werkzeug's errors for HTTP 413 and 415."""
     return convert(web.json_body(*field_names(struct)), struct)
 
 
 def convert(document: Mapping[str, object], struct: type[S]) -> S:
-    """A parsed JSON object as a struct. Raises BadRequest."""
+    """Validate a parsed JSON object, and convert it to a `struct`. Raises BadRequest."""
     try:
         return msgspec.convert(document, struct)
     except _INVALID:
@@ -84,7 +86,8 @@ class Parameter(Generic[T]):
         return parsed
 
     def read(self, query: Mapping[str, str]) -> T:
-        """The value in the query, else the default, else 0 or "". Raises BadRequest."""
+        """Parse this parameter from `query`. If it is absent, return `default`, or 0 or "" if there
+        is no default. Raises BadRequest."""
         if self.name in query:
             return self.parse(query[self.name])
         empty: Any = 0 if self._is_integer else ""
@@ -96,7 +99,8 @@ class Parameter(Generic[T]):
 
     @cached_property
     def _holder(self) -> type[Any]:
-        """A struct with this one field: msgspec caches its analysis only for structs."""
+        """A struct type whose only field is this parameter. Validating through it is faster,
+        because msgspec caches its analysis of a type only for structs."""
         return msgspec.defstruct(
             "Holder", [("value", self.annotation)], rename={"value": self.name}
         )
@@ -147,7 +151,7 @@ def _convert(value: object, annotation: Any, path: str) -> object:
 
 
 def _with_integers(value: object, info: inspect.Type) -> object:
-    """The value with `1` for each `1.0` where its type expects an integer."""
+    """Convert floats such as `1.0` to integers wherever the type `info` expects an integer."""
     match _unwrapped(info), value:
         case inspect.IntType() | inspect.LiteralType(), float() as number if number.is_integer():
             return int(number)

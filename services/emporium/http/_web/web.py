@@ -40,7 +40,8 @@ from emporium.ops.config.settings import CommonSettings
 from emporium.ops.telemetry._audit_log import AuditLog
 
 LONGEST_QUERY: Final = 3_072
-"""In bytes. A topic of 200 characters needs up to 2,400 if each is encoded like `%F0%9F%98%80`."""
+"""The maximum length of a query string, in bytes. A topic of 200 characters needs up to 2,400 if
+each is encoded like `%F0%9F%98%80`."""
 MOST_PARAMETERS: Final = 16
 LONGEST_ID: Final = 128
 REMEMBERED_QUERIES: Final = 4_096
@@ -100,7 +101,8 @@ def own_names(settings: CommonSettings) -> frozenset[str] | None:
 
 
 def link_to_rest(path: str, **query: str) -> dict[str, str]:
-    """The `Link` header to the next page of a list (RFC 8288); none without an `after`."""
+    """Build the `Link` header that points to a list's next page (RFC 8288). Returns no header if
+    `query["after"]` is empty, as on the last page."""
     if not query["after"]:
         return {}
     given = {name: value for name, value in query.items() if value}
@@ -151,8 +153,8 @@ def raw_answer(
 
 
 def parameters(*known: str) -> dict[str, str]:
-    """The query parameters. Duplicates and names outside `known` are rejected. Raises BadRequest,
-    TooLarge."""
+    """Parse the current request's query parameters. Duplicates and names outside `known` are
+    rejected. Raises BadRequest, TooLarge."""
     return form_fields(current_request().query_string, *known)
 
 
@@ -208,8 +210,8 @@ def path_after(prefix: str, field: str, decoded: str) -> str:
 
 
 def json_body(*known: str) -> dict[str, Any]:
-    """The body's JSON object. Duplicate fields and fields outside `known` are rejected. Raises
-    BadRequest, and the errors of `body`."""
+    """Parse the current request's body as a JSON object. Duplicate fields and fields outside
+    `known` are rejected. Raises BadRequest, and the errors of `body`."""
     return json_fields(body(JSON), *known)
 
 
@@ -220,8 +222,8 @@ def has_type(*kinds: str) -> bool:
 
 
 def body(*kinds: str) -> bytes:
-    """The body, whose media type must be one of `kinds`. Raises RequestEntityTooLarge and
-    UnsupportedMediaType."""
+    """Read the current request's body, whose media type must be one of `kinds`. Raises
+    RequestEntityTooLarge and UnsupportedMediaType."""
     if not has_type(*kinds):
         raise UnsupportedMediaType(f"Content-Type must be {' or '.join(filter(None, kinds))}")
     current = current_request()
@@ -256,8 +258,8 @@ def reject_unknown_fields(
 
 
 def _body(current: Request) -> bytes:
-    """The whole body. Raises RequestEntityTooLarge even without a `Content-Length`, in which case
-    Flask would silently truncate the body."""
+    """Read the request's whole body. Raises RequestEntityTooLarge even without a `Content-Length`,
+    in which case Flask would silently truncate the body."""
     limit = current.max_content_length
     if current.content_length is not None or limit is None:
         return current.get_data(cache=False)

@@ -1,4 +1,4 @@
-"""The response of `GET /v1/audit`, with one page of items in memory at a time."""
+"""Builds the response of `GET /v1/audit`, with one page of items in memory at a time."""
 
 from __future__ import annotations
 
@@ -32,7 +32,8 @@ class AuditResponses:
         self._later_pages = OneAtATime(dependencies.limits.request_timeout_ms / 2)
 
     def response(self, after: str, limit: int) -> Response:
-        """A `limit` of 0 means all items. Raises BadRequest, NotServing and Overloaded."""
+        """Respond with the audit result and up to `limit` items that follow the item `after`. A
+        `limit` of 0 means all items. Raises BadRequest, NotServing and Overloaded."""
         auditor = self._dependencies.checks.auditor
         with self._requests.turn(selling=self._dependencies.observer.meter.decided_at):
             page_items = MAX_PAGE_ITEMS if auditor.uses_summaries else 0
@@ -53,8 +54,9 @@ class AuditResponses:
 
 
 def _split(audit: Audit) -> tuple[bytes, Audit]:
-    """Return the audit's items as comma-separated JSON, and the audit without its items. An item
-    that failed its check sets `books_agree` to False, so that the overall result stays the same."""
+    """Return the audit's items as comma-separated JSON, and the audit without its items. If an item
+    failed its check, the returned audit has `books_agree=False`, so that `Audit.good` still reports
+    the failure after the items are removed."""
     items = [
         responses.AuditedItem(
             *(i.item, i.first, i.restocked, i.bought, i.sold, i.stock, i.good, i.held),

@@ -18,7 +18,7 @@ Document = dict[str, object]
 
 
 def cluster(dependencies: FrontendDependencies) -> Document:
-    """The document of `/v1/cluster`."""
+    """Build the response of `/v1/cluster`: the cluster's state as this frontend sees it."""
     observer, client = dependencies.observer, dependencies.cluster
     leaders = {
         role: None if leader is None else {"id": leader.replica, "epoch": leader.epoch}
@@ -60,7 +60,7 @@ def cluster(dependencies: FrontendDependencies) -> Document:
 
 
 def health(dependencies: FrontendDependencies) -> FrontendHealth:
-    """The `health` of `/v1/cluster`, for the health port."""
+    """Compute only the `health` field of `/v1/cluster`, for `/status` and the metrics."""
     return _health(dependencies, _replicas(dependencies), _frontends(dependencies))
 
 
@@ -78,7 +78,8 @@ def _replicas(dependencies: FrontendDependencies) -> list[Document]:
 
 
 def _caches(dependencies: FrontendDependencies) -> list[Document]:
-    """The rows of the caches. A cache sends no heartbeats, and is healthy while it is connected."""
+    """Describe each cache process for the `replicas` list of `/v1/cluster`. A cache sends no
+    heartbeats, and is healthy while it is connected."""
     return [
         {
             "role": "cache",
@@ -94,7 +95,8 @@ def _caches(dependencies: FrontendDependencies) -> list[Document]:
 
 
 def _frontends(dependencies: FrontendDependencies) -> list[Document]:
-    """The rows of the permanent frontends, and of the autoscaled frontends that are running."""
+    """Build the `frontends` list of `/v1/cluster`. It omits the frontends that an autoscaler
+    manages while they are not running."""
     peers = dependencies.observer.peers
     reports = peers.reports(dependencies.clock.now_ms())
     viewers = {replica: report.viewers for replica, report in reports.items()}
@@ -114,7 +116,8 @@ def _frontends(dependencies: FrontendDependencies) -> list[Document]:
 
 
 def history(dependencies: FrontendDependencies) -> Document:
-    """The document of `/v1/cluster/history`: the last ten minutes."""
+    """Build the response of `/v1/cluster/history`: the cluster changes, sales statistics and write
+    downtime of the last ten minutes."""
     observer, now = dependencies.observer, dependencies.clock.stamp_ms()
     part = observer.part(0)
     return {

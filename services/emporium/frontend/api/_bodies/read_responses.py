@@ -24,7 +24,7 @@ def read_answer(
     started: float,
     more: Mapping[str, str] | None = None,
 ) -> Response:
-    """`read_reply` for a Flask route."""
+    """Like `read_reply`, but returns a Flask response."""
     return read_reply(dependencies, read, encode, form, started, more).to_flask()
 
 
@@ -36,9 +36,9 @@ def read_reply(
     started: float,
     more: Mapping[str, str] | None = None,
 ) -> Reply:
-    """The response to a read. `encode` produces the body, which is cached under the format name
-    `form`. `more` has the query parameters of the next-page link, apart from `after`. Raises
-    NotServing if the catalog returned no result."""
+    """Build the HTTP response to a catalog read. `encode` produces the body, which is cached under
+    the format name `form`. `more` has the query parameters of the next-page link, apart from
+    `after`. Raises NotServing if the catalog returned no result."""
     dependencies.observer.meter.read()
     if read.answer is None:
         raise errors.NotServing("the catalog returned no result")

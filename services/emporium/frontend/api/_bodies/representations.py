@@ -22,12 +22,12 @@ def timestamp(stamp_ms: int) -> str:
 
 
 def expiry(state: str, expires_at: int) -> str | None:
-    """An order's `expires_at`, which applies only while it is held and after it has expired."""
+    """Format an order's expiry time. Returns None unless the order is held or has expired."""
     return timestamp(expires_at) if state in (HELD, EXPIRED) else None
 
 
 def lines_of(lines: Iterable[Line]) -> list[responses.OrderLine]:
-    """An order's `lines`."""
+    """Convert an order's lines to the `lines` field of its response body."""
     return [responses.OrderLine(line.item, line.quantity, line.price) for line in lines]
 
 

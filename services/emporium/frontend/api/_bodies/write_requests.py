@@ -46,9 +46,10 @@ CART_FIELDS: Final = ("lines", "customer", "hold_seconds", *_LATER_FIELDS)
 
 
 def batch_document(limits: web.Limits, batch: str, *known: str) -> Document:
-    """The request's JSON body without null fields, because the fields that are present determine
-    the request type. The body may exceed the usual size limit if it has the field named by `batch`.
-    Also raises RequestEntityTooLarge and UnsupportedMediaType."""
+    """Parse the request's JSON body, which may have only the `known` fields. Null fields are
+    dropped, because callers choose the request type by which fields are present. The body may
+    exceed the usual size limit if it has the field named by `batch`. Also raises
+    RequestEntityTooLarge and UnsupportedMediaType."""
     http_request = current_request()
     limit = http_request.max_content_length = batch_bodies.limit(limits.max_body_bytes)
     if (http_request.content_length or 0) > limit and web.has_type(web.JSON):

@@ -19,7 +19,7 @@ READER: Final[list[dict[str, list[str]]]] = [*SELLER, {"read": []}]
 
 
 def ref(kind: str, name: str) -> Document:
-    """A reference to a component."""
+    """Build a `$ref` to `#/components/<kind>/<name>`."""
     return {"$ref": f"#/components/{kind}/{name}"}
 
 
@@ -49,7 +49,8 @@ def answers(good: dict[int, Document], *bad: int) -> Document:
 
 
 def operation(name: str, text: str, responses: Document, *parameters: str, **more: Any) -> Document:
-    """An operation object. `parameters` are the names of parameter components."""
+    """Build an OpenAPI Operation Object with the id `name` and the summary `text`. `parameters` are
+    the names of parameter components."""
     found: Document = {"operationId": name, "summary": text, "responses": responses, **more}
     if parameters:
         found["parameters"] = [ref("parameters", each) for each in parameters]
@@ -69,7 +70,7 @@ def declared(source: Parameter[Any]) -> Document:
 
 
 def parameter(name: str, where: str, schema: Document, text: str) -> Document:
-    """A parameter object. Only path parameters are required."""
+    """Build an OpenAPI Parameter Object. Only path parameters are required."""
     return {
         "name": name,
         "in": where,

@@ -62,8 +62,8 @@ _PAGES_TEXT: Final = (
 
 
 def document(edition: Edition) -> Document:
-    """Return the document of a frontend with this edition. The responses and headers that all
-    routes share are added to the edition's operations."""
+    """Return the OpenAPI document of a frontend with this edition. The responses and headers that
+    all routes share are added to the edition's operations."""
     found = _own_document(edition)
     part: Document = yaml.safe_load(edition.openapi())
     for kind, components in part.get("components", {}).items():
@@ -82,8 +82,8 @@ def document(edition: Edition) -> Document:
 
 
 def with_required_tokens(description: Document) -> Document:
-    """The document of a private store, where nearly every route requires a token. Each operation
-    must declare that, because generated clients otherwise send no token."""
+    """Adapt the OpenAPI document to a private store, where nearly every route requires a token.
+    Each operation must declare that, because generated clients otherwise send no token."""
     reading = description["paths"]["/v1/orders"]["get"]
 
     def restricted(each: Document, default: object) -> Document:
@@ -103,7 +103,7 @@ def with_required_tokens(description: Document) -> Document:
 
 
 def without_controls(full: Document) -> Document:
-    """The document of a frontend that has no fault, load and scenario routes."""
+    """Return the OpenAPI document without the fault, load and scenario routes."""
     paths = {path: each for path, each in full["paths"].items() if not path.startswith(_CONTROLS)}
     return full | {"paths": paths}
 
@@ -384,7 +384,7 @@ def _schemas(sides: Sequence[str]) -> Document:
 
 
 def _having(*names: str) -> Document:
-    """Matches an object in which all these fields are integers."""
+    """Build a JSON Schema that matches an object in which all fields in `names` are integers."""
     return {"required": list(names), "properties": {name: {"type": "integer"} for name in names}}
 
 

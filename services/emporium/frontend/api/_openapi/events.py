@@ -26,7 +26,7 @@ _DESCRIPTION: Final = (
 
 
 def paths() -> Document:
-    """The feed's operation."""
+    """Return the OpenAPI `paths` entry of `GET /v1/events`."""
     read = operation(
         "readEvents",
         "Read the event feed (read token)",
@@ -39,7 +39,7 @@ def paths() -> Document:
 
 
 def schemas() -> Document:
-    """The feed's response bodies."""
+    """Return the schemas of the event feed's response bodies, by name."""
     found = json_schemas.components(
         pages.EventPage, pages.Event, pages.EventOrder, EventLine, pages.EventItem
     )

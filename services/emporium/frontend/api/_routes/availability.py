@@ -70,8 +70,8 @@ def _encoded(names: Sequence[str], offers: object) -> bytes:
 
 
 def availability(names: Sequence[str], offers: Offers) -> list[Availability]:
-    """The availability of the named items, by the same logic that the catalog applies to orders
-    (`catalog/_orders/sale_rule.py`). Raises NotFound."""
+    """Compute how many units of each item in `names` can be ordered, by the same logic that the
+    catalog applies to orders (`catalog/_orders/sale_rule.py`). Raises NotFound."""
     items = {each.item: cast("ItemDetails", each) for each in offers.items}
     if unknown := [name for name in names if name not in items]:
         raise errors.NotFound(f"there is no item {unknown[0]}")
@@ -104,7 +104,8 @@ def _of_item(item: ItemDetails, items: Mapping[str, ItemDetails], stamp: int) ->
 
 
 def _unsold(item: ItemDetails, wanted_held: int) -> int:
-    """The stock that `item` would have if all holds were released.
+    """Return the stock that `item` would have if all holds were released. `item` is either the item
+    that the client requested, or an item that the requested item uses.
 
     If `item` has a capacity, `item.held` can be too low: it omits holds that were placed before a
     change of `uses` assigned them to this item. `wanted_held` is therefore used as a lower bound.

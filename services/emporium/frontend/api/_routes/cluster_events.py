@@ -25,7 +25,7 @@ PERIOD_MS: Final = 1_000.0
 
 
 class Live:
-    """Publishes the events of a frontend, from one thread."""
+    """Publishes a frontend's cluster events to its stream clients, from one thread."""
 
     def __init__(self, dependencies: FrontendDependencies) -> None:
         self._parts = dependencies
@@ -50,8 +50,9 @@ class Live:
         return _event("cluster", cluster_with_aliases(cluster_document.cluster(self._parts)))
 
     def _facts(self, news: News) -> list[tuple[int, bytes]]:
-        """The encoded events, each paired with the number that a reconnecting client resumes from.
-        A change has its own number, and any other event gets the number of the latest change."""
+        """Encode the events in `news`, and pair each with the number that a reconnecting client
+        resumes from. A change has its own number, and any other event gets the number of the latest
+        change."""
         last = self._parts.observer.history.last_number
         return [
             *((each.number, _change_events(each)) for each in news.changes),
@@ -67,9 +68,9 @@ class Live:
 
 
 def _change_events(change: HistoryChange) -> bytes:
-    """Encode a change, followed by a copy if it has a deprecated name.
-
-    The copy has the same number and no event ID, so it does not affect resumption."""
+    """Encode a cluster change as an event. If its kind also has a deprecated name, append a second
+    event under that name. The second event has the same `number` but no event id, so it does not
+    affect where a client resumes."""
     document = cluster_document.change(change)
     events = _event("change", document, change.number)
     if alias := CHANGES.get(change.what):

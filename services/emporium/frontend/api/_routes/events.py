@@ -22,8 +22,9 @@ from emporium.ops import errors
 
 MAX_WAIT_S: Final = 60
 _MAX_SILENCE_S: Final = 30
-"""A longer `wait` is shortened. Proxies give up after 60 s of silence, and nginx then stops sending
-any request to the frontend. The remaining 30 s are left for the read that may follow the wait."""
+"""The longest that a poll actually waits, even if its `wait` parameter is larger. Proxies give up
+after 60 s of silence, and nginx then stops sending any request to the frontend. The remaining 30 s
+are left for the read that may follow the wait."""
 _NUMBER: Final = re.compile(r"[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?")
 
 AFTER: Final = Parameter[str](
@@ -64,7 +65,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
 
 def parse_query(query: Mapping[str, str]) -> tuple[cursors.Cursor, float]:
-    """The cursor, and the time to wait in ms. Raises BadRequest."""
+    """Parse `after` and `wait` into a feed cursor and the time to wait for events, in ms. Raises
+    BadRequest."""
     cursor = cursors.Cursor.parse(AFTER.read(query))
     wait = query.get(WAIT.name, "0")
     if not _NUMBER.fullmatch(wait) or float(wait) > MAX_WAIT_S:
@@ -73,6 +75,7 @@ def parse_query(query: Mapping[str, str]) -> tuple[cursors.Cursor, float]:
 
 
 def _feed_without_polls(dependencies: FrontendDependencies) -> EventFeed:
-    """A feed without long polling, for an app that was built without a watcher thread."""
+    """Build an event feed without long polling, for an app that has no thread to watch for new
+    events."""
     timeout_ms = dependencies.limits.request_timeout_ms
     return EventFeed(FeedSource(dependencies.cluster, timeout_ms, timeout_ms), 0, 0)

@@ -134,7 +134,8 @@ def _write(
     *,
     is_batch: bool = False,
 ) -> tuple[list[responses.Item], bool, dict[str, str]]:
-    """The written items, whether this was a retry, and the response headers."""
+    """Submit an item write to the catalog. Returns the items after the write, whether the request
+    was a retry, and the response headers."""
     key = write.request_id
     try:
         outcome, timings = dependencies.writer.submit("catalog", write, key, in_turn=False)

@@ -24,7 +24,8 @@ class Viewer:
 
     @classmethod
     def of(cls, limits: Limits, authorization: str | None, *keys: str) -> Viewer:
-        """The caller with this `Authorization` header. Empty keys are ignored."""
+        """Build the `Viewer` of a request from its `Authorization` header and the idempotency keys
+        that it presented. Empty keys are ignored."""
         scope = access.scope_of(limits, authorization)
         return cls(scope, tuple(filter(None, keys)), limits.keys_private)
 

@@ -48,22 +48,25 @@ class Listed(NamedTuple):
 
 class OrderLister:
     """Reads the orders that a request's `FILTERS` select. The methods can make several calls to
-    replicas, so use them within `single_permit`."""
+    replicas, so use them within `single_permit`, which keeps one slot under the frontend's
+    concurrency limit for all those calls."""
 
     def __init__(self, orders: OrderReader, query: Mapping[str, str]) -> None:
-        """Raises BadRequest."""
+        """Parse the filters in `query`. Raises BadRequest."""
         items = tuple(filter(None, ITEM.read(query).split(",")))
         self._wanted = OrderFilter(fields.CUSTOMER.read(query), items, STATE.read(query))
         self._orders, self._scans = orders, bool(items or self._wanted.state)
 
     async def oldest(self, after: int, limit: int, level: str) -> Listed:
-        """A page by ascending number."""
+        """Read up to `limit` matching orders with numbers above `after`, oldest first. `level` is
+        the read consistency level."""
         if self._scans and level != LOCAL and self._has(SelectOrders):
             return await self._select(SelectOrders(self._wanted, after, limit))
         return self._filtered(await self._orders.page(after, limit, level, self._wanted.customer))
 
     async def newest(self, before: int, limit: int) -> Listed:
-        """A page by descending number."""
+        """Read up to `limit` matching orders with numbers below `before` (0 for no bound), newest
+        first."""
         if self._scans and self._has(SelectOrders):
             return await self._select(SelectOrders(self._wanted, before, limit, newest_first=True))
         found, rest = await self._orders.newest(before, limit, self._wanted.customer)

@@ -98,7 +98,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
 
 def _times(page: Listed) -> list[list[str]]:
-    """Each order's `confirmed_at` and `cancelled_at` cells, empty if the event has not happened."""
+    """Format each order's `confirmed_at` and `cancelled_at` cells. A cell is empty if the event has
+    not happened, and "unknown" if the store's feature level does not provide these times."""
     cells = [["" if each is None else timestamp(each) for each in pair] for pair in page.times]
     return cells or [["unknown", "unknown"]] * len(page.orders)
 

@@ -329,7 +329,8 @@ async def _settle(
 async def _authorized(
     dependencies: FrontendDependencies, viewer: Viewer, change: SettleOrder, named: str
 ) -> SettleOrder:
-    """Arrange for the order's key to be checked, and return the request to submit.
+    """Ensure that `change` applies only if the caller has presented the order's idempotency key,
+    and return the request to submit.
 
     Where possible, a confirmation carries the key, and the catalog checks it. Otherwise the order
     is read and checked here. Raises OrderKeyRequired, or NotFound if a token holder names the wrong
@@ -347,7 +348,8 @@ async def _authorized(
         return KeyedConfirmation(
             change.request_id, number, CONFIRMED, order_key=keys.pop(), carts_only=carts_only
         )
-    # While the store is missing committed orders, the read below could wrongly report "not found".
+    # If the store is known to have lost committed orders, the read below could wrongly report "not
+    # found".
     if dependencies.faults.lacks_orders():
         raise errors.NotServing(ORDERS_MISSING.reason)
     orders = OrderReader(dependencies.cluster, dependencies.reader)

@@ -44,7 +44,8 @@ class KnownRead:
 
 
 def _sent(environ: WSGIEnvironment) -> tuple[str, str]:
-    """The raw URI and the query string, because not every server includes the query in the URI."""
+    """Return the key under which a request is remembered: its raw URI and its query string. Both
+    are needed, because not every server includes the query in the URI."""
     return environ.get(URI, ""), environ.get("QUERY_STRING", "")
 
 

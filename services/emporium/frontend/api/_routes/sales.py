@@ -199,8 +199,9 @@ async def _current_sales(reader: Reader) -> CurrentSales:
 async def _figures(
     dependencies: FrontendDependencies, names: list[str], known: dict[str, ItemView]
 ) -> tuple[Mapping[str, ItemFigures | ItemView], dict[str, int]]:
-    """Like `_with_used`, but reads all items atomically from feature level 6. Also returns the
-    occupied units by item, which are available from level 7."""
+    """Read the items in `names` and the items that they use. From feature level 6, they are read
+    atomically and with their sales figures. Also returns the units that orders occupy, by item,
+    which is empty below level 7."""
     for query in (ReadOccupancy, ReadFigures):
         if feature_level.known_enabled(dependencies.cluster, query.min_level):
             break
@@ -218,7 +219,8 @@ async def _figures(
 async def _with_used(
     reader: Reader, names: list[str], known: dict[str, ItemView]
 ) -> dict[str, ItemView]:
-    """The named items, followed by the items that they use. Raises NotFound."""
+    """Read the items in `names`, followed by the items that they use. Items in `known` are not read
+    again. Raises NotFound."""
     views: dict[str, ItemView] = {}
     pending = names[::-1]
     while pending:
