@@ -25,7 +25,8 @@ class Loss:
 
 
 class Proxy(socketserver.ThreadingTCPServer):
-    """Listens on a free port. A connection ends when the client or the frontend closes it."""
+    """Relays connections from a free port to the frontend. A connection ends when the client or the
+    frontend closes it."""
 
     daemon_threads = True
     request_queue_size = socket.SOMAXCONN

@@ -39,7 +39,8 @@ class _IsolatedLauncher(Launcher):
 
 @contextmanager
 def running(settings: Mapping[str, str]) -> Iterator[Launcher]:
-    """A ready shop, which ends with the block or with this process. Raises LocalError."""
+    """Start a shop, and yield its launcher once the shop responds. The shop is removed when the
+    block or this process ends. Raises LocalError."""
     with ExitStack() as stack:
         endpoints = stack.enter_context(_reserved_endpoints())
         root = stack.enter_context(tempfile.TemporaryDirectory(prefix="emporium-test-"))
@@ -75,7 +76,8 @@ def advance_time(launcher: Launcher, stamp_ms: int) -> None:
 
 @contextmanager
 def _reserved_endpoints() -> Iterator[tuple[Endpoint, ...]]:
-    """Reserve ports outside the default ranges. Those suffice for only 12 test processes, and xdist
+    """Reserve ports for the shop's processes, and yield their endpoints. The ports are outside the
+    default ranges of `PortBlocks`, which suffice for only 12 test processes, whereas pytest-xdist
     starts one per core."""
     size = len(_ROLES) + 1  # `PortBlocks` binds the extra port, to lock the range
     ranges = range(ports.LAST, ports.LAST + INTERNAL_OFFSET, size)

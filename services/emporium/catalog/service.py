@@ -240,7 +240,7 @@ class CatalogService:
         self._push_clock = 0
 
     def seen(self, context: Context, seen: Seen) -> None:
-        """Ignore news of other groups, because the catalog never calls them."""
+        """Ignore the heartbeats of other groups, because the catalog never calls their replicas."""
 
     def tick(self, context: Context) -> None:
         """Propose what is due, time out requests, and stream the newly visible ledger rows."""
@@ -333,6 +333,8 @@ class CatalogService:
         return self._submit(context, attempt)
 
     def _read_order(self, context: Context, attempt: _Attempt) -> Background:
+        """Confirm the leadership with a linearizable read, and then serve an attempt that seemed to
+        need no log entry."""
         answer: Answer = yield ReadState(LINEARIZABLE)
         if answer.status == fx.READY:
             self._serve(context, attempt, self._repeat_or_submit)
@@ -345,6 +347,8 @@ class CatalogService:
         return self._submit(context, attempt)
 
     def _submit(self, context: Context, attempt: _Attempt) -> HeldReply | None:
+        """Queue a cart, confirmation or cancellation for the log. Returns a reply only if the
+        attempt fails at once."""
         submitted: shop.SubmitOrder = attempt.message
         request = submitted.request
         if not context.leading or self.state.level < request.min_level:
@@ -432,6 +436,7 @@ class CatalogService:
             self._send_outcome(context, attempt, answer, fact)
 
     def _unchanged(self, request: shop.PlaceOrder | shop.SettleOrder) -> object | None:
+        """Return the response to a request that would change nothing, and otherwise None."""
         if isinstance(request, shop.PlaceOrder):
             return self.state.known(request)
         return self.state.ordering.settled(request)
@@ -532,8 +537,8 @@ class CatalogService:
         return reply
 
     def _known(self, context: Context, asked: KeyedRequest) -> HeldReply | None:
-        """The response if no log entry is needed, because this replica does not lead or the
-        idempotency key already has an outcome. Otherwise None."""
+        """Return a response that needs no log entry: NotLeader at a follower, or the stored outcome
+        of the request's idempotency key. Returns None if the request must be proposed."""
         if not context.leading:
             return not_leader(context)
         known = self.state.known(asked)
@@ -649,6 +654,7 @@ class CatalogService:
         self._decide(context, attempt, self._reply(context, own, attempt.request_id))
 
     def _decide(self, context: Context, attempt: _Attempt, reply: HeldReply) -> None:
+        """Send an attempt's outcome to its order replica, once `reply.index` is visible."""
         outcome = self._with_row(reply.payload)
         decided = TakeDecided(attempt.message.number, attempt.request_id, outcome)
         context.push(attempt.pushed.role, attempt.pushed.replica, decided, reply.index)

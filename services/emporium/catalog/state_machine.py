@@ -178,6 +178,8 @@ class CatalogState:
             raise wire.Unsupported(f"log entry {index}: {error}") from None
 
     def _handle(self, index: int, command: wire.Record) -> Outcome:
+        """Run a command's handler, and then apply its pending changes to the stock of used items
+        (see `_items/capacity.py`)."""
         outcome = self._handlers[type(command)](index, command)
         if not self._capacity.pending:
             return outcome
@@ -310,8 +312,8 @@ class CatalogState:
         return StockTaken(record)
 
     def outcome(self, request_id: str) -> object | None:
-        """StockTaken if the key has a ledger row, TakeRefused if its order was rejected, and
-        otherwise None."""
+        """Look up an idempotency key. Returns StockTaken if it has a ledger row, TakeRefused if its
+        order was rejected, and otherwise None."""
         sale = self.ledger.find(request_id)
         if sale is not None:
             return StockTaken(sale)
@@ -393,7 +395,8 @@ class CatalogState:
     def _place(
         self, index: int, request: TakeStock | shop.PlaceOrder, cart: shop.PlaceOrder, side: str
     ) -> Outcome:
-        """Decide a request under a new key. `cart` is the request as an order."""
+        """Accept or reject an order whose idempotency key is unused. `cart` is the request itself
+        or, for a plain purchase, the equivalent one-line cart."""
         self.orders_seen += 1
         basket = self._rule.basket(cart, time := self.cluster_time)
         rejection = self._rejection(cart, basket, side)
@@ -429,7 +432,7 @@ class CatalogState:
         return Outcome(command)
 
     def _fenced(self, request: TakeStock | shop.SubmitOrder) -> TakeFenced | None:
-        """TakeFenced if the attempt's group, epoch or deadline is outdated (PROTOCOL 3.3).
+        """Return TakeFenced if the attempt's group, epoch or deadline is outdated (PROTOCOL 3.3).
         Otherwise record its epoch, which fences earlier epochs, and return None."""
         if not self.order_group or request.order_group != self.order_group:
             return TakeFenced(GROUP, self.stamp)
@@ -450,7 +453,8 @@ class CatalogState:
         )
 
     def prefetch(self, requests: Sequence[Any]) -> None:
-        """Look up the keys and customers of many orders at once."""
+        """Look up the idempotency keys and customers of many orders in bulk, to save separate
+        lookups when each order is decided."""
         if requests[1:]:
             new = [each for each in requests if isinstance(each, (TakeStock, shop.PlaceOrder))]
             self.rows.prefetch([each.request_id for each in new])
@@ -546,6 +550,7 @@ class CatalogState:
         self.order_epoch = request.order_epoch
 
     def _advance(self, stamp: int) -> None:
+        """Advance log time to `stamp`, and expire old rejections and outcomes."""
         self.stamp = stamp = max(self.stamp, stamp)
         self.overflow.age(stamp)
         if stamp != self._aged_at:

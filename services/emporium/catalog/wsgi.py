@@ -61,7 +61,8 @@ def _store_info(own: CatalogSettings) -> StoreInfo:
 
 
 def restock_plan(settings: CatalogSettings, edition: Edition) -> RestockPlan | None:
-    """The automatic restock, or None if it is off. The interval defaults to the edition's."""
+    """Return the configuration of the automatic restock, or None if it is off. The interval
+    defaults to the edition's."""
     interval_ms = settings.restock_interval_ms
     if interval_ms == AS_THE_EDITION:
         interval_ms = edition.restock_interval_ms

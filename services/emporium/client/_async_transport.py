@@ -27,8 +27,8 @@ from emporium.client.connection_errors import NotConnected
 from emporium.client.http_session import new_session
 
 MAX_CONNECTIONS: Final = 100
-"""The limit per event loop. Further attempts queue, because a process can often open only 1,024
-files."""
+"""The maximum number of concurrent attempts per event loop. Further attempts queue, because a
+process can often open only 1,024 files."""
 
 
 class _LoopState(NamedTuple):
@@ -38,7 +38,7 @@ class _LoopState(NamedTuple):
 
 
 class _Pool:
-    """A session for each event loop, because a connection belongs to its loop."""
+    """Keeps an aiohttp session for each event loop, because a connection belongs to its loop."""
 
     def __init__(self) -> None:
         self._open: dict[Any, _LoopState] = {}
@@ -57,7 +57,8 @@ class _Pool:
         finalizes those when its loop ends, which closes the session."""
         async with aiohttp.ClientSession(
             connector=aiohttp.TCPConnector(limit=0),
-            cookie_jar=aiohttp.CookieJar(unsafe=True),  # also for IP addresses, as in requests
+            # `unsafe` accepts cookies from IP addresses too, as `requests` does.
+            cookie_jar=aiohttp.CookieJar(unsafe=True),
             middlewares=[_send_once],
         ) as session:
             try:
@@ -181,6 +182,7 @@ def _error_type(error: Exception) -> type[requests.RequestException]:
 
 
 def _reason(error: Exception) -> BaseException:
+    """Return the underlying OS or TLS error of a failed connect, or else `error` itself."""
     if isinstance(error, aiohttp.ClientConnectorError) and error.__cause__:
         if isinstance(error.__cause__, ConnectionError) and error.errno:
             # The message from asyncio omits the cause.

@@ -25,13 +25,14 @@ def with_fields(attributes: Iterable[Attribute], **options: Any) -> Callable[[ty
 
 
 def received(fields: Mapping[str, Any], attributes: Iterable[Attribute]) -> dict[str, Any]:
-    """The attributes in a response. A store of an earlier release lacks some."""
+    """Pick the values of `attributes` from a response. A store of an earlier release omits the
+    attributes that it does not know."""
     return {each.name: fields[each.name] for each in attributes if each.name in fields}
 
 
 def sent(fields: Mapping[str, Any], attributes: Iterable[Attribute]) -> dict[str, Any]:
-    """The fields of a request, in which an empty value such as a limit of 0 is null, and a
-    datetime is text."""
+    """Convert fields to JSON values for a request. An attribute's empty value, such as a limit of
+    0, becomes null, and a datetime becomes text."""
     empty = {each.name: each.kind.empty for each in attributes}
     fields = {n: v.isoformat() if isinstance(v, datetime) else v for n, v in fields.items()}
     return {

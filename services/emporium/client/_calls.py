@@ -28,8 +28,8 @@ from emporium.ops.clock import SYSTEM
 
 CONNECT_TIMEOUT_S = 1.0
 ANSWER_TIMEOUT_S = 6.0
-"""Longer than the frontends' default timeout of 5 s, so that their "outcome unknown" response still
-arrives."""
+"""The default timeout of one attempt. It exceeds the frontends' default timeout of 5 s, so that
+their "outcome unknown" response still arrives."""
 MARGIN_S = 1.0
 """Added to the request timeout that a frontend reports, so that the frontend times out first."""
 MAX_ANSWER_TIMEOUT_S = 600.0
@@ -109,7 +109,7 @@ class Call:
         self._shared, self._transport, self._fetch = shared, transport, fetch or Call.fetch
         self.current, self.frontend_count = shared.current, len(shared.urls)
         self.had_no_effect = False  # whether the latest attempt certainly had no effect
-        self.has_started = False  # whether any attempt has left the queue
+        self.has_started = False  # whether any attempt has got a `Transport.slot`
         self._is_queued = False  # whether the latest attempt is still without a slot
         self._poll_s = 0.0  # how long the current request asks the frontend to wait
         self._call_ends = math.inf  # set from `deadline_s`
@@ -177,6 +177,7 @@ class Call:
         return max(0.0, ends - time.monotonic())
 
     def _asks_too_much(self, answer: HttpAnswer | None) -> bool:
+        """Whether the response's `Retry-After` exceeds the remaining time."""
         return (_retry_after_s(answer) or 0.0) > self._left_s()
 
     async def repeat(
@@ -230,7 +231,8 @@ class Call:
         return None, failure or connection_errors.TIME_OUT
 
     async def long_poll(self, path: str, wait_s: float) -> HttpAnswer | None:
-        """One GET that the frontend may hold for `wait_s`, which extends the time limits."""
+        """Send one GET that the frontend may hold for `wait_s`, and extend the time limits by that
+        long. Returns None if there is no response."""
         self._poll_s = max(0.0, wait_s)
         self._call_ends += self._poll_s
         try:
@@ -331,7 +333,7 @@ class Call:
         direct = self._shared.direct or addresses.is_local(url)
         return addresses.request_options(direct=direct, has_token=bool(token)) | {
             "headers": {**(headers or {}), **token},
-            "timeout": (CONNECT_TIMEOUT_S, None),  # `_await` limits the rest
+            "timeout": (CONNECT_TIMEOUT_S, None),  # `_await` limits the wait for the response
         }
 
     async def _await(self, pending: Pending) -> bool:
@@ -381,7 +383,8 @@ def _retry_after_s(answer: HttpAnswer | None) -> float | None:
     with contextlib.suppress(ValueError):
         return seconds if math.isfinite(seconds := float(text)) else None
     with contextlib.suppress(ValueError, OverflowError):
-        sent = answer and answer.headers.get("Date")  # the local clock may be wrong
+        # Count from the server's time, because the local clock may be wrong.
+        sent = answer and answer.headers.get("Date")
         return _seconds_of(text) - (_seconds_of(sent) if sent else SYSTEM.stamp_ms() / 1000)
     return None
 

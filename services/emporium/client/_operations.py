@@ -162,7 +162,7 @@ class Operations(Call):
         request_id: str,
         deadline_s: float | None,
     ) -> PurchaseOutcome:
-        """A purchase through any route."""
+        """Send a purchase to `path`, and retry until `judge` finds its outcome in a response."""
         key = self._key(request_id)
         return await self._decide(
             method, path, body, judge, key, deadline_s, is_open=bool(request_id)
@@ -370,7 +370,8 @@ class Operations(Call):
     async def read(
         self, path: str, not_found: type[StoreError] = StoreError
     ) -> tuple[dict[str, Any], bool]:
-        """The object at a path, and whether it came from a cache. Raises StoreError."""
+        """GET the JSON object at `path`, and return it with whether it came from a cache. Raises
+        StoreError."""
         answer = await self._answer_to(path)
         if answer.status != HTTPStatus.OK:
             error = not_found if answer.status == HTTPStatus.NOT_FOUND else StoreError
@@ -378,8 +379,9 @@ class Operations(Call):
         return answer.body, answer.cached
 
     async def _answer_to(self, path: str, *, any_route: bool = False) -> HttpAnswer:
-        """The store's own response. Raises NoAnswerError, and StoreError as soon as every frontend
-        has sent something else that is not a transient failure."""
+        """GET `path` with retries until the store itself responds, rather than a proxy for example.
+        Raises NoAnswerError if time runs out. Raises StoreError as soon as every frontend has sent
+        a response that is neither the store's nor a transient failure."""
         unexpected: set[int] = set()
 
         def take(answer: HttpAnswer | None) -> HttpAnswer | None:
@@ -549,7 +551,7 @@ def run(coroutine: Coroutine[Any, Any, R]) -> R:
 def blocking(
     operation: Callable[Concatenate[Operations, P], Coroutine[Any, Any, R]],
 ) -> Callable[Concatenate[Any, P], R]:
-    """The operation as a method of `Client`."""
+    """Wrap a coroutine of `Operations` as a blocking method of `Client`."""
 
     def method(self: Any, /, *arguments: P.args, **named: P.kwargs) -> R:
         return run(operation(self._new_call(), *arguments, **named))
@@ -561,7 +563,7 @@ def blocking(
 def awaitable(
     operation: Callable[Concatenate[Operations, P], Coroutine[Any, Any, R]],
 ) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, R]]:
-    """The operation as a method of `AsyncClient`."""
+    """Wrap a coroutine of `Operations` as a method of `AsyncClient`."""
 
     async def method(self: Any, /, *arguments: P.args, **named: P.kwargs) -> R:
         call = self._new_call()
@@ -584,6 +586,7 @@ def awaitable(
 
 
 def _describe(method: Any, operation: Callable[..., Any], owner: str) -> None:
+    """Give `method` the operation's name, docstring and signature, as a member of `owner`."""
     update_wrapper(method, operation)
     # With `__wrapped__`, `Mock(spec=Client)` would take a blocking method for a coroutine function.
     del method.__wrapped__

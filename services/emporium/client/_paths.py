@@ -16,7 +16,8 @@ _ROUTING: Final = re.compile(r"^\.*$|[/\\?#%;\x00-\x1f\ud800-\udfff]")
 
 
 def path_to(route: str, /, *segments: object, **query: object) -> str:
-    """A constant `route` with a segment for each `{}`, and the parameters that are not None."""
+    """Build a path by filling each `{}` of the constant `route` with an escaped segment, and
+    appending the `query` parameters that are not None."""
     path = route.format(*(quote(_ROUTING.sub("\ufffd", _text(each))) for each in segments))
     pairs = [
         f"{name}={quote(_text(value), safe=',')}"
@@ -27,7 +28,8 @@ def path_to(route: str, /, *segments: object, **query: object) -> str:
 
 
 def _text(value: object) -> str:
-    if isinstance(value, str):  # formatting would give the name of an enum's member
+    # Return a string as it is, because formatting a string enum would give the member's name.
+    if isinstance(value, str):
         return value
     if isinstance(value, bytes):  # such as a cursor that was kept in Redis
         return value.decode(errors="replace")

@@ -11,8 +11,9 @@ T = TypeVar("T")
 
 
 def loads_old_pickles(cls: type[T]) -> type[T]:
-    """A class decorator, to put above `@dataclass(frozen=True, slots=True)`. Such a class pickles
-    its values by position, so a new field must come last and have a default."""
+    """Make a class fill in defaults for the fields that an old pickle lacks. Put this decorator
+    above `@dataclass(frozen=True, slots=True)`. Such a class pickles its values by position, so a
+    new field must come last and have a default."""
     setattr(cls, "__setstate__", _set_state)  # noqa: B010 (not every type has it)
     return cls
 

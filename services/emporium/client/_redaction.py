@@ -4,6 +4,7 @@ import re
 
 
 def without_keys(text: str) -> str:
-    """A URL or the `repr` of a document without its keys, because error messages end up in logs."""
+    """Replace the idempotency keys in a URL or in the `repr` of a document with "...", because
+    error messages end up in logs."""
     text = re.sub(r"""('request_id': )(['"])(\\.|[^\\])*?\2""", r"\1...", text)
     return re.sub(r"(\?request_id=|/v1/purchases/)\S*", r"\1...", text)

@@ -25,7 +25,8 @@ class StartChooser:
         self._avoided_until: dict[str, float] = {}
 
     def choose(self, urls: Sequence[str]) -> int:
-        """The index of a random frontend, if possible of one that is not avoided."""
+        """Return the index of a random frontend, preferring those that have not failed to respond
+        in the last `AVOID_S` seconds."""
         now, avoided = self._now_s(), self._avoided_until
         usable = [index for index, url in enumerate(urls) if avoided.get(url, now) <= now]
         chosen = secrets.choice(usable or range(len(urls)))

@@ -17,7 +17,7 @@ class Unverified(ssl.SSLError):
 
 
 def verifying_context(ca_file: str | os.PathLike[str]) -> ssl.SSLContext:
-    """A context that checks certificates and host names. Raises ValueError."""
+    """Create a TLS context that trusts only `ca_file`, and checks host names. Raises ValueError."""
     try:
         context = ssl.create_default_context(cafile=ca_file)
     except ssl.SSLError:
@@ -57,13 +57,13 @@ def chosen(ca_file: str | os.PathLike[str] | None = None) -> str:
 
 
 def environment_bundle() -> str | None:
-    """The CAs that `requests` takes from the environment."""
+    """Return the path of the CA bundle that `requests` would take from the environment, or None."""
     return os.environ.get("REQUESTS_CA_BUNDLE") or os.environ.get("CURL_CA_BUNDLE")
 
 
 @contextlib.contextmanager
 def handshake() -> Iterator[None]:
-    """Raises Unverified, with the remedy, if connecting in the block fails for a lasting reason."""
+    """Wrap a TLS handshake, and convert the errors that a retry cannot fix to Unverified."""
     try:
         yield
     except ssl.SSLError as error:
@@ -71,7 +71,8 @@ def handshake() -> Iterator[None]:
 
 
 def lasting_failure(error: BaseException) -> Unverified | None:
-    """A handshake's error with its remedy, or None if a retry may help."""
+    """Convert a handshake error to an Unverified whose message says how to fix it. Returns None if
+    a retry may help."""
     if isinstance(error, ssl.SSLCertVerificationError):
         remedy = "pass the CA that signed it with --ca-file, or ca_file= in Python"
         if error.verify_code in _NAME_MISMATCH:

@@ -57,10 +57,10 @@ def is_local(url: str) -> bool:
 
 
 def request_options(*, direct: bool, has_token: bool = False) -> dict[str, Any]:
-    """Keyword arguments for `requests`. A direct request ignores proxy variables and .netrc, and a
-    request with a token ignores .netrc. Unlike `trust_env = False`, this keeps the CA bundle
-    variables. Redirects are left to the caller, because `requests` would read .netrc again for
-    them."""
+    """Return the keyword arguments that control how `requests` uses proxies and .netrc. A direct
+    request ignores proxy variables and .netrc, and a request with a token ignores .netrc. Unlike
+    `trust_env = False`, this keeps the CA bundle variables. Redirects are left to the caller,
+    because `requests` would read .netrc again for them."""
     options: dict[str, Any] = {"allow_redirects": False}
     if direct:
         options["proxies"] = {"http": "", "https": "", "all": ""}
@@ -79,7 +79,8 @@ def _without_netrc(request: requests.PreparedRequest) -> requests.PreparedReques
 def direct_request(
     method: str, url: str, *, timeout: float, ca_file: str | None = None, **more: Any
 ) -> requests.Response:
-    """`requests.request` for an address of the store itself or of its Kubernetes cluster."""
+    """Send a request that ignores proxy variables and .netrc. Use it for an address of the store
+    itself or of its Kubernetes cluster."""
     options = request_options(direct=True) | more
     if not (ca_file := _tls.chosen(ca_file)):
         return requests.request(method, url, timeout=timeout, **options)

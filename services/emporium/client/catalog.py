@@ -63,7 +63,7 @@ class Availability:
 
 
 def item_from(fields: Mapping[str, Any], *, cached: bool = False) -> ReadItem:
-    """The item in a response. Raises StoreError."""
+    """Build a `ReadItem` from an item's JSON object. Raises StoreError."""
     try:
         return ReadItem(
             str(fields["item"]),
@@ -81,5 +81,5 @@ def item_from(fields: Mapping[str, Any], *, cached: bool = False) -> ReadItem:
 
 
 def request_item(fields: Mapping[str, Any]) -> dict[str, Any]:
-    """The item's fields in a request, where "no limit" is null instead of 0."""
+    """Convert an item's fields to JSON values for a request, where "no limit" is null, not 0."""
     return sent(fields, ITEM_ATTRIBUTES)

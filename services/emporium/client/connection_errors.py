@@ -18,7 +18,8 @@ class NotConnected(requests.ConnectionError):
 
 
 def describe(error: requests.RequestException) -> str:
-    """TIME_OUT, BROKEN or TLS_FAILED, then the address and the reason where there is one."""
+    """Describe an error as "KIND: ADDRESS: REASON", omitting unknown parts. KIND is TIME_OUT,
+    BROKEN or TLS_FAILED."""
     kind = TIME_OUT if isinstance(error, requests.Timeout) else BROKEN
     if isinstance(cause := _cause(error), Unverified):
         kind = TLS_FAILED
@@ -37,8 +38,8 @@ def never_sent(error: requests.RequestException) -> bool:
 
 
 def _cause(error: BaseException) -> OSError | None:
-    """The system call's error below an error of the HTTP client. It ignores `__context__`, which
-    may be an exception that the caller is handling."""
+    """Find the operating system's error that an error of the HTTP client wraps, if any. It ignores
+    `__context__`, which may be an exception that the caller is handling."""
     cause: BaseException | None = error
     while cause is not None:
         if isinstance(cause, OSError) and cause.strerror:

@@ -19,7 +19,7 @@ class StoreError(Exception):
 
     def __init__(self, *args: object, status: int = 0) -> None:
         super().__init__(*args)
-        if status:  # a subclass may define its own
+        if status:  # do not overwrite a subclass's own `status` with 0
             self.status = status
 
 

@@ -39,7 +39,7 @@ class EventPage(NamedTuple):
 
 
 def event_from(fields: Mapping[str, Any]) -> Event:
-    """The event in a response."""
+    """Build an `Event` from its JSON object in a response."""
     return Event(
         str(fields["id"]),
         fields["type"],

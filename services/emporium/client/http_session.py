@@ -38,7 +38,8 @@ class _OpenSockets:
         with self._lock:
             if self._closed:
                 raise ConnectionAbortedError("the request was abandoned")
-            # TLS through an HTTPS proxy is a wrapper around the socket.
+            # For TLS through an HTTPS proxy, `connected` is a wrapper, so register the socket
+            # inside it.
             self._sockets.add(getattr(connected, "socket", connected))
 
     def shut_down(self) -> None:
@@ -60,7 +61,8 @@ class _AbortableAdapter(HTTPAdapter):
         self._sockets, self._ca_file = _OpenSockets(), ca_file
 
     def get_connection_with_tls_context(self, *arguments: Any, **named: Any) -> Any:
-        """The pool for a request (plain, TLS or proxied), set up to register its sockets."""
+        """Return the connection pool for a request (plain, TLS or proxied). Its connections
+        register their sockets, so that `close` can abort them."""
         pool: Any = super().get_connection_with_tls_context(*arguments, **named)
         if "ConnectionCls" not in vars(pool):
             base, sockets, ca_file = pool.ConnectionCls, self._sockets, self._ca_file
@@ -76,7 +78,8 @@ class _AbortableAdapter(HTTPAdapter):
         return pool
 
     def cert_verify(self, conn: Any, url: str, verify: Any, cert: Any) -> None:
-        """With a CA file, add neither the public CAs nor those of the CA bundle variables."""
+        """Configure certificate verification. With a CA file, trust neither the public CAs nor the
+        CA bundle that the environment names."""
         if self._ca_file:
             conn.cert_reqs, conn.ca_certs, conn.ca_cert_dir = "CERT_REQUIRED", None, None
         else:
@@ -132,7 +135,8 @@ class _SessionWorker:
 
 
 class AbortableSession:
-    """Keeps connections between requests. It can be used again after `close`."""
+    """Runs requests in a worker thread, and keeps its connections between them. It can be used
+    again after `close`."""
 
     def __init__(self, ca_file: str = "") -> None:
         self._ca_file = ca_file

@@ -27,7 +27,7 @@ class Line(NamedTuple):
 
 
 Cart = Mapping[str, int] | Iterable[Line | tuple[str, int] | Mapping[str, Any]]
-"""Quantities by item id, or lines."""
+"""The forms in which a caller can pass a cart: a dict of quantities by item id, or its lines."""
 
 
 @loads_old_pickles
@@ -66,7 +66,8 @@ class Order(Placed):
 
 
 def order_from(fields: Mapping[str, Any], *, repeated: bool = False) -> Order:
-    """The order in a response. Earlier releases send one line's fields instead of `lines`."""
+    """Build an `Order` from its JSON object in a response. Earlier releases send one line's fields
+    instead of `lines`."""
     lines = [line for line in fields.get("lines", [fields]) if not line.get("used")]
     used = [line for line in fields.get("lines", ()) if line.get("used")]
     return Order(
@@ -88,7 +89,7 @@ def order_from(fields: Mapping[str, Any], *, repeated: bool = False) -> Order:
 
 
 def request_lines(cart: Cart) -> list[dict[str, Any]]:
-    """The `lines` of a request. Raises TypeError."""
+    """Convert a cart to the JSON field `lines` of a request. Raises TypeError."""
     lines = []
     for each in cart.items() if isinstance(cart, Mapping) else cart:
         if not isinstance(each, Mapping | tuple | list):

@@ -134,7 +134,7 @@ def of_transition(number: int, state: str, answer: HttpAnswer, key: str) -> Orde
 
 
 def recorded(fields: Mapping[str, Any], *, repeated: bool) -> Recorded:
-    """The purchase in an order document."""
+    """Build the outcome of a successful `buy` from the order's JSON object."""
     order, price = order_from(fields), fields.get("price") or 0
     return Recorded(
         order.request_id,
@@ -149,7 +149,7 @@ def recorded(fields: Mapping[str, Any], *, repeated: bool) -> Recorded:
 
 
 def refused(answer: HttpAnswer, key: str) -> Refused:
-    """The rejection in a problem document."""
+    """Build a `Refused` from the store's error response (an RFC 9457 problem document)."""
     reason = responses.problem_of(answer).replace("-", "_")
     if answer.status in responses.MALFORMED_STATUSES:
         reason = MALFORMED

@@ -91,7 +91,8 @@ def problem_of(answer: HttpAnswer) -> str:
 
 
 def detail_of(answer: HttpAnswer) -> str:
-    """The message of an error, in the form of `/v1` or of an edition; empty without one."""
+    """Return the message of an error response in the format of `/v1` or of an edition, or an empty
+    string for any other response."""
     if problem_of(answer):
         return str(answer.body.get("detail", ""))
     error = answer.body.get("error")
@@ -99,7 +100,7 @@ def detail_of(answer: HttpAnswer) -> str:
 
 
 def describe(answer: HttpAnswer) -> str:
-    """One line that begins with the status."""
+    """Summarize a response for an error message, in one line that begins with its HTTP status."""
     if HTTPStatus.MULTIPLE_CHOICES <= answer.status < HTTPStatus.BAD_REQUEST:
         return f"{answer.status} redirect to {without_keys(answer.headers.get('Location', ''))!r}"
     content = (
@@ -206,7 +207,8 @@ def is_about(answer: HttpAnswer, path: str, *, any_route: bool = False) -> bool:
 
 
 def _fits_route(body: Mapping[str, Any], route: str) -> bool | None:
-    """Whether this is the document of a route; None if the route's form is not known here."""
+    """Whether `body` has the shape that `route` returns, or None if that shape is not known
+    here."""
     match unquote(route).split("/")[1:]:
         case ["v1", "items"]:
             return "next" in body and _is_list_of(body.get("items"), ITEM)

@@ -20,7 +20,8 @@ _MARK: Final = f'"{CREATED}"'
 
 
 class ItemCreations:
-    """The creations found in one ledger. Each row is searched at most once, for all items."""
+    """Searches one ledger for the rows that created items, and remembers its findings. Each row is
+    searched at most once, for all items."""
 
     def __init__(self, ledger: Ledger) -> None:
         self.ledger = ledger

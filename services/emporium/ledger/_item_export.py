@@ -30,7 +30,7 @@ DEFAULTS: Final[Mapping[str, Any]] = {
     **dict.fromkeys(("item", "title", "topic", "price"), ""),
     **{each.name: each.default for each in ITEM_ATTRIBUTES},
 }
-"""The fields whose hashes are recorded."""
+"""The item fields whose hashes the column `exported` records, with their default values."""
 _COLUMNS: Final = (
     *("id", "title", "topic", "price", "stock", "held"),
     *(each.name for each in ITEM_ATTRIBUTES if each.name != "deduct_earlier_sales"),
@@ -40,7 +40,7 @@ _RECORD: Final = re.compile(RECORD_PREFIX + r"(\d{1,19})-" * 3 + "((?:[0-9a-f]{1
 
 
 class RowRecord(NamedTuple):
-    """An item at the time of an export."""
+    """The parsed cell `exported` of one row, which describes the item at the time of the export."""
 
     stock: int
     held: int
@@ -48,7 +48,7 @@ class RowRecord(NamedTuple):
     hashes: dict[str, str]
 
     def had(self, name: str, value: object) -> bool:
-        """Whether the field had this value, which is in its stored form."""
+        """Whether the field `name` had this value at the export. `value` is in its stored form."""
         return self.hashes.get(_tag(name), "") == _hash_of(name, value)
 
     def owner(self, ids: Mapping[str, str]) -> str:
@@ -63,7 +63,7 @@ def by_hash(ids: Iterable[str]) -> dict[str, str]:
 
 
 def parse_record(cell: str) -> RowRecord | None:
-    """The record in a cell, or None if it is missing or corrupt."""
+    """Parse a cell of the column `exported`. Returns None if it is empty or corrupt."""
     text, _, checksum = cell.lower().rpartition("-")
     if not (found := _RECORD.fullmatch(text)) or checksum != _crc(text):
         return None
@@ -86,7 +86,7 @@ def fields_of(item: object) -> dict[str, Any]:
 def page_text(
     items: Iterable[ItemFigures], decimals: int, *, header: bool, columns: Sequence[str] = _COLUMNS
 ) -> str:
-    """A row for each item. With `header`, the text is the start of a file."""
+    """Format the items as CSV rows. With `header`, prepend the byte order mark and header row."""
     rows = csv_lines(_row(each, columns, decimals) for each in items)
     return BOM + csv_lines([columns]) + rows if header else rows
 

@@ -38,7 +38,7 @@ class UsedUnits:
 
     def __init__(self, ledger: Ledger, open_holds: Container[int]) -> None:
         self._ledger, self._open_holds = ledger, open_holds
-        self.counted = 0  # rows
+        self.counted = 0  # the number of ledger rows counted so far
         self._confirmed: Counter[tuple[str, str]] = Counter()
         # The numbers of the holds that were open when they were counted.
         self._holds: defaultdict[Use, list[int]] = defaultdict(list)
@@ -73,8 +73,8 @@ class UsedUnits:
 def _purchases(
     texts: Sequence[str], open_holds: Container[int]
 ) -> Iterator[tuple[OrderChange, int, bool]]:
-    """Each event of a purchase, what it adds to the number of confirmed orders, and whether it
-    places a hold that is still open."""
+    """For each row that places or changes a purchase, yield its event, the change in the number of
+    confirmed orders (-1, 0 or 1), and whether it places a hold that is still open."""
     for order in map(change_of, records_of(texts)):
         if isinstance(order, OrderChange) and order.side != SELL:
             confirmed = (order.state == CONFIRMED) - (order.previous == CONFIRMED)

@@ -51,7 +51,7 @@ class OrderScan:
             self._next = max(self._next, orders + 1)
 
     def step(self, ledger: Ledger) -> bool:
-        """Examine some more orders. Returns whether the page is complete."""
+        """Examine up to `STEP_ROWS` more rows. Returns whether the page is complete."""
         query, book = self._query, OrderBook(ledger, self._query.position)
         if self._at_end or (start := book.placement(self._next)) is None:
             return True
@@ -89,7 +89,7 @@ class OrderScan:
         return reversed(texts), start - len(texts) + 1
 
     def _customer_rows(self, ledger: Ledger, start: int) -> tuple[Iterable[str], int]:
-        """Like `_rows`, from the index of customers."""
+        """Like `_rows`, but reads only the wanted customer's rows, through the ledger's index."""
         query, rows = self._query, ledger.rows
         key = event_keys.of_customer(query.wanted.customer)
         if query.newest_first:
@@ -105,6 +105,7 @@ class OrderScan:
 def _times(
     book: OrderBook, placed: LedgerRecord, latest: LedgerRecord
 ) -> tuple[int | None, int | None]:
+    """Return the times at which an order was confirmed and cancelled, each None if it was not."""
     records = book.history(placed) if order_change_of(latest).previous == CONFIRMED else [latest]
     stamps = {order_change_of(each).state: each.stamp for each in records}
     return stamps.get(CONFIRMED), stamps.get(CANCELLED)

@@ -18,7 +18,7 @@ ReceivedRow = tuple[LedgerRecord, str]
 def rows_in(
     message: LedgerRows | RecordRows | LedgerPart | RecordSales | StockTaken,
 ) -> list[ReceivedRow]:
-    """The rows of a message. Raises Unsupported.
+    """Return the ledger rows in a message, each decoded and as text. Raises Unsupported.
 
     Below feature level 5, a message has the decoded records without their text. The layouts of
     those records never change, so encoding them restores the stored text."""
@@ -31,7 +31,8 @@ def rows_in(
 
 
 def records_only(callback: Callable[..., None]) -> Callable[..., None]:
-    """Adapts a callback of release 0.2.0, which takes a context and records, to received rows."""
+    """Wrap a callback written for release 0.2.0, which expects a context and decoded records, so
+    that it can be called with `ReceivedRow` pairs."""
     return lambda context, *rows: callback(context, *[record for record, _ in rows])
 
 

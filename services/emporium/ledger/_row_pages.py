@@ -29,21 +29,23 @@ def page_up_to(ledger: Ledger, last: int, count: int, max_characters: int) -> li
 
 
 def records_of(texts: Sequence[str]) -> list[LedgerRecord]:
-    """The records in rows whose checksums have been verified. Raises Unsupported."""
+    """Decode rows whose checksums have been verified. Raises Unsupported."""
     if sales := _only_sales(texts):
         return [Sale(*fields[:-1]) for fields in sales]
     return decode_rows(texts)
 
 
 def rows_for_new_group(texts: Sequence[str]) -> list[str]:
-    """`row_for_new_group` of each row. Raises Unsupported."""
+    """Set each row's log index to 0, because it means nothing in another group's log. Raises
+    Unsupported."""
     if _only_sales(texts):
         return [with_index(text, 0) for text in texts]
     return list(map(row_for_new_group, texts))
 
 
 def _only_sales(texts: Sequence[str]) -> list[SaleFields]:
-    """The fields of each row, or an empty list if any row is not a sale with a known side."""
+    """Decode rows in the `Sale` format, which predates feature level 3. Returns an empty list if
+    any row has another format or an unknown `side`."""
     try:
         sales = list(map(decode_fields, texts))
     except msgspec.DecodeError:

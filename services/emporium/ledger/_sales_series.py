@@ -18,7 +18,7 @@ with every time zone."""
 
 
 class SalesSeries:
-    """The totals at the end of each second in which they changed."""
+    """The running totals of units and revenue, sampled in each second in which they changed."""
 
     def __init__(self) -> None:
         self.units = self.revenue = 0
@@ -54,8 +54,9 @@ class SalesSeries:
         ]
 
     def points(self, now_s: int, last_s: int, utc_offset_s: int) -> Series:
-        """The series for the `last_s` seconds until `now_s`. If `last_s` is 0, it runs from the
-        first sale to the last. Intervals are aligned with the clock at that offset from UTC."""
+        """Return the units and revenue per interval for the `last_s` seconds until `now_s`, or from
+        the first sale to the last if `last_s` is 0. Intervals are aligned with local time, which is
+        UTC plus `utc_offset_s`."""
         first, last = now_s - last_s, now_s
         if self._samples and not last_s:
             first, last = self._samples[0][0], self._samples[-1][0]

@@ -35,7 +35,8 @@ RANKING_MS: Final = 2_000
 
 
 class SalesTally:
-    """The sums over the first `counted` rows. A sale is a confirmed order with side `buy`."""
+    """Sums up the orders by state and the revenue in the ledger's first `counted` rows. Only
+    confirmed orders with side `buy` count as revenue."""
 
     def __init__(self, ledger: Ledger) -> None:
         self.ledger, self.counted = ledger, 0

@@ -40,8 +40,8 @@ class Columns:
                 cached.pop(name, None)
 
     def sections(self, stored: Container[str]) -> list[Section]:
-        """The whole table. The text is omitted for the sections named in `stored`, which are
-        already on disk."""
+        """Encode the whole table as snapshot sections. The text is omitted for the sections named
+        in `stored`, which are already on disk."""
         found = []
         for position, name in enumerate(self._names):
             found.append(section(f'{"]," if position else "{"}"{name}":['))
@@ -58,7 +58,8 @@ class Columns:
                     yield self._page(name, page)
 
     def copy(self, names: Iterable[str]) -> ColumnCopy:
-        """The current values of any attributes. Unchanged pages are shared, not copied."""
+        """Return an immutable copy of the columns `names`, which may be any record attributes.
+        Unchanged pages are shared, not copied."""
         names = tuple(names)
         pages = (tuple(self._page(n, page)[1] for n in names) for page in self._page_numbers())
         return ColumnCopy(names, tuple(pages))
@@ -76,7 +77,7 @@ class Columns:
 
 
 def section(text: str) -> Section:
-    """A section that is named by its content."""
+    """Return a snapshot section with this text, named by the text's hash."""
     return hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()[:32], text
 
 

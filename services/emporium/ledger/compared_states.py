@@ -57,7 +57,8 @@ class ComparedStates(Generic[Inventory]):
             self.replicas[role][each] = max(most, (len(together), applied, digest))
         chains = self._chains[length]
         chains.setdefault(chain, name)
-        if length and len(chains) > 1:  # before the first sale, only the catalog has a chain
+        # Skip empty ledgers, for which only the catalog knows the initial hash.
+        if length and len(chains) > 1:
             names = ", ".join(sorted(chains.values()))
             self.differences.add(f"{names} differ in the first {length} sales")
 

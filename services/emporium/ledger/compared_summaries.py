@@ -15,7 +15,8 @@ from emporium.ledger.compared_states import ComparedStates
 
 
 class ComparedSummaries:
-    """The summaries of several rounds."""
+    """Collects the state digests and item totals that replicas report over several rounds of
+    queries, and records where they differ."""
 
     def __init__(self) -> None:
         self.states = ComparedStates[str]()
@@ -64,7 +65,8 @@ class ComparedSummaries:
         for (other_role, other), known in self._totals[row].items():
             self.groups_compared |= other_role != role
             names = " and ".join(sorted((name, other)))
-            if row and known.chain != totals.chain:  # an empty order group has no chain
+            # Skip row 0, because the order group does not know the ledger's initial hash.
+            if row and known.chain != totals.chain:
                 self.states.differences.add(f"{names} differ in the first {row} ledger rows")
             elif known.digest != totals.digest:
                 self.mismatches.add(f"{names} have different item totals at ledger row {row}")

@@ -37,6 +37,9 @@ class DigestVotes:
                     self._verdicts[replica] = index, verdict
 
     def _count(self, votes: dict[str, str], quorum: int) -> dict[str, Verdict]:
+        """Return the verdicts that follow from the replicas' digests at one log index. Without a
+        majority, replicas that are already outvoted are ignored, so they make no other replica a
+        suspect."""
         ((winner, count),) = Counter(votes.values()).most_common(1)
         if count >= quorum:
             return {name: "equal" if vote == winner else "outvoted" for name, vote in votes.items()}

@@ -19,12 +19,12 @@ from emporium.contracts._messages.events import (
 )
 
 BASELINE_END: Final = "\tbaseline"
-CLOCK_SHIFTS: Final = "\tclock"  # a secondary key
+CLOCK_SHIFTS: Final = "\tclock"  # the secondary key of all clock resets
 _NEIGHBORS: Final = 16  # consecutive orders per expiry key; bounds the rows that a lookup reads
 
 
 def of_row(sequence: int) -> str:
-    """The key of a row that is never looked up by key."""
+    """Return a placeholder unique key for row `sequence`, which is never looked up by key."""
     return f"{sequence >> 8:010x}\t\trow {sequence}"
 
 
@@ -64,7 +64,7 @@ def of_successor(order: int) -> str:
 
 
 def indexed(key: str, change: RowChange) -> str:
-    """All keys of an event, as `Rows.append` takes them."""
+    """Join an event's unique `key` and its secondary keys with newlines, for `Rows.append`."""
     if type(change) is _ExpiredBatch:
         firsts = dict.fromkeys([order - order % _NEIGHBORS for order in change.orders])
         totals = [of_corrections(row, item) for row, item, _ in change.customer_units]

@@ -53,8 +53,8 @@ PAGE_BYTES: Final = 128 * 1024
 _SKIPPED_ORDERS: Final = 32
 _CACHED_BATCHES: Final = 128
 CACHED_UNITS: Final = 40_000
-"""The number of cached totals. A cart needs its customer's totals when it is proposed, checked,
-placed and released."""
+"""The maximum number of cached customer totals. They are cached because a cart needs them when it
+is proposed, checked, placed and released."""
 
 _Owner = tuple[str, str]  # a customer and an item
 
@@ -80,7 +80,7 @@ def first_page(records: Iterable[LedgerRecord], limit: int) -> tuple[list[Ledger
 
 
 class OrderBook:
-    """Queries by order number and by customer. Order states and the results of `page` are as of
+    """Looks up orders by number and by customer. Order states and the results of `page` are as of
     ledger row `last`."""
 
     def __init__(self, ledger: Ledger, last: float = inf) -> None:
@@ -143,7 +143,7 @@ class OrderBook:
         return self._batches[row]
 
     def order(self, number: int) -> Order | None:
-        """The order in its current state."""
+        """Return order `number` in its current state, or None if it does not exist."""
         placed = self.placement(number)
         return None if placed is None else self.current(placed)
 
@@ -154,7 +154,7 @@ class OrderBook:
         return tuple(map(self.current, page)), more
 
     def placements(self, after: int, count: int) -> Iterator[LedgerRecord]:
-        """The records that placed the next `count` orders."""
+        """Yield the records that placed the `count` orders after order number `after`."""
         ledger, number = self._ledger, max(after, 0)
         last = min(number + count, ledger.orders)
         while number < last:
@@ -269,7 +269,8 @@ class OrderBook:
     def _current_units(
         self, stated: dict[_Owner, _Stated], open_holds: Container[int] = ()
     ) -> dict[_Owner, int]:
-        """The stated totals, minus the holds that have since expired in batches."""
+        """Return each owner's current total: the total that its row states, minus the units of the
+        holds that have since expired in batches."""
         units, expiries = {}, dict[int, LedgerEvent | None]()
         decoded: dict[int, dict[tuple[int, str], int]] = {}
         keys = {(n.row, item): of_corrections(n.row, item) for (_, item), n in stated.items()}
@@ -343,7 +344,7 @@ class OrderBook:
         return with_later(order, replaced_by=successor) if successor else order
 
     def _successor(self, number: int) -> int:
-        """The order that replaces this one, or 0."""
+        """Return the number of the order that replaced order `number`, or 0."""
         for row in self._ledger.rows.matching_numbers(of_successor(number)):
             change = change_of(self._ledger.record(row))
             if isinstance(change, OrderChange) and order_attributes(change).replaces == number:

@@ -28,7 +28,7 @@ _MAX_LINE_BYTES: Final = 110
 
 
 def change_of(record: LedgerRecord) -> RowChange:
-    """What the record changed. A sale is a confirmed order with one line."""
+    """Return the change that a record describes. A `Sale` becomes a confirmed one-line order."""
     if isinstance(record, LedgerEvent):
         return record.change
     lines = (Line(record.item, record.quantity, record.price),)
@@ -37,7 +37,7 @@ def change_of(record: LedgerRecord) -> RowChange:
 
 
 def order_change_of(record: LedgerRecord) -> OrderChange:
-    """`change_of` a record that is known to concern an order."""
+    """Like `change_of`, for a record that the caller knows to place or change an order."""
     return record.change if isinstance(record, LedgerEvent) else change_of(record)  # type: ignore[return-value]
 
 

@@ -124,7 +124,7 @@ def decode_row(text: str) -> LedgerRecord:
 
 
 def decode_rows(texts: Sequence[str]) -> list[LedgerRecord]:
-    """`decode_row` of each row."""
+    """Decode several rows, as `decode_row` does. Raises Unsupported."""
     try:
         return [LedgerEvent(*fields[:-1]) for fields in map(_decode_event, texts)]
     except msgspec.DecodeError:
@@ -151,14 +151,14 @@ def row_of(index: int, sale: LedgerRecord) -> str:
 
 
 def row_for_new_group(text: str) -> str:
-    """The row with log index 0, because its index means nothing in another group's log. Raises
+    """Set a row's log index to 0, because it means nothing in another group's log. Raises
     Unsupported."""
     decode_row(text)
     return with_index(text, 0)
 
 
 def with_index(text: str, index: int) -> str:
-    """The text of a row, with another log index."""
+    """Replace the log index at the end of a row's text."""
     return f"{text[: text.rindex(',')]},{index}]"
 
 
@@ -169,14 +169,15 @@ def orders_in(text: str, number: int) -> int:
 
 
 def keys_of_record(record: LedgerRecord) -> str:
-    """The `Row.key` of a record."""
+    """Return the keys under which the row index finds a record, separated by newlines."""
     if isinstance(record, LedgerEvent):
         return event_keys.indexed(record.request_id, record.change)
     return record.request_id
 
 
 class Ledger:
-    """Records by sequence number (from 1) and by key. Equal ledgers give equal rows and chains."""
+    """Stores records, and finds them by sequence number (from 1) or by key. Equal ledgers give
+    equal rows and chains."""
 
     check_hashes = staticmethod(_check_hashes)
     """Verifies rows like `keys_of_rows`, without the cost of decoding them."""
@@ -217,7 +218,7 @@ class Ledger:
         return bool(follows) and self.find(sale.request_id) is None
 
     def following(self, rows: Iterable[tuple[LedgerRecord, str]]) -> int:
-        """How many of these records with their texts, from the first on, continue the chain."""
+        """Count how many of the leading (record, text) pairs in `rows` continue the hash chain."""
         number, chain = self._rows.length, self.chain
         for record, text in rows:
             expected = chain_of(chain, text) if chain else record.chain
@@ -227,7 +228,8 @@ class Ledger:
         return number - self._rows.length
 
     def extend(self, index: int, rows: Sequence[tuple[LedgerRecord, str]]) -> None:
-        """Like `append`, for one or more rows."""
+        """Append one or more (record, text) pairs that were applied at log index `index`. The
+        caller must have checked that they continue the chain."""
         append, end = self._rows.append, f",{index}]"
         for record, text in rows:
             append(keys_of_record(record), text[: text.rindex(",")] + end)
@@ -239,7 +241,7 @@ class Ledger:
         self.chain, self._last_index = rows[-1][0].chain, index
 
     def append(self, index: int, sale: LedgerRecord, text: str = "") -> None:
-        """Add `sale`, which `fits` and was applied at log index `index`."""
+        """Append a record that was applied at log index `index`. `fits` must be true for it."""
         self.extend(index, [(sale, text or row_of(0, sale))])
 
     def recent_row(self, order: int) -> int:

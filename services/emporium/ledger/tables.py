@@ -65,7 +65,7 @@ ORDER_COLUMNS: Final[Mapping[str, Callable[[Sale], object]]] = {
 
 
 def item_lines(table: Table, items: Iterable[ItemView], decimals: int = 2) -> str:
-    """A line for each item."""
+    """Format each item as a CSV row with the table's columns."""
     known = {**ITEM_COLUMNS, "price": lambda view: format_price(view.price, decimals)}
     columns = [known[name] for name in table.columns]
     return csv_lines([column(item) for column in columns] for item in items)
@@ -82,7 +82,7 @@ def item_pages(items: ColumnCopy, decimals: int = 2) -> Iterator[str]:
 
 
 def order_lines(table: Table, orders: Iterable[Sale], decimals: int = 2) -> str:
-    """A row for each line of each confirmed order."""
+    """Format each line of each confirmed order as a CSV row with the table's columns."""
     sales: list[Sale] = []
     for order in orders:
         if not isinstance(order, Order):
@@ -95,7 +95,7 @@ def order_lines(table: Table, orders: Iterable[Sale], decimals: int = 2) -> str:
 
 
 def sales_of(order: Order | OrderChange, *more: Order | OrderChange) -> list[Sale]:
-    """Each line of the orders as a sale, with the fields that a table shows."""
+    """Convert each line of the orders to a `Sale` with only the fields that CSV files show."""
     return [
         Sale(each.number, "", line.item, line.quantity, each.side, line.price, 0, "")
         for each in (order, *more)

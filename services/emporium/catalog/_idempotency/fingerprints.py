@@ -31,7 +31,8 @@ KeyedRequest: TypeAlias = TakeStock | ChangeItem | PlaceOrder | CreateItems | Ed
 
 
 def fingerprint_of(request: KeyedRequest) -> Fingerprint:
-    """The request's fingerprint. The same key with another fingerprint is a conflict."""
+    """Return the values that identify a request. Reusing an idempotency key for a request with
+    another fingerprint is a conflict."""
     if isinstance(request, TakeStock):
         return ("take", *fingerprint(request))
     if isinstance(request, ChangeItem):
@@ -51,7 +52,8 @@ def fingerprint_of(request: KeyedRequest) -> Fingerprint:
 
 
 def ranked(rejection: Rejection, cart: PlaceOrder) -> Rejection:
-    """The rejection in its stored form, whose `line` is the item's rank among the sorted ids."""
+    """Convert a rejection to its stored form, in which `line` is the rank of the offending item
+    among the cart's sorted item ids."""
     if rejection.line < 0 or len(cart.lines) == 1:
         return rejection
     item = cart.lines[rejection.line].item
@@ -59,7 +61,8 @@ def ranked(rejection: Rejection, cart: PlaceOrder) -> Rejection:
 
 
 def located(stored: Rejection, cart: PlaceOrder) -> Rejection:
-    """A stored rejection, with the position of the offending line in this retry."""
+    """Reverse `ranked`: set the stored rejection's `line` to the position of the offending line in
+    the retried `cart`."""
     items = sorted(summed(cart.lines))
     if 0 <= stored.line < len(items):
         accepted = (ANY_PRICE, stored.value) if stored.reason == PRICE_CHANGED else ()

@@ -77,8 +77,8 @@ class Outcomes:
             self.digest = add_hash(self.digest, -text_hash(row))
 
     def pages(self, stored: Container[str]) -> list[Section]:
-        """The snapshot pages, each with comma-separated rows. The text is omitted for the pages
-        named in `stored`, which are already on disk."""
+        """Encode the table as snapshot pages of comma-separated rows. The text is omitted for the
+        pages named in `stored`, which are already on disk."""
         return pages("outcomes", self.deleted, list(self._rows.values()), _text, stored)
 
     def load(self, rows: Iterable[list[Any]], deleted: int) -> None:

@@ -42,15 +42,16 @@ class Overflow:
             self.brief.age(stamp, self.limits.brief_ms, spared)
 
     def table_with_room(self, *, early: bool = False) -> Refusals | None:
-        """The table for the next rejection, or None if there is no space. An order that came before
-        its sale window (`early`) always goes to the second table, so that customers who poll for
-        the start do not fill the first table before the sale begins."""
+        """Return the table that should store the next rejection, or None if there is no space. Once
+        `limits` are set, the rejection of an order that came before its sale window (`early`) goes
+        straight to the second table, so that customers who poll for the start do not fill the first
+        table before the sale begins."""
         if self.limits is None or (not early and len(self._kept) < self.limits.max_kept):
             return self._kept
         return self.brief if len(self.brief) < self.limits.max_brief else None
 
     def table_of(self, key: str) -> Refusals | None:
-        """The table that has a rejection of this key."""
+        """Return the table that has a rejection for this idempotency key, or None."""
         if self._kept.find(key):
             return self._kept
         return self.brief if self.limits is not None and self.brief.find(key) else None

@@ -65,7 +65,7 @@ class Refusals:
         self.deleted = 0  # the number of rejections that have expired so far
         self._name = name
         self._rows = bytearray()  # key and record, padded to _SLOT_BYTES
-        self._buckets: dict[int, bytearray] = {}  # _ENTRY for each row, the oldest first
+        self._buckets: dict[int, bytearray] = {}  # by key prefix: an _ENTRY per row, oldest first
 
     def __len__(self) -> int:
         """The number of rejections."""
@@ -83,7 +83,8 @@ class Refusals:
         return self._stamp(surplus) + KEEP_MS if surplus >= 0 else 0
 
     def find(self, request_id: str) -> tuple[bytes, str] | None:
-        """The fingerprint's digest and the reason, or None if the key has no rejection."""
+        """Return the digest of the rejected request's fingerprint and the reason for the rejection,
+        or None if this idempotency key has no rejection."""
         row = self._find(_key(request_id)) if self._rows else None
         if row is None:
             return None
@@ -137,8 +138,8 @@ class Refusals:
             self.digest = add_hash(self.digest, -_hash(row))
 
     def pages(self, stored: Container[str]) -> list[Section]:
-        """The snapshot pages, which are equal for equal tables. The text is omitted for the pages
-        named in `stored`, which are already on disk."""
+        """Encode the table as snapshot pages, which are equal for equal tables. The text is omitted
+        for the pages named in `stored`, which are already on disk."""
         return pages(self._name, self.deleted, range(len(self)), self._text, stored)
 
     def load(self, text: str, deleted: int) -> None:
@@ -181,8 +182,8 @@ class Refusals:
         self.digest = add_hash(self.digest, _hash(row))
 
     def _text(self, positions: Sequence[int]) -> str:
-        """The rows in base64. Each row's size is a multiple of 3 bytes, so the text has no padding
-        and pages can be concatenated."""
+        """Encode the rows at these consecutive positions in base64. Each row's size is a multiple
+        of 3 bytes, so the text has no padding and pages can be concatenated."""
         page = bytes(self._rows[positions[0] * _SLOT_BYTES : (positions[-1] + 1) * _SLOT_BYTES])
         reasons = zip(itertools.count(0, _SLOT_BYTES), page[_ROW.size - 1 :: _SLOT_BYTES])
         rows = [page[at : at + _ROW_BYTES[reason & _FLAGS]] for at, reason in reasons]

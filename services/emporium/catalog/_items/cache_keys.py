@@ -15,12 +15,13 @@ _id_and_topic = attrgetter("item", "topic")
 
 
 def list_keys(items: Sequence[Item]) -> tuple[str, ...]:
-    """The keys of the lists that contain the items."""
+    """Return the cache keys of the lists that contain the items: the list of each item's topic, and
+    the list of all items."""
     return cache_keys(items)[len(items) :]
 
 
 def cache_keys(items: Sequence[Item]) -> tuple[str, ...]:
-    """The keys of the items and of their lists."""
+    """Return the cache keys of the items, followed by those of the lists that contain them."""
     return (_cached_keys if len(items) <= _FEW_ITEMS else _keys)(*map(_id_and_topic, items))
 
 

@@ -49,7 +49,8 @@ class Capacity:
 
     def __init__(self, inventory: Inventory, level: Callable[[], int] = lambda: 0) -> None:
         self._inventory, self._level = inventory, level
-        self.pending: defaultdict[str, Counter[str]] = defaultdict(Counter)  # changes of balances
+        # Unapplied changes of balances, by item and then by the item that it uses.
+        self.pending: defaultdict[str, Counter[str]] = defaultdict(Counter)
 
     @property
     def enabled(self) -> bool:
@@ -57,7 +58,8 @@ class Capacity:
         return self._level() >= EARLIER_SALES_LEVEL
 
     def order_changed(self, order: OrderChange, sign: int) -> None:
-        """Note that an order took (1) or returned (-1) its units."""
+        """Add to `pending` the balance changes from an order that took (`sign` 1) or returned
+        (`sign` -1) its units."""
         if not self.enabled:
             return
         lacking = {(user, used): -units for user, used, units in uses_of(order)}
@@ -72,7 +74,8 @@ class Capacity:
                 self.pending[user][used] += sign * units
 
     def uses_changed(self, item: Item, former: tuple[tuple[str, int], ...]) -> None:
-        """Note that an item's `uses` may have changed from `former`."""
+        """Add to `pending` the balance changes from replacing the item's `former` uses with its
+        current `uses`."""
         if item.bought and former != item.attributes.uses and self.enabled:
             changes = self.pending[item.item]
             changes.update({used: units * item.bought for used, units in item.attributes.uses})
@@ -95,8 +98,8 @@ class Capacity:
                 self.pending[user][used] -= units
 
     def recount(self, taken: UsedUnits) -> list[Item]:
-        """Recompute all counts and `adjust`, for a recovered ledger that may lack the last rows of
-        its last command."""
+        """Recompute all balances and shortfalls from the ledger, and return the changed items. This
+        repairs a recovered ledger, which may lack the last rows of its last command."""
         self.count_ledger(taken)
         gaps: Counter[str] = Counter()
         forgotten: Counter[str] = Counter()
@@ -131,8 +134,9 @@ class Capacity:
         return lent
 
     def _adjust(self, gaps: Counter[str], forgotten: Counter[str]) -> list[Item]:
-        """`gaps` and `forgotten` have the changes to each item's shortfall and `forgotten_balance`,
-        in addition to the changes that follow from `pending`."""
+        """Apply `pending`, restore the invariants, and return the changed items. `gaps` and
+        `forgotten` have the changes to each item's shortfall and `forgotten_balance`, in addition
+        to the changes that follow from `pending`."""
         inventory, changed = self._inventory, {}
         moved: dict[str, int] = {}
         for name, changes in self.pending.items():
@@ -193,6 +197,7 @@ def taken_by(item: Item) -> dict[str, int]:
 
 
 def _balances(item: Item, changes: Counter[str]) -> tuple[tuple[str, int], ...]:
+    """Return the item's balances with `changes` added, omitting balances of 0."""
     uses, totals = dict(item.attributes.uses), Counter(dict(item.attributes.balances))
     totals.update(changes)
     # A balance cannot exceed the units that all of the item's orders need. This cap takes effect

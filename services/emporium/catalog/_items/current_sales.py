@@ -55,7 +55,8 @@ class CurrentSalesIndex:
         self._summaries.pop(item.place // BLOCK_ITEMS, None)
 
     def find(self, now: int, pause: Callable[[], Pause]) -> Generator[Pause, Any, CurrentSales]:
-        """The items to report at the cluster time `now`. Yields `pause()` after each block that it
+        """Select a few items with uncounted units, the newest items on sale at the cluster time
+        `now`, and the items whose sales start next. Yields `pause()` after each block that it
         summarizes, so that the replica can serve other requests in between."""
         blocks = []
         for block, first in enumerate(range(0, len(self._items), BLOCK_ITEMS)):

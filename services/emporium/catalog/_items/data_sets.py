@@ -52,7 +52,8 @@ def check_items(items: Sequence[Item]) -> None:
 
 
 def first_row(item: dict[str, Any], level: int) -> list[Any]:
-    """An item of a data set, for `Inventory.load`. Raises BadState, Unsupported."""
+    """Convert an item of a data set to the row format of `Inventory.load`. Raises BadState,
+    Unsupported."""
     stock, price = item.get("capacity", item["stock"]), item["price"]
     allowed = [each.name for each in ITEM_ATTRIBUTES if each.level <= level]
     unsupported.check_keys("item", item, (*_ITEM_KEYS, *allowed))

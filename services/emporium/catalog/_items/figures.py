@@ -16,8 +16,9 @@ def revision_of(item: Item) -> str:
     `apply` compares it with an edit's `if_revision`, so every release must compute the same hash.
     Attributes at their default are omitted, so that a release can add an attribute."""
     supply = item.initial + item.restocked + item.attributes.deducted_units
-    # With a capacity, the store itself changes `restocked` when an edit of `uses` moves orders into
-    # or out of the item. Only the capacity is set by staff.
+    # For an item with a capacity, hash the capacity instead of that sum. The store itself changes
+    # such an item's `restocked` when an edit of another item's `uses` makes existing orders occupy
+    # more or fewer of its units.
     if item.attributes.capacity is not None:
         supply = item.attributes.capacity
     values = {
@@ -31,7 +32,8 @@ def revision_of(item: Item) -> str:
 def figures_of(
     inventory: Inventory, names: tuple[str, ...], index: int, *, occupancy: bool = False
 ) -> FiguresReport | ItemMissing:
-    """The figures of the named items and of the items that they use, at log index `index`."""
+    """Report the units sold and the revision of each named item and of the items that it uses, at
+    log index `index`. With `occupancy`, also report the units that orders occupy."""
     for name in names:
         if inventory.get(name) is None:
             return ItemMissing(name, index)

@@ -39,7 +39,7 @@ MOST_RESTOCKED = 256
 """The maximum number of items that one log entry restocks, because each item's cache entries must
 be invalidated. The next automatic restock handles the rest."""
 COUNTS = ("initial", "restocked", "sold_back", "bought", "stock", "price")
-"""The attributes of an item in a StateDigest."""
+"""The item fields that `Inventory.text` reports for comparisons of replicas."""
 _COLUMNS = (
     *("item", "title", "topic", "price", "initial", "restocked", "sold_back", "bought"),
     *("held", "on_sale", "limit_per_customer"),
@@ -287,11 +287,11 @@ class Inventory:
         self._changed(item, bought, 0, held)
 
     def __getitem__(self, item: str) -> Item:
-        """An item that is known to exist."""
+        """Return the item with this id. Raises KeyError."""
         return self._items[item]
 
     def get(self, item: str) -> Item | None:
-        """The item, or None."""
+        """Return the item with this id, or None."""
         return self._items.get(item)
 
     def with_used(self, name: str) -> list[str]:
@@ -309,7 +309,7 @@ class Inventory:
         return self._topics.get(topic, ()) if topic else self._all
 
     def page(self, topic: str, after: str, limit: int) -> tuple[list[Item], str] | None:
-        """The page of a topic that follows the item `after`, and the cursor `ItemList.next`.
+        """Return the page of a topic's items after the item `after`, and the next page's cursor.
 
         Returns None if `after` is unknown, but accepts an item that has since left the topic. A
         page has at least one item if any is left, and fits into one message."""
@@ -343,7 +343,8 @@ class Inventory:
         return found, cursor
 
     def counts(self, after: str, limit: int) -> ItemCountsPage | None:
-        """The stock movements of the items that follow `after`; None if that item is unknown."""
+        """Return the stock and totals of up to `limit` items after the item `after`, or None if
+        that item is unknown."""
         start = self._place_after(after)
         if start is None:
             return None
@@ -400,7 +401,7 @@ class Inventory:
         self._changed(item)
 
     def rows(self) -> list[list[Any]]:
-        """All items for a snapshot."""
+        """Return every item as a row of a snapshot."""
         return [item.row() for item in self._items.values()]
 
     def text(self) -> str:
@@ -433,6 +434,8 @@ def _set_details(item: Item, held: int, on_sale: bool, limit: int, *later: objec
 
 
 def _page_of(items: Iterable[Item], limit: int) -> tuple[list[Item], str]:
+    """Take items until the page has `limit` of them or reaches `LIST_BYTES`. Returns the page and
+    the next page's cursor, which is empty if no item is left."""
     found: list[Item] = []
     room = LIST_BYTES
     for item in items:
@@ -447,12 +450,13 @@ def _page_of(items: Iterable[Item], limit: int) -> tuple[list[Item], str]:
 
 
 def details_of(item: Item | ItemState, commit_index: int) -> ItemDetails:
-    """The item as a reader sees it at `commit_index`, from feature level 3 on."""
+    """Like `view_of`, but with the held units and the attributes, which exist from feature level 3
+    on."""
     basics = (item.item, item.title, item.topic, item.price, item.stock, commit_index)
     details = ItemDetails(*basics, item.held, item.on_sale, item.limit_per_customer)
     return extended(details, extension(item))
 
 
 def view_of(item: Item, commit_index: int) -> ItemView:
-    """The item as a reader sees it at `commit_index`."""
+    """Convert an item that was read at `commit_index` to the record that responses contain."""
     return ItemView(item.item, item.title, item.topic, item.price, item.stock, commit_index)

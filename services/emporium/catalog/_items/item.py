@@ -38,8 +38,8 @@ class Item(Struct, gc=False):
     attributes: ItemAttributes = NO_ITEM_ATTRIBUTES
 
     def row(self) -> list[Any]:
-        """The item for a snapshot. The fields from `held` on are omitted if all have their
-        defaults, which gives the row format used below feature level 3."""
+        """Return the item's fields as a row of a snapshot. The fields from `held` on are omitted if
+        all have their defaults, which gives the row format used below feature level 3."""
         details: tuple[object, ...] = (self.held, self.on_sale, self.limit_per_customer)
         if self.attributes is not NO_ITEM_ATTRIBUTES:
             details += (msgspec.to_builtins(self.attributes),)
@@ -57,7 +57,7 @@ class Item(Struct, gc=False):
         ]
 
     def state(self) -> ItemState:
-        """The item for an event."""
+        """Return the item's current values as the record that a ledger event stores."""
         details = (self.held, self.on_sale, self.limit_per_customer)
         state = ItemState(self.item, self.title, self.topic, self.price, self.stock, *details)
         return extended(state, self.attributes)
@@ -69,7 +69,7 @@ for _attribute in ITEM_ATTRIBUTES:  # `Columns` reads every column as a field of
 
 
 def stored_attributes(plain: object) -> ItemAttributes:
-    """The attributes in a snapshot or data set. Raises Unsupported."""
+    """Decode an item's extended attributes from a snapshot or data set. Raises Unsupported."""
     try:
         return NO_ITEM_ATTRIBUTES if plain == {} else msgspec.convert(plain, ItemAttributes)
     except msgspec.ValidationError:

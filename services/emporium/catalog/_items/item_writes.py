@@ -57,7 +57,7 @@ class ItemWrites:
         self._capacity = capacity or Capacity(inventory)
 
     def rejection(self, request: CreateItems | EditItems) -> Rejection | None:
-        """Why the batch would be rejected now."""
+        """Return the rejection that the batch would get now, or None if it would succeed."""
         if isinstance(request, EditItems):
             return self._edit_rejection(request) or self._invalid(request)
         for position, new in enumerate(request.items):
@@ -96,7 +96,7 @@ class ItemWrites:
     def write(
         self, index: int, stamp: int, request: CreateItems | EditItems, fingerprint: str
     ) -> Outcome:
-        """Apply a batch that has no `rejection`."""
+        """Apply a batch for which `rejection` has returned None, and record it in the ledger."""
         inventory, updates, others = self._inventory, [], []
         if isinstance(request, CreateItems):
             items = [inventory.create(new) for new in request.items]
@@ -125,8 +125,9 @@ class ItemWrites:
         return Outcome(written, keys, tuple(updates))
 
     def written(self, sequence: int, count: int) -> ItemsWritten | TakeConflict:
-        """The response to a retry of the batch of `count` items that starts at row `sequence`. It
-        is a conflict if `group force-new` recovered only the first rows of the batch."""
+        """Rebuild the response to a batch of `count` items from its ledger rows, which start at row
+        `sequence`, to answer a retry. Returns a conflict if the ledger has only the batch's first
+        rows, as can happen after a recovery with `group force-new`."""
         index, stamp = self._ledger.index_of(sequence), self._ledger.record(sequence).stamp
         states: list[ItemState] = []
         while len(states) < count:
@@ -139,7 +140,7 @@ class ItemWrites:
         return ItemsWritten(tuple(details_of(state, index) for state in states), repeated=True)
 
     def record_changes(self, index: int, stamp: int, items: Iterable[Item]) -> None:
-        """Add the events for items that another command has changed."""
+        """Record the current state of these items in the ledger, as `changed` events."""
         for states in _rows(item.state() for item in items):
             self._add(index, stamp, ItemBatch(CHANGED, states))
 
@@ -161,6 +162,7 @@ class ItemWrites:
 
 
 def _rows(states: Iterable[ItemState]) -> Iterator[tuple[ItemState, ...]]:
+    """Split the items into groups that each fill one ledger row (see `ROW_CHARACTERS`)."""
     row: list[ItemState] = []
     size = 0
     for state in states:

@@ -54,7 +54,7 @@ class SearchIndex:
             self._blocks.append(line)
 
     def _rebuild(self, block: int) -> int:
-        """Merge the block's edits, and return the work done."""
+        """Merge the block's pending edits into its text, and return the cost in bytes scanned."""
         lines = self._blocks[block].split("\n")
         for offset, line in self._edits.pop(block).items():
             lines[offset] = line
@@ -62,8 +62,9 @@ class SearchIndex:
         return 2 * len(self._blocks[block])
 
     def scan(self, text: str, topic: str, first: int) -> Iterator[tuple[list[int], int]]:
-        """Yield, block by block, the positions from `first` on that match, and the position after
-        the block. The topic is compared like the words. Stops early after `MAX_WORK`."""
+        """For each block, yield the positions from `first` on whose items contain every word of
+        `text`, and the position after the block. A nonempty `topic` must match too, ignoring case
+        and accents. Stops early after scanning `MAX_WORK` bytes."""
         words = sorted(dict.fromkeys(map(_normalized, text.split())), key=len, reverse=True)
         if topic:
             words.append(_normalized(f"\t{topic}\t"))
@@ -79,8 +80,9 @@ class SearchIndex:
 
 
 def _matches(block: str, words: list[str]) -> tuple[list[int], int]:
-    """The numbers of the lines that contain all words, and the work done. A word that rules out the
-    block moves to the front of `words`, because it will probably rule out the next block too."""
+    """Return the numbers of the lines that contain all words, and the cost in bytes scanned. A word
+    that rules out the block moves to the front of `words`, because it will probably rule out the
+    next block too."""
     work = 0
     for position, word in enumerate(words):
         found = block.find(word)

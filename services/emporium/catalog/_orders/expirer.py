@@ -22,8 +22,8 @@ _SAMPLE_MS: Final = 100.0
 
 
 class Expirer:
-    """Keeps at most one expiry command in flight, so a backlog cannot crowd out purchases. `due` is
-    when the next `tick` is needed."""
+    """Proposes the commands that expire overdue holds. At most one is in flight, so a backlog
+    cannot crowd out purchases. `due` is when the next `tick` is needed."""
 
     def __init__(self, state: CatalogState, pending: PendingRequests) -> None:
         self.due = math.inf
@@ -33,7 +33,7 @@ class Expirer:
         self._ahead_ms = 0.0  # log time minus `now`
 
     def tick(self, context: Context) -> None:
-        """Start expiring if a hold has run out."""
+        """Start proposing expiry commands if this replica leads and a hold has run out."""
         holds = self._state.holds
         if not context.leading or not holds:
             self.due = math.inf

@@ -84,8 +84,8 @@ class Holds:
         return found
 
     def sections(self, stored: Container[str]) -> list[Section]:
-        """One JSON object for each page. The text is omitted for the sections named in `stored`,
-        which are already on disk."""
+        """Encode each page as a snapshot section: a JSON object of expiry times by order number.
+        The text is omitted for the sections named in `stored`, which are already on disk."""
         named = [(page.name, page) for page in self._pages.values()]
         return [(name, "" if name in stored else dump(page.expiry)) for name, page in named]
 
@@ -103,6 +103,7 @@ class Holds:
                 self.add(int(order), expires_at)
 
     def _tally(self, page: _Page, order: int, expires_at: int, sign: int) -> None:
+        """Update the digests and the count for a hold that is added (`sign` 1) or removed (-1)."""
         change = sign * text_hash(f"{order} {expires_at}")
         page.digest = add_hash(page.digest, change)
         self.digest = add_hash(self.digest, change)

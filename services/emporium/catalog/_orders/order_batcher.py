@@ -54,7 +54,7 @@ class OrderBatcher:
         self._deadline = math.inf  # a lower bound of the deadlines in `_awaited`
 
     def add(self, order: QueuedOrder) -> None:
-        """Queue an order for the next entry."""
+        """Queue an order for the next log entry."""
         self._open(order)
         self._waiting.append(order)
         self._lines += order.lines

@@ -85,7 +85,8 @@ class Ordering:
     def rejection(
         self, cart: PlaceOrder, side: str = BUY, *, sells_within_stock: bool = False, stamp: int = 0
     ) -> Rejection | None:
-        """Why the order would be rejected at `stamp`, naming its first offending line."""
+        """Return the rejection that the order would get at `stamp`, which names its first offending
+        line, or None if the order would succeed."""
         basket = self.rule.basket(cart, stamp)
         return self.rule.rejection(cart, basket, side, sells_within_stock=sells_within_stock)
 
@@ -145,12 +146,14 @@ class Ordering:
         return Outcome(fact, cache_keys(items), updates)
 
     def current(self, placed: LedgerRecord) -> OrderResult:
-        """The response to a request that leaves the order unchanged."""
+        """Return the current state of the order that the ledger row `placed` created, as the
+        response to a request that changes nothing."""
         latest = self.book.latest(placed)
         return _result(self.book.as_of(placed, latest), latest, repeated=True)
 
     def settled(self, request: SettleOrder) -> OrderResult | OrderMissing | None:
-        """The response if the request would change nothing, or None if it needs a log entry."""
+        """Return the response to a confirmation or cancellation that would change nothing, or None
+        if the request needs a log entry."""
         is_held = request.number in self._holds
         if is_held and not isinstance(request, KeyedConfirmation):
             return None  # decided without reading the order's row
@@ -206,6 +209,8 @@ class Ordering:
         return Outcome(_result(settled, event, repeated=False), keys, updates)
 
     def _as_of_now(self, placed: LedgerRecord) -> OrderChange:
+        """Return the event that placed an order, with its deadline adjusted for later clock
+        resets."""
         return self._ledger.shifts.moved(order_change_of(placed), placed.number)
 
     def expire(self, index: int, stamp: int, lines: int = 0) -> Outcome:
@@ -271,6 +276,9 @@ class Ordering:
         state: OrderStatus,
         successor: int = 0,
     ) -> tuple[LedgerRecord, tuple[ItemUpdated, ...]]:
+        """Move an order from `previous` to `state`. Returns the new ledger row, and the stock
+        changes for the activity log. `successor` is the number of the order that replaces it, or
+        0."""
         change, effect = self._as_of_now(placed), TRANSITIONS[previous, state]
         lines = change.lines
         if effect.ordered:
@@ -284,8 +292,8 @@ class Ordering:
         return self._ledger.add_event(index, stamp, change, key), updates
 
     def _with_customer_units(self, customer: str, lines: list[Line], sign: int) -> tuple[Line, ...]:
-        """The lines with `customer_units` set, for an event that adds `sign` times their quantities
-        to the customer's totals."""
+        """Add `sign` times each line's quantity to the customer's total of that item, and return
+        the lines with the new totals in `customer_units`."""
         if not customer:
             return tuple(lines)
         units, counted = self.book.customer_units(customer, map(_ITEM, lines)), []

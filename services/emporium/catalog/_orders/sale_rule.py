@@ -137,7 +137,8 @@ class SaleRule:
     def rejection(
         self, cart: PlaceOrder, basket: Basket, side: str, *, sells_within_stock: bool
     ) -> Rejection | None:
-        """Why the cart would be rejected, naming its first offending line."""
+        """Return the cart's rejection, which names its first offending line, or None to accept
+        it."""
         inventory, old = self._inventory, basket.old
         if basket.replaces and (found := _irreplaceable(cart, old)):
             return self.explained(found, cart)
@@ -162,7 +163,8 @@ class SaleRule:
     def _used_short(
         self, position: int, cart: PlaceOrder, basket: Basket, owned: dict[str, int], side: str
     ) -> Rejection | None:
-        """The rejection of a line because of an item that it uses, or None."""
+        """Check the items that the cart's line at `position` uses. Returns a rejection if any of
+        them cannot supply its units, and otherwise None."""
         item = self._inventory[cart.lines[position].item]
         for used, _ in self._uses(item.item, basket.ordered[item.item], basket.old):
             # The used item can be missing, or the `uses` invalid, if the store was recovered from a
@@ -178,7 +180,8 @@ class SaleRule:
         return len(self._holds) - bool(old and old.order.state == HELD)
 
     def _owned(self, basket: Basket) -> dict[str, int]:
-        """The customer's units by item, or nothing if no item has a limit per customer.
+        """Return the units of each item that the customer already has in held and confirmed orders.
+        The result is empty if no item in the basket has a limit per customer.
 
         The customer's totals in the ledger count the units that the orders took when they were
         placed. If a change of `uses` has since moved orders into or out of an item with a capacity,
@@ -204,16 +207,17 @@ class SaleRule:
         return owned
 
     def _is_invalid(self, item: Item) -> bool:
-        """Whether the item's attributes are invalid. Always false at feature level 5, because the
-        release of that level lacked this check, and its log entries must give the same results when
-        they are replayed."""
+        """Whether the item's attributes are invalid. Always false below feature level 6, because
+        the releases of those levels lacked this check, and their log entries must give the same
+        results when they are replayed."""
         return self._capacity.enabled and bool(
             self._inventory.problem({item.item: item.attributes})
         )
 
     def explained(self, rejection: Rejection, cart: PlaceOrder, used: str = "") -> Rejection:
-        """Add the `used` item that caused a rejection, or the details that the rejection table does
-        not store. The details come from the current state."""
+        """Add details to a rejection: the `used` item that caused it, the item's sale window, or
+        the order that has already replaced the cart's predecessor. Stored rejections lack the last
+        two, so they come from the current state."""
         reason, line, value = rejection.reason, rejection.line, rejection.value
         if used:
             return _ExplainedRejection(reason, line, value, used)
@@ -230,6 +234,7 @@ class SaleRule:
 
 
 def _irreplaceable(cart: PlaceOrder, old: Predecessor | None) -> Rejection | None:
+    """Return a rejection if the cart may not replace the order `old`, and otherwise None."""
     if old is None or order_attributes(cart).replaces_request_id not in ("", old.placed.request_id):
         return Rejection(UNKNOWN_ORDER)
     order = old.order
@@ -251,7 +256,7 @@ def _irreplaceable(cart: PlaceOrder, old: Predecessor | None) -> Rejection | Non
 def _unoffered(
     item: Item, position: int, cart: PlaceOrder, basket: Basket, stamp: int
 ) -> Rejection | None:
-    """The rejection if the item is not on sale now or not at the expected price, or None."""
+    """Return a rejection if the item is not on sale now or not at the expected price."""
     old, window = basket.old, item.attributes
     price = price_of(item, old)
     is_kept = old and old.kept(item.item, basket.ordered[item.item])
@@ -280,7 +285,7 @@ def price_of(item: Item, old: Predecessor | None) -> int:
 def _short(
     item: Item, position: int, basket: Basket, owned: dict[str, int], side: str
 ) -> Rejection | None:
-    """The rejection if the needed units violate the stock or the customer's limit, or None."""
+    """Return a rejection if the needed units violate the stock or the customer's limit."""
     quantity, old = basket.needed[item.item], basket.old
     if side == SELL:
         room = MOST_STOCK - item.stock - item.held if item.attributes.capacity is None else 0

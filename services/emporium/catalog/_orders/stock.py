@@ -27,7 +27,7 @@ def move_stock(inventory: Inventory, holds: Holds, change: OrderChange, shift: i
 
 
 def return_stock(inventory: Inventory, holds: Holds, batch: _ExpiredBatch) -> None:
-    """`move_stock` for holds that expire together."""
+    """End the holds that expired together in `batch`, and return their units to the stock."""
     for number in batch.orders:
         holds.remove(number)
     for item, units in batch.units:

@@ -29,7 +29,7 @@ MAX_ARCHIVERS: Final = 16
 def page_of(
     state: CatalogState, query: ReadRows, group: str, now: int, store: StoreInfo
 ) -> RowPage:
-    """The response to `query` at the log time `now`."""
+    """Build the page of ledger rows that an archiver has requested. `now` is the log time."""
     now += state.clock_shift
     ledger, within = state.ledger, state.sells_within_stock
     initial = ledger.visible(0)
@@ -49,11 +49,12 @@ def page_of(
 
 
 class ArchiveFeed:
-    """The archive as one replica sees it. Nothing here is replicated."""
+    """Serves archivers at one catalog replica, and tracks their progress. Nothing here is
+    replicated."""
 
     def __init__(self, state: CatalogState, store: StoreInfo) -> None:
         self._state, self._store = state, store
-        self._leader: Context | None = None  # while this replica leads
+        self._leader: Context | None = None  # None unless this replica leads
         self._archived = 0  # the number of archived rows; 0 if unknown
         self._succeeded_at = 0.0
         self._reports: dict[str, tuple[ReadRows, float]] = {}  # by archiver, oldest first
@@ -86,7 +87,8 @@ class ArchiveFeed:
         return HeldReply(replace(page, silent_ms=silent_ms), context.applied)
 
     def _record(self, report: ReadRows, now: float) -> None:
-        if report.problem and not report.uploading:  # another archiver may be further ahead
+        # A failing archiver must not lower the count, because another may be further ahead.
+        if report.problem and not report.uploading:
             self._archived = max(self._archived, report.after)
         else:
             self._archived, self._succeeded_at = report.after, now

@@ -76,7 +76,8 @@ class ClockFollower:
 
 
 def reset_clock(state: CatalogState, context: Context, request: ResetClock) -> Steps:
-    """Serve the request at the leader."""
+    """Serve `ResetClock` at the leader: set cluster time to the time on which the voters' wall
+    clocks agree, and report the effect. A dry run only reports it."""
     answer: Answer = yield ReadState(LINEARIZABLE)
     if answer.status != READY:
         return unread(context, answer)

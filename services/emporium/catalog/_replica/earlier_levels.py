@@ -29,7 +29,8 @@ class EarlierLevels:
     # --- below feature level 3 ---
 
     def add_sale(self, index: int, stamp: int, change: OrderChange, key: str, _: str) -> Sale:
-        """Like `Ledger.add_event`. Below level 3, every row is a `Sale`: an order of one line."""
+        """Append an order to the ledger as a `Sale`, which has one line and is the only kind of row
+        below level 3. The signature matches `Ledger.add_event`, which this replaces."""
         sale = self._next_sale(stamp, change, key)
         self._ledger.append(index, sale)
         return sale
@@ -43,7 +44,7 @@ class EarlierLevels:
     def add_rejection(
         self, key: str, stamp: int, fingerprint: Sequence[object], rejection: Rejection
     ) -> None:
-        """Like `Refusals.add_rejection`. Only the reason is stored."""
+        """Store a rejection with only its reason. Later levels also store its line and value."""
         self._refusals.add(key, stamp, fingerprint, rejection.reason)
 
     # --- journal format 1 ---

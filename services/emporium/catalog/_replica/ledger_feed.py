@@ -55,7 +55,8 @@ class LedgerFeed:
         """Send the rows up to number `length`: as stored text if `as_text`, otherwise decoded."""
         for (role, replica), follower in tuple(self._followers.items()):
             if context.now > follower.until:
-                del self._followers[role, replica]  # it still gets this step's rows
+                # The expired subscriber still gets this step's rows.
+                del self._followers[role, replica]
             last = min(length, follower.last)
             while follower.sent < last and follower.room_bytes > 0:
                 after = follower.sent

@@ -60,7 +60,8 @@ class SalesStop:
         self._order_rows = 0  # the row count of an order group whose orders this ledger lacks
 
     def tick(self, context: Context) -> None:
-        """Compare the proofs with the ledger. It runs before anything is proposed."""
+        """Compare the proofs with the ledger, and block or allow writes accordingly. In each step,
+        this runs before anything is proposed."""
         if not context.leading:
             self._order_group, self._order_rows = "", 0
         proofs = _proofs_of(context)
@@ -87,14 +88,16 @@ class SalesStop:
         return best_source(each for each in self._missing if each.row > self._order_rows)
 
     def registered(self, request: RegisterOrders, outcome: object) -> None:
-        """Take note of the outcome of an order leader's registration."""
+        """Record whether the order leader's registration named a row that the ledger lacks, in
+        which case the next `tick` blocks writes."""
         if isinstance(outcome, LedgerMismatch) and self._order_group in ("", request.order_group):
             self._order_rows = request.watermark
         elif isinstance(outcome, OrdersRegistered | OrdersBehind):
             self._order_group, self._order_rows = request.order_group, 0
 
     def take_proof(self, context: Context, request: Request) -> HeldReply:
-        """Serve a `RowProof`. The response tells the sender whether the row was abandoned."""
+        """Record a received `RowProof`, unless an operator has abandoned its row. The response
+        tells the sender which is the case."""
         proof: RowProof = replace(request.payload, state=UNCHECKED)
         proofs = _proofs_of(context)
         if proofs.is_abandoned(proof):
@@ -107,7 +110,7 @@ class SalesStop:
         return HeldReply(proof)
 
     def resume(self, context: Context, request: Request) -> Steps:
-        """Serve `ResumeSales`."""
+        """Serve `ResumeSales`: abandon the missing rows, so that writes are accepted again."""
         answer: Answer = yield ReadState(LINEARIZABLE)
         if answer.status != READY:
             return unread(context, answer)

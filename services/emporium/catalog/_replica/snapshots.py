@@ -53,8 +53,9 @@ class Contents(Protocol):
 
 
 def encode(state: Contents, stored: Container[str]) -> tuple[str, Sequence[Section]]:
-    """The snapshot's opening text and its sections (see `StateMachine.sections`). Below feature
-    level 3, the items are in the opening text instead of in pages."""
+    """Encode the state as JSON, split into an opening text and named sections that are stored
+    separately (see `StateMachine.sections`). Below feature level 3, the items are in the opening
+    text instead of in pages."""
     plain: dict[str, Any] = {
         **levels.key_for(state.level),
         "version": _VERSION,
@@ -82,7 +83,7 @@ def encode(state: Contents, stored: Container[str]) -> tuple[str, Sequence[Secti
 
 
 def check(plain: dict[str, Any]) -> None:
-    """Raise Unsupported for an unknown layout."""
+    """Raise Unsupported if this release does not know the layout of the decoded snapshot."""
     check_snapshot_layout(plain, _VERSION, _SNAPSHOT_KEYS, "sales")
     unsupported.check_fields("'orders'", plain["orders"], 3)
     unsupported.check_fields("'deleted'", plain.get("deleted"), 2)

@@ -12,8 +12,9 @@ from emporium.contracts._health.store_health import FrontendHealth
 
 @dataclass(frozen=True, slots=True)
 class Process:
-    """One process. The fields are named as in a replica's status. Older releases do not report
-    every field, so each default is a value from which no problem is diagnosed."""
+    """The reported status of one process. The fields are named as in a replica's status. Older
+    releases do not report every field, so each default is a value from which no problem is
+    diagnosed."""
 
     role: str
     id: int
@@ -42,17 +43,17 @@ class Process:
 
     @property
     def name(self) -> str:
-        """Such as `order-1`."""
+        """The process's role and id, such as `order-1`."""
         return f"{self.role}-{self.id}"
 
     @property
     def down(self) -> bool:
-        """Whether it is stopped or does not respond."""
+        """Whether the process is stopped or does not respond."""
         return self.state != "up"
 
     @property
     def may_lead(self) -> bool:
-        """Whether it leads, or might be running and has not reported whether it leads."""
+        """Whether the process leads, or might be running and has not reported whether it leads."""
         runs = self.state in ("up", "silent") and not self.halted
         return runs and (not self.starting if self.leading is None else self.leading)
 
@@ -74,8 +75,8 @@ def source_of_missing_orders(processes: Sequence[Process]) -> str:
 
 
 def current_facts(row: Mapping[str, Any], health: FrontendHealth | None) -> dict[str, Any]:
-    """A process's row of `/v1/cluster` with `state` added. Stale fields are dropped if the process
-    is not healthy."""
+    """Convert a process's row of `/v1/cluster` to the status fields for `process_of`, which include
+    its `state`. Stale fields are dropped if the process is not healthy."""
     faults = {each["kind"] for each in row.get("faults", ())}
     stopped = faults & {"dead", "paused"}
     facts = {"state": "up", "active_faults": len(faults - stopped)}
@@ -92,6 +93,9 @@ def current_facts(row: Mapping[str, Any], health: FrontendHealth | None) -> dict
 
 
 def _runs_out_of_reach(row: Mapping[str, Any], health: FrontendHealth) -> bool:
+    """Whether a process is known to run although the frontend gets no heartbeats from it. That is
+    so if it is a leader that the frontend reaches through a follower, or if a link or disk problem
+    names it, because those are reported only about running processes."""
     name = f"{row['role']}-{row['id']}"
     if row.get("leading") and health.via.get(row["role"]) is not None:
         return True

@@ -62,7 +62,8 @@ _COMMANDS: Final = {"paused": "resume", "dead": "start", "silent": "restart"}
 
 
 class Remedies:
-    """The advice for one state of a store. `local` is true for a store of `emporium up`."""
+    """Chooses the advice for each problem, given the store's processes and its other problems.
+    `local` is true for a store of `emporium up`."""
 
     def __init__(
         self, processes: Sequence[Process], problems: Sequence[HealthProblem], *, local: bool
@@ -195,8 +196,8 @@ class Remedies:
         return self._start_all()
 
     def _start_all(self) -> str:
-        """The advice to start the stopped processes. One command names them all, because it waits
-        until the group has a majority, for which one process may not be enough."""
+        """Advise starting the stopped processes. One command names them all, because the command
+        waits until the group has a majority, for which one process may not be enough."""
         down = [each for each in self._processes if each.down]
         if not self._local or not down:
             return (

@@ -82,8 +82,8 @@ def diagnose(
 
 
 def _outages(processes: Sequence[Process]) -> Iterator[str]:
-    """The outages that the processes' status shows. They override a frontend's report, because a
-    frontend notices them only after a delay."""
+    """Yield each reason why the store cannot sell that the processes' status shows. They override a
+    frontend's report, because a frontend notices them only after a delay."""
     candidates = [each for each in processes if each.may_lead]
     for role in GROUPS:
         if all(each.role != role for each in candidates):
@@ -115,8 +115,10 @@ def _leaders_obstacle(processes: Sequence[Process]) -> str:
 
 
 def _different_groups(processes: Sequence[Process], role: str) -> str:
-    """Lists the voters by group id, if a role has several ids. This raises no false alarm: a
-    removed replica is not a voter, and a restore stops all replicas before it starts any."""
+    """List a role's voters by group id if they have split into several groups, for example "order-0
+    versus order-1, order-2". Otherwise return an empty string. Normal operation never looks like a
+    split: a removed replica is not a voter, and a restore stops all replicas before it starts
+    any."""
     members: dict[str, list[str]] = {}
     for each in processes:
         if each.role == role and each.group and each.voter:

@@ -44,8 +44,10 @@ class ReadRows(Struct, frozen=True):
     # Log time of the archiver's last successful verification of the archive, or 0.
     verified: int = 0
     failures: int = 0  # this archiver's failures since its start, including repaired objects
-    counted: int = 0  # the `failures` that a leader has already received; set by `CatalogLeader`
-    proof: str = ""  # an encoded `RowProof`; releases before 0.6.0 lack this field
+    counted: int = 0  # how many of `failures` the archiver has already reported to a leader
+    # An encoded `RowProof`: the number and hash of an archived row, from which the leader can
+    # detect that it has lost rows. Releases before 0.6.0 lack this field.
+    proof: str = ""
 
 
 class RowPage(Struct, frozen=True):

@@ -19,8 +19,8 @@ MAX_SUMMARY_ROWS: Final = 64
 
 
 class AskSummary(Record, frozen=True):
-    """Any replica responds with a StateSummary. An order replica includes its totals at those of
-    the ledger `rows` that it has applied recently."""
+    """Ask any replica for a StateSummary. An order replica includes its totals at those of the
+    ledger `rows` that it has applied recently."""
 
     rows: tuple[Int64, ...] = ()
 
@@ -34,8 +34,9 @@ class TotalsAt(Part, frozen=True):
 
 
 class StateSummary(Record, frozen=True):
-    """`digests` pairs log indexes with state digests. Like `totals`, it ends with the current
-    state. Only the catalog sets its number of `items`."""
+    """The hashes by which a replica's state is compared with other replicas. `digests` pairs log
+    indexes with state digests. Both it and `totals` end with the current state. Only the catalog
+    sets its number of `items`."""
 
     digests: tuple[tuple[Int64, str], ...]
     totals: tuple[TotalsAt, ...]
@@ -62,7 +63,8 @@ class ItemCounts(Part, frozen=True):
 
 
 class ItemCountsPage(Record, frozen=True):
-    """`next` is the `after` of the next page, or empty."""
+    """The response to AskItemCounts. `next` is the next page's `after`, or empty on the last
+    page."""
 
     items: tuple[ItemCounts, ...]
     next: str
@@ -86,14 +88,15 @@ class ColumnCopy:
     pages: tuple[tuple[str, ...], ...]
 
     def decoded(self) -> Iterator[list[list[Any]]]:
-        """The columns of each page."""
+        """Decode each page, and yield it as one list of values per name."""
         for page in self.pages:
             yield [json.loads(f"[{text.removeprefix(',')}]") for text in page]
 
 
 @dataclass(frozen=True, slots=True)
 class CopyDigest:
-    """Like AskDigest and AskOrderDigest, but the caller formats the items. Response: DigestCopy."""
+    """Read a replica's state digest and a copy of its item totals. Unlike with AskDigest and
+    AskOrderDigest, the caller's thread formats the totals. Response: DigestCopy."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,7 +120,8 @@ class ExportOrders:
 
 @dataclass(frozen=True, slots=True)
 class OrderChanges:
-    """The changes up to ledger row `row`. `watermark` counts all orders."""
+    """A page of order changes that ends at ledger row `row`. `more` tells whether another page
+    follows, and `watermark` is the total number of orders."""
 
     orders: tuple[OrderChange, ...]
     row: int

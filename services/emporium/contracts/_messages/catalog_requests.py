@@ -198,7 +198,8 @@ class QueryItem(Record, frozen=True):
 
 
 class ItemFound(Record, frozen=True):
-    """The item. `traded` counts the units that customers have bought or sold back so far."""
+    """The item that QueryItem asked for. `traded` counts the units that customers have bought or
+    sold back so far."""
 
     view: _Item
     traded: Int64 = 0
@@ -258,7 +259,7 @@ class ForwardChange(Record, frozen=True):
 
 
 class ItemChanged(Record, frozen=True):
-    """The item after the change."""
+    """The response to a successful ChangeItem, with the item's new values."""
 
     view: _Item
 

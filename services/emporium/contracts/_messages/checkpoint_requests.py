@@ -11,12 +11,13 @@ MESSAGE_VERSION: Final = 4
 
 
 class AskCheckpoints(Record, frozen=True):
-    """Any replica responds with a CheckpointReport, at a cost independent of its state's size."""
+    """Ask any replica for a CheckpointReport. The cost is independent of the size of its state."""
 
 
 class CheckpointReport(Record, frozen=True):
-    """`digests` pairs applied indexes with state digests, ending with the current state. Only the
-    order leader sets `ledger_mismatch`, and only the catalog sets its number of `items`."""
+    """A replica's recent state digests. `digests` pairs applied indexes with state digests, ending
+    with the current state. Only the order leader sets `ledger_mismatch`, and only the catalog sets
+    its number of `items`."""
 
     group: str
     digests: tuple[tuple[Int64, str], ...]

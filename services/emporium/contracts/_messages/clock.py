@@ -22,8 +22,9 @@ class ResetClock(Record, frozen=True):
 
 
 class ClockReport(Record, frozen=True):
-    """The effect of a reset. The two cluster times are equal if it changes nothing. `opening` and
-    `closing` name the first few items whose sale windows it opens or closes."""
+    """The effect of a reset, which moves cluster time from `before` to `after`. They are equal if
+    it changes nothing. `opening` and `closing` name the first few items whose sale windows it opens
+    or closes."""
 
     before: Int64
     after: Int64
@@ -50,7 +51,8 @@ class ShiftClock(Record, frozen=True):
 
 
 class ClockShifted(Record, frozen=True):
-    """The ledger event. From its row on, cluster time is log time plus `shift` ms."""
+    """The ledger event that records a reset. From its row on, cluster time is log time plus `shift`
+    ms."""
 
     min_level: ClassVar[int] = CLOCK_LEVEL
     shift: Int64

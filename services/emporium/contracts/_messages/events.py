@@ -90,8 +90,9 @@ class _ExtendedOrderChange(OrderChange, frozen=True):
 
 
 class ItemBatch(Record, frozen=True):
-    """Items after they were created or changed. The baseline lists the items that existed before
-    the first event, each with its stock before any sale."""
+    """An event with the values of items after they were created or changed. With the action
+    `baseline`, it lists the items that existed before the first event, each with its stock before
+    any sale."""
 
     action: ItemAction
     items: tuple[ItemState, ...]

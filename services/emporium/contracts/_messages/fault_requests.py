@@ -9,8 +9,8 @@ from emporium.replication.wire import Int64, Record
 DISK_FAULTS_VERSION: Final = 6
 """The first message version that knows `SlowDisk` and `DiskAndLinkFaults`."""
 MAX_DISK_DELAY_MS: Final = 2_000
-"""The delay is bounded, because a replica may finish several delayed writes before it reads the
-request that removes the fault."""
+"""The longest delay that `SlowDisk` may add to a write. It is bounded because a replica may finish
+several delayed writes before it reads the request that removes the fault."""
 
 
 class StreamFault(Record, frozen=True):
@@ -43,7 +43,7 @@ class SlowDisk(Record, frozen=True):
 
 
 class DiskAndLinkFaults(FaultsInForce, frozen=True):
-    """Replaces FaultsInForce on streams of DISK_FAULTS_VERSION or newer. A replica that sends it
-    therefore accepts SlowDisk."""
+    """A replica's link faults and its disk delay. It is sent instead of FaultsInForce from message
+    version DISK_FAULTS_VERSION on, so it also shows that the replica accepts SlowDisk."""
 
     disk_delay_ms: float

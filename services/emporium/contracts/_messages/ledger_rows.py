@@ -16,7 +16,9 @@ ROWS_LEVEL: Final = 5
 
 
 class LedgerRows(Record, frozen=True):
-    """Like LedgerPart, with the rows as text."""
+    """The ledger rows after number `after`, which the catalog streams to the order leader. `length`
+    counts all visible rows, and `stamp` is the catalog's log time. It is the text form of
+    LedgerPart."""
 
     after: Int64
     rows: tuple[str, ...]
@@ -25,13 +27,14 @@ class LedgerRows(Record, frozen=True):
 
 
 class RowTaken(StockTaken, frozen=True):
-    """A StockTaken response that includes the row's text."""
+    """The catalog's response to a successful plain purchase, with the text of its ledger row."""
 
     row: str
 
 
 class RecordRows(Record, frozen=True):
-    """Like RecordSales, with the rows as text."""
+    """The log command that appends catalog rows to the order group's ledger. It is the text form of
+    RecordSales."""
 
     min_level: ClassVar[int] = ROWS_LEVEL
     rows: tuple[str, ...]

@@ -17,8 +17,9 @@ from emporium.replication.wire import Record
 ORDERS_MISSING: Final = Unavailable(
     "the store accepts no writes, because committed orders or changes are missing"
 )
-"""The response to every write. It reuses `Unavailable`, because earlier releases could not decode a
-new record type. Other processes recognize it by its text, which must therefore never change."""
+"""The response to every write while orders are missing. It reuses `Unavailable`, because earlier
+releases could not decode a new record type. Other processes recognize it by its text, which must
+therefore never change."""
 ARCHIVE: Final = "archive"
 """The source that stands for the archive as a whole, if no single history is known to have all
 changes."""

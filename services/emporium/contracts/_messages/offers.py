@@ -34,7 +34,7 @@ class Offers(ItemList, frozen=True):
 
 
 def offers_of(found: Sequence[ItemFound], stamp: int = 0) -> Offers:
-    """Combine items that are current at the same instant."""
+    """Build an `Offers` response from items that are all current at the same instant."""
     index = max([each.view.commit_index for each in found], default=0)
     views, traded = tuple([each.view for each in found]), tuple([each.traded for each in found])
     return Offers("", views, index, "", traded, stamp)
@@ -43,13 +43,14 @@ def offers_of(found: Sequence[ItemFound], stamp: int = 0) -> Offers:
 def read_together(
     copies: LeasedCopies, read: Callable[[Callable[[str], object]], object]
 ) -> object:
-    """Call `read` on a consistent view of the cache. A cache without `get_together` always
-    misses."""
+    """Call `read` with a lookup function for a consistent view of the cache, and return its result.
+    Returns None, a cache miss, if the cache has no `get_together` to provide that view."""
     return copies.get_together(read) if hasattr(copies, "get_together") else None
 
 
 def cached_offers(query: ReadOffers, get: Callable[[str], object]) -> Offers | None:
-    """The response from cache entries, or None if any is missing or predates feature level 3."""
+    """Answer `query` from the cache entries that `get` returns. Returns None if any entry is
+    missing or predates feature level 3."""
     found: dict[str, ItemFound] = {}
     names = list(query.items)
     while names:

@@ -45,8 +45,8 @@ class ReadOrder(Record, frozen=True):
 
 
 class OrderFound(Record, frozen=True):
-    """The order: a `Sale` for a plain purchase, or for a cart an `Order` whose state may be
-    stale."""
+    """The order that ReadOrder asked for: a `Sale` for a plain purchase, or for a cart an `Order`
+    whose state may be stale."""
 
     sale: Sale | AnyOrder
 

@@ -10,8 +10,8 @@ from emporium.replication.wire import Int64, Record
 
 
 class OrderFilter(Part, frozen=True):
-    """An empty field matches every order. `items` matches only the items that were ordered, not the
-    items that they take through `uses`."""
+    """The conditions that a selected order must meet. An empty field matches every order. `items`
+    matches only the items that were ordered, not the items that they take through `uses`."""
 
     customer: str = ""
     items: tuple[str, ...] = ()
@@ -26,8 +26,9 @@ class OrderFilter(Part, frozen=True):
 
 
 class SelectOrders(Record, frozen=True):
-    """Read up to `limit` orders beyond the order number `cursor`, which is 0 for the first page.
-    `position` and `chain` are as in ListOrdersAt. Responses: SelectedOrders, CursorInvalid."""
+    """Read up to `limit` matching orders beyond the order number `cursor`, which is 0 for the first
+    page. They are read as of the ledger row `position` with the hash `chain`, or of the newest row
+    if `position` is 0. Responses: SelectedOrders, CursorInvalid."""
 
     min_level: ClassVar[int] = 7
     wanted: OrderFilter

@@ -15,18 +15,19 @@ CAPACITY_VERSION: Final = 10
 CONDITION_VERSION: Final = 11
 """The first message version with `ReplicaCondition`."""
 PERIOD_MS: Final = 250.0
-"""The interval between checks for changes. It is short, because the store's health depends on the
-gauges of a new leader."""
+"""The interval at which a replica checks its gauges for changes. It is short, because the store's
+health depends on the gauges of a new leader."""
 REFRESH_MS: Final = 1_000.0
 """The interval between reports while nothing changes. A frontend forgets a report after a few
 intervals."""
 COPYING_LEDGER: Final = "the order group is still copying the ledger"
-"""CLI commands recognize this health `reason` by its text, which must therefore never change."""
+"""The health `reason` while `LedgerCopy.unfinished` is true. CLI commands recognize it by its text,
+which must therefore never change."""
 
 
 class ReplicaGauges(Record, frozen=True):
-    """The fields of the replica's status with these names. A `disk_size_bytes` of 0 means that the
-    file system's space is unknown."""
+    """A replica's disk space, and the offset of the wall clocks from cluster time. A
+    `disk_size_bytes` of 0 means that the file system's space is unknown."""
 
     disk_free_bytes: Int64
     disk_size_bytes: Int64
@@ -34,7 +35,8 @@ class ReplicaGauges(Record, frozen=True):
 
 
 class ArchiveGauges(ReplicaGauges, frozen=True):
-    """Replaces ReplicaGauges at the catalog's leader, if the store has an archive."""
+    """Adds the archive's lag and current problem. The catalog's leader sends it instead of
+    ReplicaGauges if the store has an archive."""
 
     archive_lag_seconds: float
     archive_lag_rows: Int64
@@ -42,7 +44,8 @@ class ArchiveGauges(ReplicaGauges, frozen=True):
 
 
 class VerifiedArchiveGauges(ArchiveGauges, frozen=True):
-    """Replaces ArchiveGauges for frontends with message version `CAPACITY_VERSION` or newer."""
+    """Adds the time of the archive's last verification. It is sent instead of ArchiveGauges to
+    frontends with message version `CAPACITY_VERSION` or newer."""
 
     archive_verified_at: Int64 | None
 
@@ -73,9 +76,9 @@ class ReplicaConfiguration(Record, frozen=True):
 
 
 class ReplicaCondition(Record, frozen=True):
-    """The fields of the replica's status with these names; `can_commit` is None unless it leads.
-    `copying_peers` are the ids of the peers that are copying ledger rows from this replica. They
-    send no reports of their own until they have finished."""
+    """The status fields from which a replica's health is diagnosed. `can_commit` is None unless the
+    replica leads. `copying_peers` are the ids of the peers that are copying ledger rows from this
+    replica. They send no reports of their own until they have finished."""
 
     halted: str = ""
     halted_reason: str = ""
@@ -87,7 +90,9 @@ class ReplicaCondition(Record, frozen=True):
 
 
 class CatalogCondition(ReplicaCondition, frozen=True):
-    """Replaces ReplicaCondition at a catalog replica, from `PROOFS_VERSION` on."""
+    """Adds the name of the replica or archived history that has orders which the catalog lacks. A
+    catalog replica sends it instead of ReplicaCondition from message version `PROOFS_VERSION`
+    on."""
 
     missing_orders: str = ""
 

@@ -11,9 +11,9 @@ from emporium.replication.wire import Int64, Record
 
 
 class ReadSales(Record, frozen=True):
-    """Sum up the ledger. The series covers the `last_s` seconds before the wall clock time `now`,
-    or all sales if `last_s` is 0. Response: SalesReport, with sums for these `items` and for the
-    items in its field `notable`."""
+    """Read the order counts, units sold and revenue. Their time series covers the `last_s` seconds
+    before the wall clock time `now`, or all sales if `last_s` is 0. Response: SalesReport, with
+    sums for these `items` and for the items in its field `notable`."""
 
     min_level: ClassVar[int] = 5
     now: Int64
@@ -74,8 +74,9 @@ class ListNewest(Record, frozen=True):
 
 
 class ListOrdersAt(Record, frozen=True):
-    """Like ListOrders, as of the ledger row `position` with the hash `chain`. Position 0 means the
-    newest row. Responses: OrdersAt, CursorInvalid."""
+    """Read up to `limit` orders with numbers above `after`, optionally of one customer, as of the
+    ledger row `position` with the hash `chain`. Position 0 means the newest row. Responses:
+    OrdersAt, CursorInvalid."""
 
     min_level: ClassVar[int] = 6
     after: Int64
@@ -121,7 +122,8 @@ class FiguresReport(Record, frozen=True):
 
 
 class ReadOccupancy(ReadFigures, frozen=True):
-    """Like ReadFigures. Responses: OccupancyReport, ItemMissing."""
+    """Like ReadFigures, but also asks for the units that orders occupy of each item. Responses:
+    OccupancyReport, ItemMissing."""
 
     min_level: ClassVar[int] = 7
 
@@ -139,9 +141,9 @@ class FindCurrentSales(Record, frozen=True):
 
 
 class CurrentSales(Record, frozen=True):
-    """`items` names a few items whose existing orders need more units than they took
-    (`uncounted_units`), the newest items on sale, and the items whose sales start next.
-    `open_items` counts all items that are on sale now."""
+    """The items that need the staff's attention. `items` names a few items whose existing orders
+    need more units than they took (`uncounted_units`), the newest items on sale, and the items
+    whose sales start next. `open_items` counts all items that are on sale now."""
 
     items: tuple[str, ...]
     open_items: Int64

@@ -138,7 +138,7 @@ class SettleOrder(ShopRecord, frozen=True):
 
 
 class _ConditionalSettle(SettleOrder, frozen=True):
-    """Changes the order only if it is in `if_state`."""
+    """A SettleOrder that changes the order only if its current state is `if_state`."""
 
     min_level: ClassVar[int] = 5
     if_state: Literal["held", "confirmed"] = "held"
@@ -196,8 +196,9 @@ class ReadFeed(ShopRecord, frozen=True):
 
 
 class FeedEntry(Part, frozen=True):
-    """One ledger row without its key. `stamp` is 0 for a new store's baseline. Holds that expired
-    together have an entry each, at the same position."""
+    """One ledger row in the event feed, without its idempotency key. `stamp` is 0 for the rows that
+    list a new store's initial items. Holds that expired together have an entry each, at the same
+    position."""
 
     position: Int64
     stamp: Int64

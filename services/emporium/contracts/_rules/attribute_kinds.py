@@ -47,7 +47,7 @@ class Kind(ABC):
     """Whether responses omit the field instead of sending null."""
 
     def to_json(self, value: Any) -> Any:
-        """The value in a response and in the SDK."""
+        """Convert a stored value to its JSON form, which responses and the SDK use."""
         return None if value == self.empty else value
 
     def from_json(self, value: Any) -> Any:
@@ -60,11 +60,12 @@ class Kind(ABC):
         """Parse a CSV cell or an option's value. Raises ValueError with the violated constraint."""
 
     def cell(self, value: Any) -> str:
-        """The value in a CSV file. After the reader has unescaped it, `parse` reads it back."""
+        """Format a stored value as a CSV cell. Once the cell is unescaped, `parse` reads it
+        back."""
         return str(value or "")
 
     def shown(self, value: Any) -> str:
-        """The value in a terminal."""
+        """Format a stored value for display in a terminal."""
         return str(value or "-")
 
 
@@ -123,7 +124,8 @@ class _Occupancy(_Size):
 
 class _Label(Kind):
     _rule = f"must be 1 to {MAX_LABEL} characters, {RULE}"
-    json_type = Annotated[  # the pattern is declared as in `http._web.validation.string`
+    # Python checks `pattern`; `x-pattern` is its equivalent for the OpenAPI document.
+    json_type = Annotated[
         str,
         Meta(min_length=1, max_length=MAX_LABEL, pattern=rf"\A[^{NO_TEXT}\ud800-\udfff]*\Z"),
         Meta(extra_json_schema={"x-pattern": PATTERN}, extra={"rule": _rule}),
@@ -218,7 +220,7 @@ class _Uses(Kind):
         raise ValueError(f"must have the form hall:1 lunch:2, with {self._limits}")
 
     def cell(self, value: tuple[tuple[str, int], ...]) -> str:
-        # A spreadsheet would read 1:2 as a time of day.
+        # Escape the cell, because a spreadsheet would read a value such as 1:2 as a time of day.
         return as_text(self.shown(value)) if value else ""
 
     def shown(self, value: tuple[tuple[str, int], ...]) -> str:
@@ -243,7 +245,7 @@ Total = Annotated[int, Meta(ge=0), _Total()]
 Balances = Annotated[tuple[tuple[_Id, int], ...], Meta(), _Uses()]
 """Like `Uses`, but of any sign and size."""
 Count = Annotated[int, Meta(ge=0, le=MAX_COUNT), _Count()]
-"""A limit. 0 means none."""
+"""An upper limit on a number of units. 0 means no limit."""
 Size = Annotated[Annotated[int, Meta(ge=0, le=MAX_COUNT)] | None, Meta(), _Size()]
 """A number of units, or None if it is not set. 0 is a valid size."""
 Occupancy = Annotated[int | None, Meta(), _Occupancy()]
@@ -261,8 +263,9 @@ Uses = Annotated[tuple[tuple[_Id, _Units], ...], Meta(max_length=MAX_USES), _Use
 
 
 class Attributes(Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True, gc=False):
-    """Encoded as an object without the values that are at their default. A new field therefore
-    changes no stored text, hash or message that does not use it."""
+    """The base class of a set of optional attributes. It is encoded as an object without the values
+    that are at their default. A new field therefore changes no stored text, hash or message that
+    does not use it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -280,7 +283,7 @@ class About:
 
 @dataclass(frozen=True, slots=True)
 class Attribute:
-    """One declared attribute."""
+    """Describes one field of an `Attributes` class: its name, kind, default and `About` values."""
 
     name: str
     kind: Kind
@@ -292,7 +295,7 @@ class Attribute:
     label: str
 
     def in_response(self, value: Any) -> Any:
-        """A stored value as the field of a response body."""
+        """Convert a stored value to JSON, or to UNSET if responses should omit the field."""
         is_absent = self.kind.sparse and value == self.default
         return msgspec.UNSET if is_absent else self.kind.to_json(value)
 
@@ -323,8 +326,8 @@ def later(attributes: tuple[Attribute, ...]) -> tuple[Attribute, ...]:
 
 
 def json_values(source: object, attributes: tuple[Attribute, ...]) -> dict[str, Any]:
-    """The stored values of a request body or an SDK object, without those that are unset. Raises
-    InvalidValueError."""
+    """Read the attributes that are set in a request body or an SDK object, and convert them from
+    JSON to their stored form. Raises InvalidValueError."""
     values = {}
     for each in attributes:
         if (value := getattr(source, each.name)) is not msgspec.UNSET:

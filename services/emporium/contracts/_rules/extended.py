@@ -66,7 +66,7 @@ class LevelProbe(Record, frozen=True):
 
 
 def released_type(record: object) -> type:
-    """The record's class, or the class that it extends."""
+    """Return the base class of an extended record, and the record's own class otherwise."""
     return _RELEASED.get(type(record), type(record))
 
 
@@ -94,7 +94,7 @@ def extended(record: R, attributes: Attributes | None) -> R:
 
 
 def item_values(item: object) -> dict[str, Any]:
-    """All attributes of an item in any form. Those that it lacks have their defaults."""
+    """Return the attributes of any kind of item record by name, with defaults for missing ones."""
     return _values(item, SHOWN_ITEM_ATTRIBUTES)
 
 
@@ -114,18 +114,19 @@ def order_attributes(order: object) -> OrderAttributes:
 
 
 def with_later(order: R, **values: Any) -> R:
-    """An order or a change of an order, with these extended attributes changed."""
+    """Copy an order or a change of an order, and set the extended attributes in `values`."""
     return extended(order, replace(order_attributes(order), **values))
 
 
 def with_item_values(item: R, values: Mapping[str, Any]) -> R:
-    """An ItemState or ItemDetails with these attributes. Other extended attributes are reset."""
+    """Copy an ItemState or ItemDetails, and set the attributes in `values`. Other extended
+    attributes are reset."""
     own, later = split({**values, "occupied": None}, ItemAttributes)
     return extended(replace(item, **own), later)
 
 
 def with_order_values(cart: shop.PlaceOrder, values: Mapping[str, Any]) -> shop.PlaceOrder:
-    """A cart with these attributes."""
+    """Copy a cart, and set the attributes in `values`. Other extended attributes are reset."""
     own, later = split(values, OrderAttributes)
     return extended(replace(cart, **own), later)
 
@@ -137,8 +138,8 @@ def split(values: Mapping[str, Any], kind: type[R]) -> tuple[dict[str, Any], R]:
 
 
 def editing(edit: shop.ItemEdit, values: Mapping[str, Any]) -> shop.ItemEdit:
-    """The edit, extended to set these attributes. An `if_revision` among the values becomes the
-    edit's precondition, and is not stored on the item."""
+    """Return a copy of `edit` that also sets the attributes in `values`. An `if_revision` among the
+    values becomes the edit's precondition, and is not stored on the item."""
     own, later = split(values, ItemAttributes)
     edit, names = replace(edit, **own), tuple(sorted(values.keys() - {*own, "if_revision"}))
     if not names and not later.if_revision:
@@ -167,7 +168,8 @@ def without_resets(request: shop.EditItems) -> shop.EditItems:
 
 
 def in_use(items: Sequence[object]) -> list[Attribute]:
-    """The extended attributes that any of the items sets. Files have no column for the others."""
+    """Return the extended attributes that any of the items sets. A CSV file of these items needs no
+    column for the other extended attributes."""
     extensions = list(filter(None, map(extension, items)))
     return [
         each
@@ -177,7 +179,8 @@ def in_use(items: Sequence[object]) -> list[Attribute]:
 
 
 def batch_of(batch: Batch) -> Batch:
-    """The batch as its extended class if any item is extended. Call this on every new batch."""
+    """Convert a batch and all its items to their extended classes if any item is extended. Call
+    this on every new batch."""
     if type(batch) in _RELEASED or not any(map(extension, batch.items)):
         return batch
     items = (

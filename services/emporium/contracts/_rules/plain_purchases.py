@@ -22,13 +22,13 @@ from emporium.contracts._messages.shop_requests import (
 
 
 def as_cart(purchase: Purchase | TakeStock) -> PlaceOrder:
-    """The purchase as a cart. A cart has no `side` (buy or sell), so callers pass that
-    separately."""
+    """Convert a plain purchase to a one-line cart. A cart has no `side` (buy or sell), so callers
+    pass that separately."""
     return PlaceOrder(purchase.request_id, (CartLine(purchase.item, purchase.quantity),))
 
 
 def as_refusal(rejection: Rejection | None) -> TakeRefused | None:
-    """A rejection as the response to TakeStock."""
+    """Convert a cart's rejection to the catalog's response to TakeStock. None stays None."""
     if isinstance(rejection, _ExplainedRejection):
         return _ExplainedTakeRefused(rejection.reason, rejection)
     return None if rejection is None else TakeRefused(rejection.reason)
@@ -42,7 +42,7 @@ def relayed(refusal: TakeRefused) -> PurchaseRefused:
 
 
 def as_order(sale: Sale) -> Order:
-    """A sale as a confirmed order. An order stays as it is."""
+    """Convert a `Sale` to a confirmed one-line `Order`. An `Order` is returned unchanged."""
     if isinstance(sale, Order):
         return sale
     lines = (Line(sale.item, sale.quantity, sale.price),)

@@ -13,7 +13,7 @@ _KEY: Final = "price_decimals"
 
 
 def price_rule(decimals: int) -> str:
-    """What an amount must be, for error messages."""
+    """Describe the valid prices for this number of decimal places, as part of an error message."""
     places = ("no", "at most one", "at most two", "at most three")[decimals]
     return (
         f"must be an amount from 0 to {PRICE_LIMIT // 10**decimals} with {places} decimal"

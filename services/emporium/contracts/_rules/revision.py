@@ -15,7 +15,7 @@ _DELAY: Final = re.compile(_SUFFIX + r"([0-9]{1,5})\Z")
 
 
 def with_store_delay(revision: str, delay_ms: int) -> str:
-    """The revision that announces this delay; unchanged for 0."""
+    """Append the simulated storage delay to a revision, unless the delay is 0."""
     return f"{revision}{_SUFFIX}{delay_ms}" if delay_ms else revision
 
 

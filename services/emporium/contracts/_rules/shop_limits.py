@@ -57,7 +57,7 @@ def summed(lines: Iterable[CartLine | Line]) -> dict[str, int]:
 
 
 def problem(request: PlaceOrder | SettleOrder | CreateItems | EditItems) -> Malformed | None:
-    """The first limit that the request exceeds."""
+    """Return the request's first validation error, or None if it is valid."""
     if invalid := limits.text_problem("request_id", request.request_id):
         return invalid
     if isinstance(request, SettleOrder):
@@ -117,7 +117,7 @@ def _item_problems(item: ItemState | ItemEdit) -> Iterator[tuple[str, str]]:
         if value is not None and not low <= value <= high:
             yield field, f"must be from {low} to {high}"
     yield from supply_problems(item)
-    later = msgspec.to_builtins(attributes_of(item))  # without the defaults
+    later = msgspec.to_builtins(attributes_of(item))  # omits the attributes at their default
     for name in getattr(item, "names", later):
         if not any(each.name == name for each in ITEM_ATTRIBUTES):
             yield name, "is not an attribute of an item"

@@ -37,7 +37,8 @@ TRANSITIONS: Final = {
     ("held", "expired"): Transition(ordered=-1, held=-1, slot="released"),
     ("confirmed", "cancelled"): Transition(ordered=-1, held=0, slot="released"),
 }
-"""Keyed by previous and new state. Each transition is listed after all that can precede it."""
+"""The allowed transitions, by previous and new state. Each transition is listed after all that can
+precede it."""
 
 LATER_SLOTS: Final = {
     state: tuple(
@@ -50,7 +51,7 @@ LATER_SLOTS: Final = {
 
 
 def transition(previous: str, state: str) -> Transition:
-    """The transition that an event records. Raises Unsupported."""
+    """Look up the transition from `previous` to `state`. Raises Unsupported if there is none."""
     try:
         return TRANSITIONS[previous, state]
     except KeyError:

@@ -21,19 +21,20 @@ Use = tuple[str, str, int]
 
 
 def positions(items: Sequence[str], uses: Sequence[Use]) -> tuple[tuple[int, int, int], ...]:
-    """The attribute `used` of an event whose lines have these items."""
+    """Encode `uses` as the attribute `used`, for an event whose lines have these `items`."""
     at = {item: position for position, item in enumerate(items)}
     return tuple([(at[user], at[item], units) for user, item, units in uses])
 
 
 def uses_of(change: OrderChange) -> list[Use]:
-    """The inverse of `positions`."""
+    """Decode an event's attribute `used`, replacing line positions with item ids."""
     used = change.attributes.used if type(change) is _ExtendedOrderChange else ()
     return [(change.lines[user].item, change.lines[at].item, units) for user, at, units in used]
 
 
 def used_lines(change: OrderChange) -> list[Line]:
-    """A line without a price for each used item."""
+    """Return a line for each item that the order took through `uses`, with its total units and a
+    price of 0."""
     used: dict[str, int] = {}
     for _, item, units in uses_of(change):
         used[item] = used.get(item, 0) + units
@@ -41,7 +42,7 @@ def used_lines(change: OrderChange) -> list[Line]:
 
 
 def ordered_lines(change: OrderChange) -> tuple[Line, ...]:
-    """The event's lines without the used units."""
+    """Return the lines that the customer ordered, without the units taken through `uses`."""
     if type(change) is not _ExtendedOrderChange:
         return change.lines
     lines: list[Line | None] = [*change.lines]
@@ -53,7 +54,7 @@ def ordered_lines(change: OrderChange) -> tuple[Line, ...]:
 
 
 def as_ordered(change: OrderChange) -> OrderChange:
-    """The event without the used units."""
+    """Return the event with only its `ordered_lines`, and without the attribute `used`."""
     if type(change) is not _ExtendedOrderChange or not change.attributes.used:
         return change
     lines = ordered_lines(change)
