@@ -99,7 +99,8 @@ def _wait_for_all(launcher: Launcher, report: Report) -> None:
 
 
 def _restart(launcher: Launcher, name: str, report: Report) -> None:
-    """Stop a process as a roll-out does, start it, and wait until it serves."""
+    """Stop a running process with SIGTERM, or kill it after `GRACE_S`. Then start it, and wait
+    until it serves."""
     if launcher.state(name) == "up":
         key = launcher.kill(name, signal.SIGTERM)
         if processes.wait_gone([key], GRACE_S):

@@ -4,14 +4,17 @@ Only `apply` decides an order. Two orders for the last unit are both proposed, a
 log gets it. `apply` depends only on the log: even the time comes from the command's `stamp`.
 
 Invariants
-- An idempotency key has one outcome. An order or a written item batch is kept forever, and a
-  rejection or a `ChangeItem` for 24 hours. Rejections in the overflow table can expire sooner
-  (`_idempotency/overflow.py`).
+- An idempotency key has one outcome. The outcome is kept forever if the request placed an order, or
+  created or edited a batch of items. It is kept for 24 hours if the request was rejected, or was a
+  `ChangeItem` (a price change or restock of one item). Rejected orders that do not fit in the
+  24-hour table go to an overflow table, where they can expire sooner (`_idempotency/overflow.py`).
 - A new order's number is the number of orders + 1, so there are no gaps or duplicates.
 - An attempt is *fenced* if it comes from an outdated order group or epoch, or after its deadline.
-  It then only advances log time. Its idempotency key stays unused.
+  It then only advances log time, the highest `stamp` applied so far. Its idempotency key stays
+  unused.
 - Every item's stock matches its totals after every command (`_items/inventory.py`).
-- `stamp`, the log time, never decreases. Ledger rows and sale windows use `cluster_time`.
+- `stamp`, the log time, never decreases. Ledger rows and sale windows use `cluster_time`, which is
+  log time plus the shift from clock resets.
 """
 
 from __future__ import annotations
@@ -214,7 +217,9 @@ class CatalogState:
         return joined([head, *[text for _, text in sections]])
 
     def sections(self, stored: Container[str]) -> tuple[str, Sequence[Section]]:
-        """The snapshot in parts: its opening text, and the pages of the large tables."""
+        """Encode the snapshot in parts: the start of its JSON text, and the large tables, such as
+        the items, as (name, text) pages. `stored` names the pages that are already on disk, whose
+        text can be omitted."""
         return snapshots.encode(self, stored)
 
     def changed_sections(self, stored: Container[str]) -> Iterator[Section]:

@@ -1,8 +1,8 @@
 """Starts the processes of a store as forks of `fork_server`, which imports the roles once.
 
 This is only an optimization, for Linux: whenever it fails, the launcher starts the role with exec
-instead. A program keeps its fork server until it ends, so that further stores start without any
-import.
+instead. The launching program keeps its fork server until the program exits, so any further stores
+that it starts need no imports.
 
 A process that is restarted always uses exec, so that it picks up upgraded code.
 

@@ -25,6 +25,6 @@ def is_private(settings: Mapping[str, object]) -> bool:
 
 
 def fenced(settings: dict[str, str]) -> dict[str, str]:
-    """Return `settings` in the form in which they are saved. For a private store, this adds the
-    `format` value that older releases reject."""
+    """Prepare `settings` for saving: for a private store, add the `format` value that older
+    releases reject."""
     return settings | {"format": PRIVATE_FORMAT} if is_private(settings) else settings

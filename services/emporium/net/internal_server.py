@@ -1,14 +1,16 @@
 """The server of the internal port, which accepts streams and reads each in its own thread.
 
-It is separate from the worker's HTTP server, because read requests that wait for the leader could
-otherwise occupy all threads that the leader's messages need (PROTOCOL 5.1). The handlers of
-received records only put events into a queue. `close` closes the listener and every connection, so
-new connections are refused. The server can be restarted.
+A stream is an authenticated connection from another process of the store. This server is separate
+from the process's HTTP server, because read requests that wait for the leader could otherwise
+occupy all threads that the leader's messages need (PROTOCOL 5.1). The handlers of received records
+only put events into a queue. `close` closes the listener and every connection, so new connections
+are refused. The server can be restarted.
 
-One thread accepts connections and runs all handshakes without blocking. An unauthenticated
-connection has one of a few permits (`ops.permits`), a fixed deadline and no thread. An
-authenticated peer always gets a stream. If the number of streams is at its limit, the peer with the
-most streams loses its oldest stream.
+One thread accepts connections and runs all handshakes without blocking. Until a connection is
+authenticated, it has no thread of its own, and is closed after `HANDSHAKE_MS`. Only a limited
+number of such connections may be open; beyond that, a new connection evicts an older connection
+(`ops.permits`). An authenticated peer always gets a stream. If the number of streams is at its
+limit, the peer with the most streams loses its oldest stream.
 """
 
 from __future__ import annotations

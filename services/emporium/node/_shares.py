@@ -134,10 +134,11 @@ class Shares:
     # --- large writes ---
 
     def in_turn(self, context: Context, lines: int, steps: Callable[[], Steps]) -> Steps:
-        """Run the handler `steps` of a write with more than `SMALL_LINES` lines or items once it
-        gets a turn. If the queue is full or the wait too long, reject the write as overloaded.
-        While small orders arrive, the write is followed by a pause in which no large write starts.
-        The pause is proportional to the write's duration and size."""
+        """Wait for a turn, and then run a large write's handler, `steps`. `lines` is the write's
+        number of order lines or items, which exceeds `SMALL_LINES`. If the queue is full or the
+        wait too long, reject the write as overloaded. While small orders arrive, the write is
+        followed by a pause in which no large write starts. The pause is proportional to the write's
+        duration and size."""
         if self._turns or context.now < self._turn_at(lines):
             if self._waiting_lines + lines > self._max_lines:
                 return HeldReply(Overloaded())

@@ -640,10 +640,11 @@ class Core:
         self.transfer.review()
 
     def _share_proofs(self, effects: fx.Effects) -> None:
-        """Store the proofs of committed rows that this replica lacks, and send them to its peers.
+        """Store this replica's proofs of committed ledger rows, and send them to its peers.
 
-        They are sent before each vote, so that a new leader has the proofs of the replicas that
-        elected it (PROTOCOL 1.18).
+        A proof is the number and hash of a committed row that this replica may lack, reported by a
+        witness such as the archive. Proofs are sent before each vote, so that a new leader has the
+        proofs of the replicas that elected it (PROTOCOL 1.18).
         """
         known = self.proofs.known
         if known != self._stored_proofs:

@@ -16,7 +16,8 @@ from emporium.replication.state import PeerState, ReplicaState
 
 TWO_DISKS = 2
 """The number of disks that are known to have a REPLACE entry once a follower has stored it: the
-follower's and the leader's (see `commit_replacement`)."""
+follower's and the leader's. That entry makes a replica a voter again after it has lost its disk
+(see `commit_replacement`)."""
 
 
 class Follower:
@@ -138,7 +139,8 @@ class Follower:
     def _observe(self, commit: int, visible_index: int) -> None:
         replica = self.replica
         replica.commit = max(replica.commit, min(commit, self._limit()))
-        # The visible index never decreases: lease holders have dropped older data for good.
+        # Entries up to the visible index may be shown to clients, because no cache can still serve
+        # older data. That stays true, so the index never decreases.
         replica.visible_index = max(replica.visible_index, visible_index)
 
     def _limit(self) -> int:

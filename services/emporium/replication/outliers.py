@@ -12,8 +12,9 @@ from emporium.replication.vital_signs import SLOW_TIMEOUTS, UNREACHABLE
 
 SLOW_FOR_TIMEOUTS: Final = 3
 UNREACHABLE_FOR_TIMEOUTS: Final = 1
-"""A replica with a broken link is impaired after this many failure timeouts. Vitals are sent twice
-per timeout, so the peers have time to report that the same fault affects them too."""
+"""A replica with a broken link is impaired after this many failure timeouts. Replicas report the
+state of their links twice per timeout, so the peers have time to report that the same fault affects
+them too."""
 
 
 def much_slower(cost_ms: float, other_ms: float, timeout_ms: float) -> bool:

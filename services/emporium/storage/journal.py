@@ -2,9 +2,10 @@
 
 `write` is one transaction in WAL mode with `synchronous=FULL`. When it returns, the transaction is
 durable. When it raises, the replica exits (PROTOCOL 1.7), and the file holds all of the transaction
-or none of it. Each transaction increments a counter, which is then written to the durability marker
-(`high_water_mark`), so that a lost tail is detected. The exception is a write that contains only
-ledger rows that no snapshot includes yet: it changes neither counter nor marker, and is not synced.
+or none of it. Each transaction increments a counter, which is then written to a separate file, the
+durability marker (`high_water_mark`). A journal whose counter is behind the marker has lost its
+newest transactions. However, a write that contains only ledger rows that no snapshot includes yet
+changes neither counter nor marker, and is not synced.
 
 SQLite's automatic checkpoints are disabled because they hide errors. A failed fsync of the database
 followed by a successful fsync would discard the write-ahead log, although the pages never reached
@@ -310,8 +311,8 @@ class Journal:
 
     def write(self, persist: Persist) -> None:
         """Write one transaction, in the order that `Persist` documents. It is durable on return,
-        unless `persist.fetched` is true, which means that it has only rows and keys that can be
-        fetched again.
+        unless `persist.fetched` is true, which means that it has only ledger rows and entries of
+        their lookup index, which can be fetched or recreated after a crash.
 
         Raises DiskFull if there is no space; the journal stays intact. Raises JournalError for
         other failures (see `journal_failures` and `check_files`), and if `persist` is inconsistent

@@ -2,8 +2,9 @@
 
 A replica that has lost its disk needs the entire ledger. Verifying, indexing and writing each row
 separately takes several times as long as copying the table (docs/internals/architecture.md). A
-replica without a journal therefore first copies a peer's table: all rows, then the index in index
-order.
+replica without a journal therefore first copies a peer's table: all rows, then the lookup index
+`row_keys` in sorted order. That index maps the hash of a key, such as an idempotency key or a
+customer, to a row number.
 
 A part is an SQLite database of a few megabytes. One statement fills it, and another imports it.
 Rows added during the copy arrive by normal state transfer (`replication/state_transfer.py`).

@@ -58,8 +58,9 @@ yet."""
 def copy(folder: Path, out: BinaryIO, *, overtaken: bool = True) -> None:
     """Write a tar with the journal of a data directory, followed by its quarantined journals.
 
-    Journals that a restore or `force-new` has superseded are omitted. If `overtaken` is false, so
-    are those that the live journal has caught up with. Raises OSError and sqlite3.Error.
+    Journals that a restore or `force-new` has superseded are omitted. If `overtaken` is false, a
+    quarantined journal is also omitted once the live journal has caught up with it. Raises OSError
+    and sqlite3.Error.
     """
     live = (
         Outline(folder) if overtaken or (folder / POISONED).exists() else outline(folder, _connect)

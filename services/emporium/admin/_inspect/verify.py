@@ -154,7 +154,8 @@ def compare_running(launcher: Launcher, without: Container[str] = ()) -> list[Fi
 
 
 def _compare_summaries(groups: dict[str, list[Endpoint]], token: str) -> list[Finding]:
-    """Compare digests, then check every item of one catalog replica."""
+    """Compare the replicas' summaries, which have hashes of their states but no per-item counts.
+    Then check the stock of every item at one catalog replica."""
     compared = ComparedSummaries()
     deadline = time.monotonic() + EQUAL_S
     while not compared.complete and time.monotonic() <= deadline:
@@ -203,7 +204,8 @@ class RunningStates:
         self._compared = ""  # how many items were compared with the orders, as text
 
     def add(self, digests: Sequence[Digest]) -> None:
-        """Add one round of digests, and check the items at each ledger length that it includes."""
+        """Add the states reported in one polling round. Check each catalog replica's item counts,
+        and compare them with those of any order replica seen at the same ledger length."""
         for each in digests:
             state = (each.digest, each.rows or each.length, each.chain)
             self._states.add(each.role, each.name, each.applied, state, each.inventory)

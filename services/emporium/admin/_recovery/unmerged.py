@@ -26,8 +26,8 @@ from emporium.storage.row_table import Progress
 
 @dataclass(frozen=True)
 class Unmerged:
-    """The orders that one history placed, confirmed or cancelled after it diverged from the new
-    ledger."""
+    """The orders that were placed, confirmed or cancelled in one disk's ledger (`copy`) after it
+    diverged from the recovered ledger."""
 
     copy: LedgerCopy
     numbers: frozenset[int]

@@ -4,13 +4,13 @@ A rejected key gets the same rejection for 24 hours of log time, and is never ev
 (PROTOCOL 3.3). `overflow.py` bounds the table. Below feature level 5 the service bounds it instead:
 while the table is full, it proposes no order that would be rejected.
 
-A row has a 128-bit digest of the key, the log time, a 64-bit digest of the request's fingerprint,
-and the reason. Collisions of either digest go undetected. A collision of keys is less likely than
-guessing another client's random key.
+A row has a 128-bit digest of the key, the log time, a 64-bit digest of the request's fingerprint
+(the fields that a retry must repeat), and the reason. Collisions of either digest go undetected. A
+collision of keys is less likely than guessing another client's random key.
 
 From feature level 3 on, the rejection's `line` and `value` may follow. From level 5 on, the
-inventory position (`place`) of a used item may follow them. Two flags in the reason byte tell which
-fields are present.
+inventory position (`place`) of the used item that caused the rejection, such as a ticket's full
+hall, may follow them. Two flags in the reason byte tell which fields are present.
 """
 
 from __future__ import annotations

@@ -75,14 +75,15 @@ class MovedUnits:
     """The ordered units that changes of `uses` have moved between items (PROTOCOL 6.14).
 
     After such a change, the units that occupy an item H differ from the units that orders took of
-    it. `moved[name]` is `occupied` minus `bought`, and `capacity.py` defines the balances.
+    it. `moved[name]` is `occupied` minus `bought`, and `T.balances[H]` is the units of H that the
+    orders of item T need now, minus the units that they took (see `capacity.py`).
 
         net[H]      = H.forgotten_balance + the sum of T.balances[H] over all items T
         occupied[H] = H.bought + net[H] - the sum of T.uses[H] * max(0, -net[T])
 
-    The last term covers an item T that was used before it got `uses` of its own. Suppose that 3
-    `student` tickets took units of `regular`, and that both now use `hall`. Those 3 units are in
-    the `bought` of both, but need only 3 seats.
+    The last term covers an item T that was in another item's `uses` before it got `uses` of its
+    own. Suppose that 3 `student` tickets took units of `regular`, and that both now use `hall`.
+    Those 3 units are in the `bought` of both, but need only 3 seats.
 
     The sums are computed from the items' attributes, so snapshots do not store them. A new order
     does not change them.
@@ -120,7 +121,7 @@ class MovedUnits:
 
 
 class Inventory:
-    """All items, in the data set's order. `digest` is equal for equal inventories."""
+    """All items, in order of creation. `digest` is equal for equal inventories."""
 
     def __init__(self) -> None:
         self._digest = 0
@@ -301,7 +302,7 @@ class Inventory:
         return [name, *[used for used, _ in item.attributes.uses if used in self._items]]
 
     def all(self) -> Sequence[Item]:
-        """Every item in the data set's order."""
+        """Every item, in order of creation."""
         return self._all
 
     def topic(self, topic: str) -> Sequence[Item]:

@@ -253,8 +253,9 @@ class Ordering:
         return [ItemUpdated(item, None, count) for item, count in batch.units]
 
     def prefetch(self, requests: Iterable[object]) -> None:
-        """For the small carts, look up in bulk which customers have never ordered their items. This
-        saves a separate lookup of the customer's totals for each cart."""
+        """For carts of up to `_FEW_LINES` lines, look up in bulk which of a cart's items its
+        customer has never ordered. This saves a separate lookup of the customer's totals for each
+        cart."""
         self.book.prefetch_units(
             (cart.customer, item)
             for cart in requests

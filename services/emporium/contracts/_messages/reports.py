@@ -32,7 +32,8 @@ class Series(Part, frozen=True):
 
 
 class SalesReport(Record, frozen=True):
-    """The sums over the first `counted` of the ledger's `rows`. Revenue can exceed 64 bits.
+    """Sales totals. The ledger has `rows` rows, and the totals cover the first `counted` rows.
+    Revenue can exceed 64 bits.
 
     `notable` names the best sellers and the item whose sale starts next. `items` has the units sold
     and the revenue of each item. Those units include the units taken through `uses`, and cover the
@@ -99,7 +100,8 @@ Report: TypeAlias = ReadSales | ReadHistory | ListNewest | ListOrdersAt
 
 
 class ReadFigures(Record, frozen=True):
-    """Ask the catalog for items and those that they use. Responses: FiguresReport, ItemMissing."""
+    """Ask the catalog for the sales figures of `items`, and of the items in their `uses`, such as a
+    ticket's hall. Responses: FiguresReport, ItemMissing."""
 
     min_level: ClassVar[int] = 6
     items: tuple[str, ...]

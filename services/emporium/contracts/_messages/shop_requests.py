@@ -154,8 +154,8 @@ class KeyedConfirmation(SettleOrder, frozen=True):
 
 
 class OrderResult(Record, frozen=True):
-    """An order in its current state, which the ledger row `sequence` with hash `chain` gave it.
-    `repeated` is true if the request changed nothing."""
+    """An order in its current state. `sequence` and `chain` are the number and hash of the ledger
+    row that set this state. `repeated` is true if the request changed nothing."""
 
     order: AnyOrder
     repeated: bool

@@ -17,8 +17,8 @@ MONTHS: Final = (
 )
 # `_STARTS` pairs each place where a cell can start with the text that begins a formula there. A
 # space can be a separator too, but ordinary text such as "a - b", "a = b" or "a -20%" should not be
-# escaped. After a space, "=" therefore counts only if no space follows, and another sign only
-# before a function call or a command.
+# escaped. After a space, "=" therefore counts only if no space follows, and "+", "-" or "@" counts
+# only if the same word has a "(" (a function call) or a "|" (an external command).
 _AFTER_SEPARATOR: Final = r"""['"\s]*[=+@-]"""
 _STARTS: Final = (
     ("^", r"['\s]*[=+@-]"),

@@ -19,7 +19,8 @@ def on_sale_of(cell: FileCell) -> bool:
 
 
 def limit_of(cell: FileCell, mark: str) -> int:
-    """Parse a limit per customer. Returns 0 if the item has no limit. Raises CellError."""
+    """Parse a limit per customer. `mark` is the file's decimal mark, if known. Returns 0 if the
+    item has no limit. Raises CellError."""
     if cell.text.strip().lower() in {"", "-", "n/a", "none", "null", "unlimited"}:
         return 0
     return amounts.stock_of(cell, mark)

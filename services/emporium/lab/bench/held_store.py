@@ -1,6 +1,6 @@
 """Generates the data directory of a store with open holds for each item.
 
-The directory has the form that a restore from a backup leaves.
+As after a restore from a backup, each replica gets a snapshot and the ledger rows, but no log.
 """
 
 from __future__ import annotations

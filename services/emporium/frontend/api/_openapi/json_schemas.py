@@ -1,8 +1,8 @@
 """Generates the schemas of the OpenAPI document from msgspec types.
 
 Component names are public: client generators use them, and editions add theirs to the same
-namespace. So only the structs passed to `components`, and types with a title, are named. A
-component's name omits the leading underscore of an internal class.
+namespace. So only the structs passed to `components`, and types annotated with `Meta(title=...)`,
+become named components. A component's name omits the leading underscore of an internal class.
 """
 
 from __future__ import annotations
