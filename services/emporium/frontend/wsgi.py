@@ -172,7 +172,8 @@ def _observer(
     meter: SalesMeter,
     checks: Checks,
 ) -> ClusterObserver:
-    """Build the observer, and connect it to the other frontends, if there are any."""
+    """Build the observer, which keeps the cluster history and sales statistics, and connect it to
+    any other frontends."""
     addresses = tuple(str(address) for address in settings.frontend)
     peers = Peers(
         *(settings.replica, addresses, float(settings.failure_timeout_ms)),
@@ -214,7 +215,8 @@ def _cluster(
 
 
 def _picker(settings: FrontendSettings, view: ClusterView) -> Picker | None:
-    """Build the `Picker` for the groups in mode `leader`, or return None if there are none."""
+    """Build the `Picker`, which nominates a leader for each group in mode `leader`. Returns None if
+    no group has that mode."""
     roles = tuple(
         role for role, mode in settings.modes.items() if policy_of(mode).takes_nominations
     )

@@ -2,6 +2,8 @@
 
     was-STOCK-HELD-SUPPLY-FIELDS-CHECKSUM
 
+STOCK and HELD are the available and held units. SUPPLY counts all units that the item has received.
+
 No spreadsheet reads that format as a number, a date or a formula. For each field that is not at its
 default, FIELDS has a hash of its name and a hash of its value. An import can therefore tell which
 fields were edited, even if columns were removed, cells were reformatted, or a later release has

@@ -1,6 +1,7 @@
 """The slow-disk fault: a journal whose durable writes take longer.
 
-The delay blocks the stepping thread, as a slow fsync does, so the driver measures it as sync time.
+The delay blocks the thread that runs the consensus core, as a slow fsync does, so the replica
+measures it as fsync latency.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from emporium.replication.effects import Persist
 
 
 class DelayedJournal:
-    """Adds the fault table's current disk delay to the writes of `journal`."""
+    """Delays the writes of `journal` by the disk delay that is currently injected in `faults`."""
 
     def __init__(self, journal: Writable, faults: FaultTable, clock: Clock) -> None:
         self._journal, self._faults, self._clock = journal, faults, clock

@@ -1,9 +1,9 @@
 """Writes rows from another replica or from a backup to the row table, in batches.
 
-Their keys may be in random order, so that each key would touch a different page of a large index.
-Rows are therefore collected, and their keys are written in index order, many per page. A row may be
-on disk only once the index has its key. So a batch is written in this order, one bounded chunk per
-transaction:
+The table's index finds rows by their keys, such as idempotency keys. Keys may arrive in random
+order, so that each key would touch a different page of a large index. Rows are therefore collected,
+and their keys are written sorted, many per page. A row may be on disk only once the index has its
+key. So a batch is written in this order, one bounded chunk per transaction:
 
     keys 1 … 100,000 in the order of their hashes  →  rows 1 … 100,000
 

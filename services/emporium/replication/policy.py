@@ -25,7 +25,8 @@ class CampaignView:
     leader_gone: bool  # the leader is dead or none was observed, so the timeout was skipped
     peers: tuple[int, ...]  # ids of all other replicas of the group
     alive: tuple[int, ...]  # the peers that are live voters
-    ready: tuple[int, ...]  # the live voters that lack at most one batch and are not impaired
+    # The live voters that are at most one batch of log entries behind, and are not impaired.
+    ready: tuple[int, ...]
     goes_last: bool  # this replica is far behind, impaired or shutting down, or its clock is ahead
     nominated: bool = False  # a frontend's newest nomination names this replica
     frontends_ms: float = 0.0  # how long to wait for a nomination; 0 if no frontend nominates

@@ -26,7 +26,9 @@ class CoreSettings:
     revision: str = ""  # identifies the program and its settings, for display
     heartbeat_interval_ms: float = 250.0
     failure_timeout_ms: float = 1000.0
-    lease_ms: float = 400.0  # used when the group forms; 0 for a group without lease holders
+    # The duration of the leases that the leader grants to caches; 0 for a group without caches. It
+    # is recorded in the bootstrap entry when the group forms.
+    lease_ms: float = 400.0
     leased_reads: bool = True  # the leader answers linearizable reads by its lease (PROTOCOL 1.11)
     data: str = ""  # the initial data set of a new group, as JSON text
     bootstrap_bytes: int = 64 * 1024  # a larger data set is not embedded in the bootstrap entry
@@ -46,7 +48,9 @@ class CoreSettings:
     join_only: bool = False  # the replica has lost a journal, and must not form a group from `data`
     # The interval between appends to a follower that the majority does not need (PROTOCOL 1.16).
     spare_batch_ms: float = 0.0
-    write_units: int = STEP_UNITS  # the disk work of one step for rows and snapshots (`_pieces`)
+    # How much of the rows and snapshots one step writes. A unit is 2 KiB of text, or one key in the
+    # row table's index (`_pieces`).
+    write_units: int = STEP_UNITS
 
     def __post_init__(self) -> None:
         if self.replica not in self.members:

@@ -51,8 +51,8 @@ def _order_in(row: tuple[Any, ...]) -> int:
         if isinstance(value, str) and value.startswith(('["RecordRows",', '["RecordSales",')):
             last = json.loads(value)[1][-1]
             number, _, orders, *_ = json.loads(last) if isinstance(last, str) else last[1:]
-            # The third field is the order count, except in a `Sale` row. There it is the item, and
-            # the row number is the order number.
+            # The third field of a ledger row counts the orders so far. A `Sale` row has the item id
+            # in that field instead, and its row number is also its order number.
             return int(orders if isinstance(orders, int) else number)
     return 0
 

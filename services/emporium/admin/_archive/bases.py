@@ -42,8 +42,9 @@ class Retention(NamedTuple):
 
 @dataclass
 class _Read:
-    """Verification progress in a run. `row` is the text of the last verified row. `digest` hashes
-    the listing of the objects up to row `listed`, as it was before they were read."""
+    """Verification progress in a `Run`. `row` is the text of the last verified row. `digest` hashes
+    the listing of the run's objects up to row number `listed`. It is computed before the objects
+    are read, so that the next verification notices any later change to the listing."""
 
     row: str
     listed: int = 0
@@ -65,9 +66,9 @@ class Maintenance:
         self.verified = 0
 
     def run(self, tip: Header) -> Iterator[None]:
-        """Verify the rows up to `tip`, and take or prune base backups if that is due. Yields after
-        every `OBJECT_CHARACTERS` of rows read, so that the caller sets the pace. Raises
-        LocalError."""
+        """Verify the rows up to the end of the archived object whose header is `tip`, and take or
+        prune base backups if that is due. Yields after every `OBJECT_CHARACTERS` of rows read, so
+        that the caller sets the pace. Raises LocalError."""
         history, interval = self.history, self._retention.base_interval_hours * HOUR_MS
         page = read_after(self._source, history, tip.last, tip.chain)
         now, age = page.log_time, abs(page.now - tip.origin.time)  # the clock may have been reset
@@ -83,8 +84,8 @@ class Maintenance:
         if base:
             damaged = self._damaged if base in complete else lambda _: None
             row = yield from self._complete(run := history.base(base), tip, row, base, damaged)
-            # Store the last header in the `latest` object, so that a loss of the base backup's last
-            # object can be detected.
+            # Copy the header of the base backup's last object to a separate object named `latest`,
+            # so that a loss of the last object can be detected.
             if not run.latest() and (end := run.tip()):
                 run.objects.put(run.key(), encode(end, ()))
             if base not in complete:

@@ -3,7 +3,7 @@
 A backup may be deleted only if the new backup's ledger extends its ledger, that is, has the same
 chain hash after the same number of rows. After a total loss or a restore, the backups that it does
 not extend may hold orders that exist nowhere else. They are kept, as are unreadable backups, and do
-not count towards `keep`.
+not count towards the number of backups to retain (`keep`).
 """
 
 from __future__ import annotations
@@ -45,9 +45,9 @@ class BackupLedger:
     row_texts: RowTexts
 
     def extends(self, others: Iterable[Position]) -> set[Position]:
-        """Find the positions in `others` at which a prefix of this ledger, or the whole ledger,
-        ends. The returned set may also contain other positions of this ledger. Reads the rows at
-        most once. Raises LocalError."""
+        """Find the positions in `others` that this ledger passes through, meaning that it has the
+        same chain hash after the same number of rows. The returned set may also contain other
+        positions of this ledger. Reads the rows at most once. Raises LocalError."""
         shorter = {each.length for each in others if 0 < each.length < self.end.length}
         found = {self.end}
         # A backup with an empty ledger has no orders to lose, so it counts as a prefix even if its

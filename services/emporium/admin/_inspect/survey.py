@@ -36,7 +36,9 @@ since, so a store must never start from these copies."""
 
 @dataclass(frozen=True)
 class GroupSurvey:
-    """The committed ledger history of each journal that was replayed for one group."""
+    """The committed ledger history of each journal that was replayed for one group. `evidence` has
+    the group's untrusted and quarantined journals. `overruled` names the replicas whose committed
+    entries conflict with a later leader's log."""
 
     histories: list[History]  # the next leader's history comes first, unless `no_majority` is set
     evidence: list[ReplicaLog]

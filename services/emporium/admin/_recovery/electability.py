@@ -36,7 +36,9 @@ def _wins(candidate: ReplicaLog, logs: Sequence[ReplicaLog]) -> bool:
 
 
 def _known_commit(log: ReplicaLog) -> int:
-    """The commit index that a replica knows after a restart (`Follower.commit_replacement`)."""
+    """The commit index that a replica knows after a restart, normally its snapshot's index. If two
+    disks are a majority, a voting follower also knows that its leader's entry that replaces an
+    incarnation is committed, because both have stored it (`Follower.commit_replacement`)."""
     report, voters = log.report, voter_changes(log)
     commit = report.snapshot_index
     index = voters.replacing(commit)

@@ -1,6 +1,8 @@
 """The requests to the catalog, their responses, and the commands in its log.
 
 A "take" is the stock deduction of a plain purchase, and `request_id` is an idempotency key.
+"Log time" is the clock that stamps the catalog's log entries, and never decreases. A committed
+ledger row is "visible" once no cache can still serve older data.
 """
 
 from __future__ import annotations
@@ -118,8 +120,9 @@ class TakeConflict(Record, frozen=True):
 
 
 class TakeFenced(Record, frozen=True):
-    """The attempt is outdated, so it decided nothing and did not use its idempotency key. `reason`
-    is epoch, group or deadline. `stamp` is the catalog's log time."""
+    """The attempt is outdated, so it decided nothing and its idempotency key stays unused. `reason`
+    is `epoch` (the sender is a former order leader), `group` (its order group is not the registered
+    group) or `deadline` (`deadline_stamp` has passed). `stamp` is the catalog's log time."""
 
     reason: str
     stamp: Int64
@@ -191,7 +194,8 @@ class OrdersBehind(Record, frozen=True):
 
 
 class QueryItem(Record, frozen=True):
-    """Read one item at the read level `read`. Responses: ItemFound, ItemMissing."""
+    """Read one item with the consistency level `read`: linearizable, primary or local. Responses:
+    ItemFound, ItemMissing."""
 
     item: str
     read: str

@@ -161,7 +161,8 @@ class Sheet:
 
     def _without_foreign_columns(self) -> list[str]:
         """Return the header, with blanks for the columns that are named like an item attribute but
-        mean something else. An "On sale" column that does mean `on_sale` gets that name."""
+        mean something else. An "On sale" column that means "can be bought", rather than
+        "discounted", is renamed to `on_sale`."""
         header = list(self.header)
         chosen = [name.casefold().split() for name in self.options.columns.values()]
         foreign = set(foreign_columns(self.header, self._values, self.options.columns))
@@ -276,8 +277,9 @@ class Sheet:
             is_long = any(row.cells[named : named + 1]) or len(row.cells) > (
                 shortest if padded else min(shortest, width)
             )
-            # A split number pushes a number into the column after the price and the stock. If the
-            # stock was empty, that column stays empty, and only the row's length shows the shift.
+            # If a comma splits a number such as 9,50, the later cells shift right, and a number
+            # lands in the column after the price and the stock. If the stock was empty, that column
+            # stays empty, and only the row's length shows the shift.
             suspect = is_long and (len(row.cells) > width or readings(row.cells[last + 1]))
             if suspect and (cell := self._split_number(row)):
                 self.report.invalid[row.line] = CellError(

@@ -93,8 +93,8 @@ class ClientConnection(asyncio.Protocol):
         self.interrupted = False  # the client has left, or has sent another request
         self.status = 0  # of the last response
         self.retry_at = -math.inf  # a request before this time has ignored `Retry-After`
-        # How often the process had been suspended when it accepted this connection. After another
-        # suspension, the dispatcher rejects the connection's request.
+        # The number of event loop stalls, as after SIGSTOP, before this connection was accepted.
+        # After another stall, the dispatcher rejects the connection's request as too late.
         self.stalls = dispatcher.stalls
         self._dispatcher, self._table = dispatcher, dispatcher.table
         self._output = self._table.output

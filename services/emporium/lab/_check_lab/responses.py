@@ -19,8 +19,9 @@ from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN
 ORDER: Final = "order"
 """The kind of request that looks up an order."""
 ERROR: Final = "error"
-"""The outcome of an error object with code 500. Some stores use it for rejections and others for
-failures. It therefore counts as a valid rejection, but the purchase may have taken effect."""
+"""The outcome of a response whose body reports an error with code 500. Some stores use that code
+for rejections and others for failures. The response therefore counts as a valid rejection, but the
+purchase may have taken effect."""
 UNCLEAR: Final = "unclear"
 """The outcome of a response that was not understood."""
 

@@ -258,11 +258,11 @@ class Setting(Generic[T]):
 
     `scope` says how `emporium up` treats the setting:
 
-        store     from its option, its variable or the last run; backups carry it
-        machine   the same, but backups omit it
+        store     taken from its option, environment variable or last run; included in backups
+        machine   like `store`, but not included in backups
         data      fixed when the store is created
-        run       from its option, for one run
-        launcher  set by `up` itself, or of no use on one machine
+        run       taken from its option, and not saved for the next run
+        launcher  set by `up` itself, or irrelevant to a store that runs on one machine
     """
 
     kind: Kind[T]
