@@ -45,7 +45,7 @@ class OrderScan:
         return not self._skipped < self._next <= self._watermark
 
     def skip_oldest(self, orders: int) -> None:
-        """Note that the orders up to this number cannot match."""
+        """Exclude the orders numbered 1 to `orders`, which the caller knows cannot match."""
         self._skipped = orders
         if not self._query.newest_first:
             self._next = max(self._next, orders + 1)

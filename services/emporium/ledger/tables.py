@@ -72,7 +72,8 @@ def item_lines(table: Table, items: Iterable[ItemView], decimals: int = 2) -> st
 
 
 def item_pages(items: ColumnCopy, decimals: int = 2) -> Iterator[str]:
-    """Like `item_lines`, for items that were copied by column. Yields the lines page by page."""
+    """Format items as CSV rows, and yield the text page by page. Each page of `items` has one list
+    of values per attribute, instead of one record per item."""
     formats = dict(_ITEM_FORMATS)
     formats["price"] = partial(format_price, decimals=decimals)
     for columns in items.decoded():

@@ -198,8 +198,8 @@ class Launcher:
         return key if key is not None and processes.runs(key) else None
 
     def restarts_with_other_code(self) -> bool:
-        """Whether crashed processes are restarted by a running `up` from a release whose highest
-        feature level differs from this release's."""
+        """Whether a running `emporium up` restarts crashed processes, and belongs to another
+        release. Releases are compared by the highest feature level that they support."""
         content = self._read_run_file()
         other = content.get("level") != levels.NEWEST
         return other and bool(content.get("restart")) and self.supervisor() is not None

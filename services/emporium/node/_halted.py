@@ -1,10 +1,10 @@
 """A halted replica, which may neither use nor yet discard its journal (PROTOCOL 1.6, 1.17).
 
-A replica halts if its journal is untrusted, or after a conflict, in which its group has lost
-entries that this replica has committed. It then runs no consensus core, so it neither votes nor
-sends heartbeats. Its process stays alive to report the reason, which a crash loop would hide, and
-to listen for a leader. After a conflict, it tells the catalog its last committed row, which stops
-sales if the store lacks that row (PROTOCOL 1.18).
+A replica halts if its journal is untrusted (for example, corrupt), or after a conflict. A conflict
+means that its group has lost entries that this replica has committed. A halted replica runs no
+consensus core, so it neither votes nor sends heartbeats. Its process stays alive to report the
+reason, which a crash loop would hide, and to listen for a leader. After a conflict, it tells the
+catalog its last committed row, which stops sales if the store lacks that row (PROTOCOL 1.18).
 """
 
 from __future__ import annotations

@@ -138,7 +138,7 @@ class Unauthorized(RequestError):
 
 
 class OrderKeyRequired(Unauthorized):
-    """The caller has neither the sell token nor the order's secret key."""
+    """The caller has neither the sell token nor the order's idempotency key."""
 
     title = "Sell token or order key required"
 

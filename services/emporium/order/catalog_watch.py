@@ -1,7 +1,7 @@
 """Tracks the catalog's leader and log time for the order group.
 
-The sources are heartbeats, leader hints and responses. Stale information costs a retry, but never
-affects safety.
+Log time is the clock that stamps the catalog's log entries. The information comes from heartbeats,
+leader hints and responses. Stale information costs a retry, but never affects safety.
 """
 
 from __future__ import annotations

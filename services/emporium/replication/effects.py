@@ -37,7 +37,7 @@ class Durable:
     entries: tuple[Entry, ...] = ()  # all retained entries, in order; some may precede the snapshot
     fence: int = 1  # the feature level of the journal's format
     committed: tuple[int, str] | None = None  # the last `Effects.committed`, or an earlier one
-    proofs: tuple[RowProof, ...] = ()  # the last `Effects.proofs`
+    proofs: tuple[RowProof, ...] = ()  # evidence of committed rows: the last `Effects.proofs`
 
 
 @dataclass(slots=True)
@@ -144,7 +144,8 @@ class Probed:
 
 @dataclass(frozen=True, slots=True)
 class FromLeaseHolder:
-    """A lease holder's message: `Renew`, `Invalidated` or `ReturnLease`."""
+    """A message from a cache or frontend that holds or requests a lease to serve cached items:
+    `Renew`, `Invalidated` or `ReturnLease`."""
 
     message: object
 
@@ -210,7 +211,7 @@ class Seen:
 
 @dataclass(frozen=True, slots=True)
 class Reported:
-    """The vitals of a replica or frontend, which arrived at `received` (ms)."""
+    """A replica's or frontend's report on its links and disk, which arrived at `received` (ms)."""
 
     vitals: Vitals
     received: float
@@ -237,7 +238,8 @@ class Answer:
     committed. NOT_LEADER, OVERLOADED and TOO_LARGE mean that it was certainly not appended. A read
     gets READY (the service may read the state now), NOT_LEADER, OVERLOADED or UNAVAILABLE.
 
-    `index` is the applied index of the result. The reply waits until that index is visible.
+    `index` is the applied index of the result. The reply waits until that index is visible, which
+    means that no cache can still serve older data.
     """
 
     correlation_id: object

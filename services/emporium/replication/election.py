@@ -34,7 +34,7 @@ class Election:
         self._transferring_epoch: int  # the epoch of the leader that requested the campaign, or 0
         self._until = math.inf  # when the current phase is retried or abandoned
         self._pre_votes: dict[int, str] = {}  # id → incarnation
-        self._yielded: bool  # this replica granted a preferred replica's concurrent pre-vote
+        self._yielded: bool  # it gave up its pre-vote for a replica that the mode prefers
         self._votes: dict[int, tuple[str, LogPosition]] = {}  # id → (incarnation, end of its log)
         self._delayed: dict[int, m.PreVote] = {}  # pre-votes that wait for a probe of the leader
 
@@ -136,8 +136,8 @@ class Election:
         return None
 
     def _leader_alive(self, candidate: int) -> bool:
-        """Whether a leader was observed within the timeout that isn't transferring, isn't the
-        candidate itself and isn't proven dead (PROTOCOL 2.1)."""
+        """Whether a leader was observed within the failure timeout. A leader does not count if it
+        is transferring its leadership, is `candidate` itself, or is proven dead (PROTOCOL 2.1)."""
         replica = self.replica
         if replica.leading:
             return not replica.transferring

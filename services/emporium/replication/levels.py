@@ -4,7 +4,8 @@ The level is replicated state. At each level, a replica writes only what the fir
 level can read. Every level has its own journal format, backup version and message version, because
 those are what older releases check.
 
-A snapshot or data set above the base level has `level` as its first key.
+Above the base level, `level` is the first JSON key of a snapshot, and of the data set (the initial
+state in a group's bootstrap entry).
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Measures the links of one process from the vitals that it exchanges (PROTOCOL 2.6).
 
-For example, replica 0 sends vitals at 1,000 ms on its clock. Replica 1 echoes that time in its own
-next vitals, 300 ms after they arrived. If those reach replica 0 at 1,310 ms, the round trip took
-10 ms.
+Vitals are the periodic reports of a process about its links and disk. For example, replica 0 sends
+vitals at 1,000 ms on its clock. Replica 1 echoes that time in its own next vitals, 300 ms after
+they arrived. If those reach replica 0 at 1,310 ms, the round trip took 10 ms.
 """
 
 from __future__ import annotations

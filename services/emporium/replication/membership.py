@@ -10,9 +10,10 @@ A leader can remove itself. It stops counting toward majorities when it appends 
 the entry with the other voters, and then transfers its leadership (`transfer`). Meanwhile it makes
 no other change, because `Follower.commit_replacement` assumes that the leader is a voter.
 
-An operator's change waits until a majority of the new set has echoed a confirmation round that was
-sent after the request. For example, 1 dies and 2 is removed 100 ms later. The leader still believes
-that 1 is alive, but the new set {0, 1} could never commit the change or undo it.
+An operator's change waits until a majority of the new set has echoed a confirmation round (a number
+that appends carry) that was sent after the request. For example, 1 dies and 2 is removed 100 ms
+later. The leader still believes that 1 is alive, but the new set {0, 1} could never commit the
+change or undo it.
 """
 
 from __future__ import annotations
@@ -69,8 +70,9 @@ class Membership:
     # --- voters that lost their disk ---
 
     def tick(self) -> ev.Happened:
-        """Decide an operator's pending change, and promote a caught-up learner to replace the lost
-        incarnation with the same id."""
+        """Decide an operator's pending change, and restore the vote of a replica that lost its
+        journal. Such a replica returns as a learner with a new incarnation (a random identity),
+        which replaces the old incarnation in the voter set once it has caught up."""
         if self._unconfirmed is not None:
             self._confirm(self._unconfirmed)
         voters = self.replica.voters
@@ -189,7 +191,8 @@ class Membership:
         return known and self._may_join(self.tracker.progress(number))
 
     def _is_alive(self, number: int) -> bool:
-        """Whether a current or proposed voter is alive, and has not lost its voting incarnation."""
+        """Whether a current or proposed voter is alive, and has not lost its journal since it
+        became a voter."""
         replica = self.replica
         if number == replica.id:
             return True

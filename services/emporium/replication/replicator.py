@@ -93,8 +93,9 @@ class Replicator:
     def _sendable(self, peer: int) -> int:
         """The index of the last entry that may be sent to a peer.
 
-        A REPLACE entry is sent only once it is on the leader's disk, so a follower that stores it
-        knows that two disks have it (`Follower.commit_replacement`).
+        A REPLACE entry, which restores the vote of a replica that lost its journal, is sent only
+        once it is on the leader's disk, so a follower that stores it knows that two disks have it
+        (`Follower.commit_replacement`).
 
         A replica outside the new voter set receives a change only once it is committed. Otherwise,
         with voters 0, 1 and 2, the removal of 2 could be on only 0 and 2 when 0 dies. Replica 1
@@ -110,8 +111,9 @@ class Replicator:
 
     def _has_news(self, progress: Progress) -> bool:
         """Whether to send the commit index and visible index now, instead of with the next round.
-        That is needed if the peer may have reads that wait for them, or has not been told that a
-        membership change is committed (PROTOCOL 1.13)."""
+        The visible index is the highest log index for which no cache can still serve older data.
+        Sending is urgent if the peer may have reads that wait for these indexes, or has not been
+        told that a membership change is committed (PROTOCOL 1.13)."""
         replica = self.replica
         if progress.commit_sent < replica.voters.changed_at(replica.commit):
             return True
@@ -170,8 +172,8 @@ class Replicator:
     def awaits(self, event: object) -> bool:
         """Whether the event needs an immediate step, or can be deferred to the next step.
 
-        A leader defers a lease holder's acknowledgement until the entry that caused the
-        invalidation is applied. It always defers a voter's acknowledgement that can commit or
+        A leader defers a cache's acknowledgement of an invalidation until the log entry that caused
+        the invalidation is applied. It always defers a voter's acknowledgement that can commit or
         confirm nothing new.
         """
         replica = self.replica

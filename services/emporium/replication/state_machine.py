@@ -46,7 +46,8 @@ class StateMachine(Protocol):
         it. The texts of sections named in `stored` are omitted."""
 
     def resume(self, head: str) -> None:
-        """Restore the state from the snapshot text `head`. Its rows must be in the table."""
+        """Restore the state from the snapshot text `head`. The rows that the snapshot covers must
+        already be in the row table on disk."""
 
 
 @runtime_checkable

@@ -19,7 +19,8 @@ _ROUND: Final = attrgetter("round")
 
 @dataclass(slots=True)
 class Progress:
-    """The leader's view of one incarnation of a peer."""
+    """The leader's view of one peer. It is discarded if the peer loses its journal, and returns
+    with a new `incarnation` (a random identity)."""
 
     incarnation: str
     next: int  # the next entry to send
@@ -31,7 +32,7 @@ class Progress:
     commit_sent: int = -1
     visible_sent: int = -1
     wants_reads: float = -math.inf  # when it last asked for a read index
-    fetches: bool = False  # it was told to fetch the state
+    fetches: bool = False  # it was told to fetch a snapshot, because it needs compacted entries
     joined_at: int = 0  # the commit index when this incarnation appeared
     joined_round: int = 0  # the first round that was sent after it appeared
     refused: bool = False  # it rejected the last append, so appends are not pipelined

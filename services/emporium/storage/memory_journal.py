@@ -1,7 +1,8 @@
 """An in-memory journal for tests, with the rules of the real journal and simulated disk faults.
 
 A test keeps one `MemoryJournal` per replica in place of a data directory, and reopens it after a
-crash. The faults are:
+crash. The durability marker is a separate record of the number of transactions written, and a
+poisoned journal refuses to open until it is repaired. The faults are:
 
     crash()          loses unsynced transactions, which exist only with `skip_sync`
     set_back(n)      loses the newest n transactions but keeps the durability marker, so the next

@@ -77,10 +77,10 @@ class Header(msgspec.Struct, frozen=True):
     origin: Origin
     store: StoreInfo
     chain: str
-    last: int = 0  # the row that `chain`, `orders` and `stamp` describe
+    last: int = 0  # the last ledger row; `chain`, `orders` and `stamp` are as of that row
     orders: int = 0
     stamp: int = 0
-    written: int = 0  # in log time, which a clock reset does not move
+    written: int = 0  # when it was written, in log time (cluster time without clock resets)
     # The time at which `last` was known to be the store's last row. 0 means unknown, and None means
     # that release 0.3.0 wrote the header.
     complete: int | None = None
@@ -115,8 +115,8 @@ class Run:
     prefix: str
 
     def append(self, header: Header, rows: Sequence[str]) -> Header:
-        """Store the rows that end at `header`, unless a readable object begins with the same row.
-        Returns the header of the object that is stored."""
+        """Store `rows`, which end with row number `header.last`, as one object, unless a readable
+        object begins with the same row. Returns the header of the object that is stored."""
         first = header.last - len(rows) + 1
         if not self.objects.create(self.key(first), encode(header, rows)):
             if other := self._header(first):

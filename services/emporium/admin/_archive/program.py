@@ -30,7 +30,8 @@ from emporium.ops.files import replace_file
 
 PERIOD_S: Final = 1.0
 WAIT_S: Final = 4.0
-"""How long starting and stopping wait for the archive."""
+"""How long `archiving` waits for the first upload at its start, and for the last upload and its
+verification at its end."""
 OUTAGE_MS: Final = 20_000
 """After this long without any working archiver, even a failing archiver reports that it is ready,
 so that a rollout can replace the old archiver pods, which are failing too."""

@@ -76,8 +76,9 @@ def _place(directory: Path, branches: list[RowProof]) -> None:
 
 
 def _read_in_time(target: str, group: str) -> list[RowProof]:
-    """Read a group's proofs within `WAIT_S`. A thread does the reading, because a hung mount has no
-    timeout. The history to restore is determined only if time is left. Raises LocalError."""
+    """Read a proof for each branch of `group` within `WAIT_S`. A thread does the reading, because a
+    hung mount has no timeout. Each proof's `source`, the history from which to restore lost rows,
+    is determined only if time is left. Raises LocalError."""
     results: list[list[RowProof]] = []
     failures = [f"{target} did not respond within {WAIT_S:g} s"]
 

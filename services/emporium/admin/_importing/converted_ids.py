@@ -38,7 +38,8 @@ class ConvertedIds:
         self._numbers: dict[str, str] = {}
         self._dates: dict[tuple[int, ...], list[ReadItem]] = defaultdict(list)
         self._spellings: dict[str, str] = {}
-        # The ids that an export writes without the apostrophe that prevents conversion, by hash.
+        # An export protects an id from conversion with a leading apostrophe, but only if it looks
+        # like a number, date or truth value. These are the other non-numeric ids, by their hash.
         self._unprotected: dict[str, str] = {}
         for each in unlisted:
             self._spellings[_spelling(each.item)] = each.item

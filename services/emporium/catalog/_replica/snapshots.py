@@ -49,7 +49,7 @@ class Contents(Protocol):
 
     @property
     def has_events(self) -> bool:
-        """Whether new ledger rows are events, as from feature level 3 on, instead of `Sale`s."""
+        """Whether new ledger rows are events (feature level 3 and later) instead of `Sale`s."""
 
 
 def encode(state: Contents, stored: Container[str]) -> tuple[str, Sequence[Section]]:

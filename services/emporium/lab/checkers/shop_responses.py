@@ -109,8 +109,8 @@ def _justified(model: ShopModel, request: KeyedWrite, seen: shop.Rejection, posi
     justified = [each for each in model.rejections(request, position) if each.reason == seen.reason]
     if isinstance(request, Purchase):  # a rejected plain purchase shows only the reason
         return bool(justified) or 0 < position <= model.legacy
-    # An `_ExplainedRejection` also names the used item that caused it. Its `value` tells why an
-    # item is not on sale, or which state an order is in.
+    # An `_ExplainedRejection` also names the item that caused it, such as an ordered ticket's hall.
+    # Its `value` tells why an item is not on sale, or which state an order is in.
     if isinstance(seen, _ExplainedRejection):
         justified = [each for each in justified if getattr(each, "item", "") == seen.item]
         if seen.reason in (shop.NOT_ON_SALE, shop.ORDER_STATE):

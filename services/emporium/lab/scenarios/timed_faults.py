@@ -30,7 +30,7 @@ LATENCY_S = 5.0
 """The maximum latency at which a purchase counts as timely."""
 SELLS_AGAIN_S = 30.0
 """The time allowed until the first purchase, once a majority is running again. An idle machine
-needs about a second. A slow disk, on which six journals open at once, needs longer."""
+needs about a second. It takes longer if all six replicas open their journals on one slow disk."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,7 +15,8 @@ RATE, CLIENTS = 100, 256
 @dataclass(frozen=True, slots=True)
 class Options:
     """The size and duration of the benchmark. `earlier_store` is a directory in which the generated
-    store, with its `orders` past orders, is kept for reuse."""
+    store, with its `orders` past orders, is kept for reuse. The PostgreSQL baseline splits the
+    stock of the hall and of the ticket over `stock_rows` rows each."""
 
     orders: int = 1_000_000
     runs: int = 3
