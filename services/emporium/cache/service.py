@@ -58,7 +58,7 @@ class CacheService:
 
     def put(self, fill: PutCache) -> Stored | Malformed:
         """Cache a value that a frontend has read from the catalog. The value is rejected if it does
-        not match its key, or if the lease holder finds that it may be stale."""
+        not match its key, or if the cache (`copies`) finds that it may be stale."""
         match fill.value:
             case Offers():
                 results = [self.put(PutCache(*each, fill.session)) for each in fill.value.entries()]

@@ -6,8 +6,9 @@
   data (PROTOCOL 4.3). Ledger rows are streamed only up to that index.
 - Every replica serves reads, at the requested read level.
 
-In identifiers, a "take" is the stock deduction of a plain purchase. A "stamp" is a log time, which
-the leader reads from `context.clock`. Adding `clock_shift` gives the cluster time.
+In identifiers, a "take" is the stock deduction of a plain purchase. A "stamp" is a log time: the
+never-decreasing timestamp of log entries, which the leader reads from `context.clock`. Adding
+`clock_shift`, the offset from clock resets, gives the cluster time.
 """
 
 from __future__ import annotations
@@ -109,8 +110,9 @@ from emporium.replication.effects import Answer, CallReply, Event, Pushed, Reque
 OPEN_LIMIT = 4_096  # the maximum number of requests that wait for a commit, a read or the leader
 LEAST_WAIT_MS = 1_000.0  # the minimum wait for an outcome, even if the attempt has expired
 REFUSAL_BYTES = 64 << 20
-# The maximum number of lines that `uses` may add to the orders in flight. The order group cannot
-# limit these lines, because it does not know the items' `uses`.
+# An order gets an extra line for each item that its items use, such as a ticket's hall. This is the
+# maximum number of such lines in all orders in flight. The order group cannot limit these lines,
+# because it does not know the items' `uses`.
 _MAX_USED_LINES = 4_096
 
 ItemWrite = shop.CreateItems | shop.EditItems
@@ -163,8 +165,9 @@ class CatalogService:
         kept = refusal_bytes // COST_BYTES
         self._limits = LimitRejections(kept, max(kept, overflow.MAX_BRIEF), brief_refusal_ms)
         self._limiting = False  # whether `_limits` is being committed
-        # Whether an order has arrived before its sale window. Such rejections belong in the
-        # overflow table, which `LimitRejections` must first enable.
+        # Whether an order has arrived before its sale window. Its rejection belongs in the overflow
+        # table, which keeps rejections only briefly, and which the log command `LimitRejections`
+        # must first enable.
         self._early = False
         self._shares = Shares(10 * shop_limits.MAX_CREATED_ITEMS)
         self._orders_seen = 0
@@ -469,8 +472,9 @@ class CatalogService:
         return (yield from self._commit(context, command, write.request_id))
 
     def _needs_limits(self) -> bool:
-        """Whether to propose `LimitRejections`. It is first proposed when the store needs the
-        overflow table, and again whenever this leader's limits differ from the committed limits."""
+        """Whether to propose `LimitRejections`, which sets the size limits of the rejection tables.
+        It is first proposed when the store needs the overflow table of briefly kept rejections, and
+        again whenever this leader's limits differ from the committed limits."""
         state = self.state
         logged = state.overflow.limits
         has_room = len(state.refusals) + self._batcher.open <= self._limits.max_kept
@@ -547,7 +551,8 @@ class CatalogService:
     def _commit(
         self, context: Context, command: object, request_id: str, keys: Sequence[str] = ()
     ) -> Steps:
-        """Commit a command, and respond with its outcome. `keys` is as in `_propose`."""
+        """Commit a command, and respond with its outcome. The cache entries in `keys` are
+        invalidated during replication."""
         return self._reply(context, (yield from self._propose(command, keys)), request_id)
 
     def _commit_order(self, context: Context, order: QueuedOrder) -> None:
@@ -570,8 +575,8 @@ class CatalogService:
         # While a change of `topic` or `uses` is in flight, only `apply` knows which keys to
         # invalidate (PROTOCOL 6.6).
         early = merged(keys) if keys and self._applied >= self._keys_changed else ()
-        # A registration is exempt from a stop of writes (see `SalesStop`): it adds no ledger row,
-        # and the order group cannot serve reads until it has registered.
+        # The order group's registration is exempt from a stop of writes (see `SalesStop`): it adds
+        # no ledger row, and the order group cannot serve reads until it has registered.
         answer: Answer = yield CommitCommand(text, early, exempt=type(command) is Register)
         if answer.status == fx.DONE:
             self._applied = serial

@@ -90,7 +90,8 @@ class Edition(Protocol):
         return (folder / OPENAPI).read_text(encoding="utf-8")
 
     def activity_line(self, fact: object) -> str:
-        """Format a fact of `contracts.activity` for the activity log. Empty omits the fact."""
+        """Format `fact`, an event from `contracts.activity`, as a line of the activity log. An
+        empty result means that the event is not logged."""
         del fact
         return ""
 

@@ -1,7 +1,8 @@
 """Suspends the leases of a holder that keeps delaying writes (PROTOCOL 4.2).
 
-Every write waits for all holders, so one slow link would slow the whole store. A holder without a
-lease reads from the catalog instead.
+A holder is a cache process or a frontend that serves cached reads under a lease. Every write waits
+for all holders to invalidate their entries, so one slow link would slow the whole store. A holder
+without a lease reads from the catalog instead.
 """
 
 from __future__ import annotations

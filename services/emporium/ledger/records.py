@@ -102,7 +102,8 @@ def _stored_fingerprint(record: LedgerRecord) -> str:
 
 
 def fingerprint_digest(fingerprint: Sequence[object]) -> bytes:
-    """An 8-byte digest of a request's fingerprint, which consists of strings and integers."""
+    """An 8-byte digest of a request's fingerprint: the strings and integers that tell a retry from
+    a different request with the same idempotency key."""
     if isinstance(fingerprint, tuple) and fingerprint[:1] == ("take",):
         return _repeated_digest(fingerprint)
     return _digest(fingerprint)
@@ -118,7 +119,8 @@ def _digest(fingerprint: Sequence[object]) -> bytes:
 
 
 def caused_by(record: LedgerRecord, fingerprint: tuple[object, ...]) -> bool:
-    """Whether a record under a client's key resulted from a request with this fingerprint."""
+    """Whether a record with a client's idempotency key resulted from a request with this
+    fingerprint."""
     if stored := _stored_fingerprint(record):
         return stored == fingerprint_digest(fingerprint).hex()
     change = order_change_of(record)

@@ -7,7 +7,8 @@ process group that still has members, so the group can be signaled safely even a
 exited.
 
 The start time does not come from psutil. Its `create_time()` changes when the wall clock is set,
-and the run file must identify a process to later commands, including those of later releases.
+and the start time saved in the store's `run.json` must identify a process to later commands,
+including those of later releases.
 """
 
 from __future__ import annotations

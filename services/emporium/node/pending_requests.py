@@ -84,8 +84,8 @@ class CallReplica:
 
 @dataclass(frozen=True, slots=True)
 class WaitForStep:
-    """Wait for the next step, at most until the monotonic time `until` (ms). The handler receives
-    None."""
+    """Wait for the next step (iteration of the replica's main loop), at most until the monotonic
+    time `until` (ms). The handler receives None."""
 
     until: float
 
@@ -100,8 +100,8 @@ class JoinWaiters:
 
 @dataclass(slots=True, unsafe_hash=True)
 class HeldReply:
-    """A handler's reply, which is held until `index` is visible. For `timings`, see
-    `effects.Reply`."""
+    """A handler's reply, which is held until the log index `index` is visible, meaning that no
+    cache can still serve older data. `timings` has the ms spent in each downstream service."""
 
     payload: object
     index: int = 0

@@ -35,8 +35,8 @@ SYNC_SAMPLES: Final = 3
 """A disk counts as slow only after this many consecutive slow syncs, so a single stall is
 ignored."""
 COMMITS_PER_TIMEOUT: Final = 4
-"""The failure timeout must cover this many syncs, because a vote or confirmation round can wait for
-two syncs at each end."""
+"""The failure timeout must cover this many syncs, because a request for a vote or for a
+confirmation of leadership can wait for two syncs at its sender and two at its receiver."""
 MAX_STRETCH_TIMEOUTS: Final = 9
 
 

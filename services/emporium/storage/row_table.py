@@ -128,9 +128,10 @@ def put_rows(
     rows: Sequence[Row],
     indexed_counts: Mapping[int, int] | None = None,
 ) -> int:
-    """In the open transaction, insert `keys` into the index, and `rows` with any of their keys that
-    are not indexed yet. For rows that are already indexed, `indexed_counts` maps the row number to
-    its number of secondary keys. Returns an estimate of the number of changed pages."""
+    """In the open transaction, insert `keys`, which are (hash, row number) pairs, into the index.
+    Also insert `rows`, and index any of their keys that are not indexed yet. For rows that are
+    already indexed, `indexed_counts` maps the row number to its number of secondary keys. Returns
+    an estimate of the number of changed pages."""
     new = index_entries(map(itemgetter(0, 1), filter(itemgetter(1), rows)))
     _put(connection, "row_keys", [(h, n, (h + n) % _PRIME) for h, n in chain(keys, new)])
     counts = {**(indexed_counts or {}), **secondary_counts(new)}
@@ -167,7 +168,8 @@ def _checked(found: Sequence[tuple[int, str, int]], after: int) -> list[str]:
 
 
 def _fetch(cursor: sqlite3.Cursor, max_characters: int | None) -> list[Any]:
-    """Fetch all results. With `max_characters`, stop after the row of `_AFTER` that exceeds it."""
+    """Fetch all results. With `max_characters`, which only the query `_AFTER` supports, stop once
+    the total length of the fetched row texts exceeds that limit."""
     if max_characters is None:
         return cursor.fetchall()
     found = []
@@ -196,7 +198,8 @@ class SqliteRows(BulkLookups):
     def __init__(
         self, connection: sqlite3.Connection, failed: Callable[[Exception], JournalError]
     ) -> None:
-        """`failed` converts a read error to a JournalError, and may poison the journal."""
+        """`failed` converts a read error to a JournalError, and may mark the journal as untrusted
+        ("poisoned")."""
         self._connection, self._failed = connection, failed
 
     @property

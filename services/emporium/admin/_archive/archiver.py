@@ -81,8 +81,9 @@ class Archiver:
         self._succeeded_at = time.monotonic()
 
     def sync(self, *, is_last: bool = False, copied: Callable[[], None] = lambda: None) -> bool:
-        """Copy everything that is committed. After each object, report to the catalog and call
-        `copied`. Returns False after a failure."""
+        """Copy everything that is committed. After each archive object, report the progress to the
+        catalog and call `copied`. `is_last` marks the final call before the archiver stops. Returns
+        False after a failure."""
         if is_last:
             self._searched, self._is_stopping = 0, True
         try:
@@ -186,7 +187,7 @@ class Archiver:
         if tip is None:
             origin = Origin(page.began, page.length, page.inherited, page.reset_row)
             # A later branch results from a rollback, not from a deliberate restore. It therefore
-            # begins now, and has no `inherited` rows.
+            # begins now, and its count of restored rows (`inherited`) is 0.
             if self.history and self.history.branch > 1:
                 origin = Origin(page.now, page.length, reset_row=page.reset_row)
             tip = Header(VERSION, origin, page.store, page.store.base)
@@ -287,8 +288,8 @@ class Archiver:
 
     @property
     def verified(self) -> int:
-        """When the current history was last verified, or 0. The value is in log time, which a clock
-        reset does not move."""
+        """When the current history was last verified, or 0. The value is in log time: cluster time
+        without the shifts of clock resets."""
         own = self._maintenance
         return own.verified if own and own.history == self.history else 0
 

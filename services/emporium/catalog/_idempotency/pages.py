@@ -1,4 +1,4 @@
-"""Stores FIFO tables as pages of the snapshot.
+"""Splits the FIFO tables of idempotency keys into pages, which are sections of the snapshot.
 
 A page ends at a multiple of PAGE_RECORDS, counted from the first record ever added. Between two
 snapshots, only the pages at both ends of a table change. The others are already on disk.

@@ -63,7 +63,9 @@ class Item(Struct, gc=False):
         return extended(state, self.attributes)
 
 
-for _attribute in ITEM_ATTRIBUTES:  # `Columns` reads every column as a field of the item
+# Expose each extended attribute as a property of `Item`, so that the column encoder
+# (`ledger/columns.py`) can read it by name like any other field.
+for _attribute in ITEM_ATTRIBUTES:
     if _attribute.level >= EXTENDED_LEVEL:
         setattr(Item, _attribute.name, property(attrgetter(f"attributes.{_attribute.name}")))
 

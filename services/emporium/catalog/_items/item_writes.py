@@ -100,7 +100,8 @@ class ItemWrites:
         inventory, updates, others = self._inventory, [], []
         if isinstance(request, CreateItems):
             items = [inventory.create(new) for new in request.items]
-            # Only lists need invalidating, because caches never store that an item is missing.
+            # Only cached item lists need invalidating, because caches never store that an item is
+            # missing.
             keys = list_keys(items)
         else:
             items = [inventory[edit.item] for edit in request.items]

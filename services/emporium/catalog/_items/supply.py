@@ -21,7 +21,8 @@ def supply_rejection(
     inventory: Inventory, edit: ItemEdit, position: int = 0, moving: Container[str] = ()
 ) -> Rejection | None:
     """The rejection of an edit's stock, restock or capacity, or None if it is valid. The item must
-    exist. `moving` is the result of `moving_rooms` for the edit's batch."""
+    exist. `position` is the edit's place in its batch, and `moving` names the items, such as halls,
+    into or out of which that batch moves existing orders (`moving_rooms`)."""
     name, item = edit.item, inventory[edit.item]
     capacity = _capacity_after(item, edit)
     if capacity is not None and edit.stock is not None:

@@ -1,7 +1,8 @@
 """Streams ledger rows to the order group's leader as they become visible (PROTOCOL 3.2).
 
 A "follower" here is a subscriber to the ledger: the order leader, and perhaps a deposed leader too.
-Each step sends the new rows in batches. If a message is lost, the subscriber sees a gap or renews
+A row is visible once no cache can still serve older data. Each step of the replica's main loop
+sends the newly visible rows in batches. If a message is lost, the subscriber sees a gap or renews
 its subscription after a while, and gets the rows from its position on.
 """
 

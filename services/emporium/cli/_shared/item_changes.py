@@ -72,8 +72,8 @@ def restock(store: Client, name: str, units: int) -> dict[str, Any]:
 
 
 def _may_retitle_orders(store: Client, name: str, title: str) -> bool:
-    """Whether the new title would affect existing orders. Also true if the store cannot count the
-    orders, because that failure must not prevent the edit."""
+    """Whether the new title would affect existing orders. If the store cannot count the orders,
+    this returns True instead of raising, so the edit proceeds with a warning."""
     try:
         entries = list(sales_of(store, [name]))
     except StoreError:

@@ -8,8 +8,8 @@ from emporium.replication.wire import Int64, Record
 
 CLOCK_LEVEL: Final = 7
 MIN_RESET_MS: Final = 1_000
-"""The smallest offset that a reset corrects, so that repeating a reset changes nothing. Cluster
-time closes a smaller offset gradually by itself."""
+"""The smallest offset between cluster time and the wall clocks that a reset corrects, so that
+repeating a reset changes nothing. Cluster time closes a smaller offset gradually by itself."""
 
 
 class ResetClock(Record, frozen=True):
@@ -42,8 +42,9 @@ class ClocksDiffer(Record, frozen=True):
 
 
 class ShiftClock(Record, frozen=True):
-    """The log command of a reset. `shift` is the new difference between cluster time and log time,
-    in ms. It replaces the earlier shift, so concurrent resets do not add up."""
+    """The log command of a reset. `shift` is the new difference in ms between cluster time and log
+    time (the timestamps of log entries, which never decrease). It replaces the earlier shift, so
+    concurrent resets do not add up."""
 
     min_level: ClassVar[int] = CLOCK_LEVEL
     stamp: Int64

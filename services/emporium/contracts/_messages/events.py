@@ -34,9 +34,9 @@ class Part(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, gc=
 
 
 class Line(Part, frozen=True):
-    """One item of an order, with its unit price in cents. `customer_units` counts this item in all
-    held and confirmed orders of the customer, just after this order was placed, was cancelled or
-    expired."""
+    """One item of an order, with its unit price in cents. `customer_units` is the item's total
+    quantity in all held and confirmed orders of the customer, just after this order was placed, was
+    cancelled or expired."""
 
     item: str
     quantity: Int64

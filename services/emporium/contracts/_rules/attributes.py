@@ -28,7 +28,8 @@ from emporium.contracts._rules.attribute_kinds import (
 )
 
 EARLIER_SALES_LEVEL: Final = 6
-"""The feature level that accounts for orders from before a change of `uses`."""
+"""The feature level from which a used item, such as a hall, tracks the tickets that were ordered
+before the hall was added to their `uses`."""
 OCCUPANCY_LEVEL: Final = 7
 """The feature level from which an item can have a `capacity`."""
 
@@ -94,8 +95,8 @@ class OrderAttributes(Attributes, frozen=True):
 EDIT_ATTRIBUTES: Final = tuple(each for each in declared(ItemAttributes) if each.given)
 SHOWN_ITEM_ATTRIBUTES: Final = tuple(each for each in declared(ItemAttributes) if each.shown)
 ITEM_ATTRIBUTES: Final = tuple(each for each in EDIT_ATTRIBUTES if each.shown)
-"""The attributes that an operator sets. EDIT_ATTRIBUTES adds the conditions of an edit, and
-SHOWN_ITEM_ATTRIBUTES adds the counts that the store maintains."""
+"""The attributes that an operator sets. EDIT_ATTRIBUTES adds an edit's precondition
+(`if_revision`), and SHOWN_ITEM_ATTRIBUTES adds the counts that the store maintains."""
 ORDER_ATTRIBUTES: Final = tuple(each for each in declared(OrderAttributes) if each.shown)
 CART_ATTRIBUTES: Final = tuple(each for each in declared(OrderAttributes) if each.given)
 LATER_ITEM_ATTRIBUTES: Final = later(ITEM_ATTRIBUTES)

@@ -65,8 +65,8 @@ class Offers:
                 invalid[row.line] = error
 
     def skips(self, row: SheetRow, product: SheetRow, *names: str, is_parent: bool = True) -> bool:
-        """Whether the row is skipped because it is not for sale. If so, the ids derived from
-        `names` are recorded in `report.inactive`.
+        """Whether the row is skipped because it is not for sale. If so, the item ids derived from
+        `names` (the row's id, then its alternative names) are recorded in `report.inactive`.
 
         `product` is the first row of the row's product: a parent row that only describes its
         variants, or else the first variant. It supplies the values of empty status cells. Raises
@@ -101,7 +101,8 @@ class Offers:
         self, row: SheetRow, product: SheetRow, draft: Draft, *names: str, is_parent: bool = False
     ) -> Draft:
         """Add the price, availability and optional columns to the draft. A row without a price
-        inherits the price of `product` only if `is_parent`. Raises CellError."""
+        inherits the price of `product`, its product's first row, only if that is a parent row
+        (`is_parent`) and not another variant. Raises CellError."""
         sheet = self._sheet
         draft = sheet.completed(row, draft, *names)
         draft = self._prices.priced(row, product if is_parent else row, draft)

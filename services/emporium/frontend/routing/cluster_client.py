@@ -316,7 +316,7 @@ class ClusterClient:
 
     def _rerouted(self, role: str, replica: int, leader: ObservedLeader) -> bool:
         """Whether a call to `replica` that was sent under `leader` is now pointless: there is a
-        newer leader, or `_bypassed` has become true."""
+        newer leader, or `replica` is now silent and the leader is reached through a follower."""
         now = self._view.leader(role)
         return now is not None and (now.after(leader) or self._bypassed(role, replica, now))
 

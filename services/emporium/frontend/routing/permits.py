@@ -36,7 +36,7 @@ class _SinglePermit(HeldPermit):
 def single_permit(gate: SharedGate | None = None) -> AbstractAsyncContextManager[None]:
     """Keep the permit of the block's first call until the block ends. The permit comes from `gate`,
     or by default from the gate that the call would use. This has no effect if the request already
-    holds a permit, such as an order that queued for it before its handler started."""
+    holds a permit, as a request to place an order does if it queued before its handler started."""
     return _SinglePermit(gate) if HELD_PERMIT.get() is None else _ALREADY_HELD
 
 

@@ -34,7 +34,7 @@ class Listener:
         handshakes: Lane[Any] | None = None,
     ) -> None:
         """Start accepting. Each connection from `protocol` adds itself to `table`. `handshakes` is
-        given only for HTTPS."""
+        the queue of waiting TLS handshakes, or None for plain HTTP."""
         self._loop = asyncio.get_running_loop()
         self._socket, self._table, self._max_connections = sock, table, max_connections
         self._protocol, self._handshakes = protocol, handshakes

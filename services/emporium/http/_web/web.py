@@ -374,7 +374,8 @@ def choice(field: str, value: object, allowed: tuple[str, ...]) -> str:
 
 
 def is_operator(limits: Limits) -> bool:
-    """Whether the caller has the operator token, or `Limits.faults` opens every route."""
+    """Whether the caller has the operator token, or needs none because fault injection
+    (`Limits.faults`) opens every route to every caller."""
     return access.has(limits, access.OPERATOR)
 
 

@@ -1,4 +1,4 @@
-"""Applies a grader's rules file to the lab files of students.
+"""Applies a grader's rules file to each student's lab file, which configures the checks.
 
 A student's file then determines only how to start the store and how to send requests to it.
 """

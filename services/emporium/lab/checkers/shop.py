@@ -110,7 +110,7 @@ class _History:
         # Positions between the events of one atomic write. No client may observe these states.
         self._inside_batch: set[int] = set()
         self._observations: list[Call] = []
-        # Caches `fits` by request and response, and then by position.
+        # Caches whether a response is correct (`fits`), by (request, response) and feed position.
         self._fits: dict[object, dict[int, bool]] = defaultdict(dict)
         for position, event in enumerate(model.events, 1):
             if isinstance(order := event.subject, SeenOrder):
