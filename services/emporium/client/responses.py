@@ -138,7 +138,7 @@ def _quantities(lines: Iterable[Mapping[str, Any]]) -> Counter[str]:
 
 
 def has_items(answer: HttpAnswer, path: str, request: Mapping[str, Any]) -> bool:
-    """Whether the response contains exactly the items of an item write."""
+    """Whether the response lists exactly the items that `request` created or edited."""
     if path != "/v1/items":
         return is_about(answer, path)
     written: Any = answer.body.get("items") if "items" in request else [answer.body]
@@ -156,7 +156,8 @@ def rejects_key(answer: HttpAnswer, request_id: str) -> bool:
 
 
 def is_rejection(answer: HttpAnswer, request_id: str, item: str) -> bool:
-    """Whether the store has rejected this key, which covers all earlier attempts under it."""
+    """Whether the store has finally rejected the purchase with this idempotency key, which proves
+    that no earlier attempt of this purchase succeeded."""
     if "request_id" in answer.body:
         return rejects_key(answer, request_id)
     # Frontends of earlier releases do not name the key, so their message has to name the item.

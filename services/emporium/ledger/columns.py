@@ -30,7 +30,7 @@ class Columns:
         self._pages: dict[int, dict[str, Section]] = {}
 
     def added(self, place: int) -> None:
-        """Note that the record at `place` is new."""
+        """Discard the cached page of a record that was appended at the list index `place`."""
         self._pages.pop(place // PAGE_RECORDS, None)
 
     def changed(self, place: int, *names: str) -> None:

@@ -38,8 +38,9 @@ def load_object(text: str) -> dict[str, Any]:
 def check_snapshot_layout(
     plain: dict[str, Any], version: int, keys: Container[str], ledger_key: str
 ) -> None:
-    """Raise Unsupported for a snapshot with an unknown level, version or key, or with more than the
-    ledger's length and hash under `ledger_key`. Raises KeyError."""
+    """Raise Unsupported for a snapshot with an unknown feature level, a version other than
+    `version`, or a JSON key outside `keys`. Also raise it if `plain[ledger_key]` has more than its
+    two fields, the ledger's length and hash. Raises KeyError."""
     levels.of_document(plain)
     if plain["version"] != version:
         raise unsupported.unknown("snapshot version", plain["version"])

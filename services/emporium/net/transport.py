@@ -1,6 +1,7 @@
 """Carries messages between a replica and its group, the lease holders and the other group.
 
-The driver sends through a `Transport`. `StreamTransport` uses the outgoing streams of
+A lease holder is a cache or frontend that may serve cached items for a limited time. The replica's
+event loop (the driver) sends through a `Transport`. `StreamTransport` uses the outgoing streams of
 `connection_manager` and the incoming streams of `internal_server`. `memory_transport` is a fake for
 tests. Sending never blocks, and makes no protocol decisions. A message that cannot be sent is
 dropped: the core retransmits its messages, and a call ends without a response.

@@ -1,4 +1,4 @@
-"""Hands the driver's response to the request thread that waits for it."""
+"""Hands a response from the replica's event loop (the driver) to a waiting request thread."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ class Waiter:
         self.trace_id = logs.trace_id()
 
     def answer(self, payload: object, timings: tuple[tuple[str, float], ...]) -> None:
-        """Set the response; only the first call has an effect. The stepping thread calls this. When
-        the replica is shut down, the request's thread and the thread that shuts it down may call it
-        too, with None."""
+        """Set the response; only the first call has an effect. Normally the thread that runs the
+        driver calls this. When the replica is shut down, the request's thread and the thread that
+        shuts it down may call it too, with None."""
         if self._open.acquire(blocking=False):
             self.payload, self.timings = payload, timings
             self._ready.release()

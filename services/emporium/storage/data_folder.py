@@ -25,9 +25,10 @@
 | a marker without a journal                                | amnesiac |
 
 An amnesiac replica may have forgotten votes, so it must not vote. Its old files are quarantined,
-and a new journal with a new incarnation makes it a learner (PROTOCOL 1.6). A sole voter has no peer
-to recover from, so its files stay in place and every start fails until an operator acts. Other
-replicas keep their files until a leader can replace them (`node/_halted.py`).
+and it becomes a learner with a new journal and a new incarnation, which is its random identity
+(PROTOCOL 1.6). A sole voter has no peer to recover from, so its files stay in place and every start
+fails until an operator acts. Other replicas keep their files until a leader can replace them
+(`node/_halted.py`).
 """
 
 from __future__ import annotations
@@ -372,9 +373,9 @@ class DataFolder:
         return Opened(journal, durable, outcome, _describe(outcome, durable))
 
     def forget(self) -> None:
-        """Make `close` delete the journal if it was created empty, so that the next `open` can
-        bulk-copy the rows. This is equivalent to another disk loss, and is only allowed if the
-        replica has not been a voter since the journal was created."""
+        """Make `close` delete the journal if it was created empty, so that the next `open` can copy
+        the ledger rows in bulk from another replica. This is equivalent to another disk loss, and
+        is only allowed if the replica has not been a voter since the journal was created."""
         self._forgets = self.began_empty
 
     def close(self) -> None:

@@ -8,9 +8,9 @@
 
 Each group's part has its own checksums (`storage/backup.py`). The catalog's part is taken after the
 order group's part, so that its ledger includes every order. `restore` puts each part into the data
-directory of every replica of its group. They start as new groups (PROTOCOL 1.8), so that no part of
-the old groups can mix with them. Files are read and written line by line. Versions 1 and 2 are read
-whole, by `migrations.backups`.
+directory of every replica of its group. The replicas then form new groups (PROTOCOL 1.8), so that
+no part of the old groups can mix with them. Files are read and written line by line. Versions 1 and
+2 are read whole, by `migrations.backups`.
 """
 
 from __future__ import annotations
@@ -185,9 +185,9 @@ def _protect(
 ) -> None:
     """Guard against overwriting data at `path`.
 
-    Raises LocalError unless the file is missing, empty or a backup. If it is a backup whose ledger
-    the new ledger does not extend, a copy is kept, because it comes from another store or from
-    before a restore.
+    Raises LocalError unless the file is missing, empty or a backup. If the old backup's ledger is
+    not a prefix of the new ledger, the old backup comes from another store or from before a
+    restore, so it is kept as `NAME.replaced-N`.
     """
     check_target(path)
     if not exists(path) or not path.stat().st_size:
@@ -457,7 +457,8 @@ def _orders_up_to(row: str) -> int:
     """The number of orders up to and including this ledger row.
 
     An event row stores that number in its third field. In a `Sale` row, the third field is the
-    item's id. Only other sales precede such a row, so its row number is the number of orders.
+    item's id. That older format has one order per row and never follows an event row, so its row
+    number is the number of orders.
     """
     number, _, orders, *_ = json.loads(row)
     return orders if isinstance(orders, int) else int(number)
@@ -610,8 +611,8 @@ def restore(
 def _replace_groups(
     folder: StoreFolder, backup: StoreBackup, progress: Progress, *, private: bool
 ) -> list[str]:
-    """Stage both groups, then replace them. The `restoring` marker prevents the store from starting
-    with a mix of old and new replicas."""
+    """Write both groups' restored rows to temporary files, then replace the replicas' data. The
+    `restoring` marker prevents the store from starting with a mix of old and new replicas."""
     with contextlib.ExitStack() as stack:
         commits, tables = {}, dict[tuple[int, str], Path]()
         if table := backup.table:

@@ -11,8 +11,9 @@ from emporium.client.http_client import Client
 
 
 def active_users(store: Client, items: Sequence[str], *, holds_only: bool) -> list[str]:
-    """The other items that use the stock of `items`, and have held or confirmed orders, or are or
-    will be on sale. With `holds_only`, only holds count."""
+    """Return the other active items whose `uses` names one of `items`, such as the tickets of a
+    hall. An item is active if it has held or confirmed orders, or is or will be on sale. With
+    `holds_only`, it is active only if it has holds."""
     stored = {each.item: each for each in store.items()}
     users = list(users_of(items, stored.values()))
     active = {name for name in users if stored[name].held}

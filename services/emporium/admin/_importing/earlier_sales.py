@@ -123,7 +123,8 @@ def deducted(item: ReadItem) -> int:
 
 
 def returning(used: Mapping[str, Any], added: int) -> int:
-    """How many deducted units return to the stock of an item, given its `Forecast.added`."""
+    """How many deducted units return to the stock of the item `used`. `added` is the change in the
+    units that orders need of that item but have not taken."""
     if used.get("capacity") is not None:
         return 0
     if not used.get(DEDUCT):

@@ -63,8 +63,8 @@ def plan_import(
     """Plan the writes of an import. `has_sales` is called only for items whose stock, title or
     rules would change. `shortfall` predicts the effect on earlier orders, as
     `earlier_sales.forecast` does. `versions` reads the current state of items; without it, the plan
-    assumes that no item has confirmed orders. Raises LocalError if the file cannot be imported
-    completely."""
+    assumes that no item has confirmed orders. `supply` returns the total units that an item has
+    ever received, if known. Raises LocalError if the file cannot be imported completely."""
     if set_stock and not any({"stock", "capacity"} & {*source.given} for source in file.sources):
         raise LocalError(
             f"{file.name} has no stock for --set-stock",
@@ -259,8 +259,9 @@ def _changes(item: InitialItem, source: ItemSource, before: ReadItem | None) -> 
 
 
 def _available(stock: int, held: int, before: ReadItem) -> int:
-    """The stock to write for a row without an `exported` cell. The row's `stock` and `held` add up
-    to all unsold units, so the units that are held now are subtracted."""
+    """The stock to write for a row without an `exported` cell. The row's `stock` plus `held` is its
+    count of all unsold units. The new stock is that sum minus the units that are now held in the
+    store (`before.held`)."""
     if stock == before.stock and held > before.held:
         # Do not add the row's extra held units: those holds have since been confirmed, or the row
         # was copied from another item.

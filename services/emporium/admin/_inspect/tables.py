@@ -58,8 +58,8 @@ def table_of(
     decimals: int = 2,
 ) -> tuple[str, Iterator[str]]:
     """Replay a replica's journal, and return the relative path of its CSV file of items or orders,
-    and that file's text in chunks. `like` is the store's course design. Raises LocalError, also
-    while iterating."""
+    and that file's text in chunks. `like` names the store's preset (`--like`), if any. Raises
+    LocalError, also while iterating."""
     state = _state_of(folder, name)
     if state.failure:
         raise state.failure
@@ -160,8 +160,9 @@ def write_orders(path: Path, history: OrderHistory, numbers: Container[int], dec
 
 
 def _export_keys(state: ReplayedState, path: Path, progress: Progress, decimals: int) -> str:
-    """Export all orders with their idempotency keys. This replica's history conflicts with the
-    store's, which gives the same numbers to other orders, so only the keys identify the orders."""
+    """Export all orders with their idempotency keys. This is for a replica whose history conflicts
+    with the store's. The store uses the same order numbers for other orders, so only the
+    idempotency keys identify this replica's orders."""
     with _reading(state.name, progress):
         numbers = range(1, state.sales.orders + 1)
         write_orders(path, OrderHistory(state.sales, progress), numbers, decimals)

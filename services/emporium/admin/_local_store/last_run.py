@@ -48,11 +48,11 @@ def next_run(
     names_archive: bool,
     existing: dict[str, Any] | None,
 ) -> tuple[Run, list[str]]:
-    """Describe the run of this plan, and list its differences from the last run.
+    """Describe the run that `plan` will start, and list its differences from the last run.
 
     Raises CommandLineError if a copied data directory would write to its original's archive, or to
-    an archive that `--archive` has not confirmed. `existing` is the store.json of an existing
-    store.
+    an archive that the user has not confirmed by passing `--archive`. `names_archive` says whether
+    this run has that option. `existing` is the store.json of an existing store.
     """
     last = _read(folder)
     before = last.settings if last else {}

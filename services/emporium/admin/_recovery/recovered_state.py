@@ -141,8 +141,8 @@ def _copies(survivors: Iterable[Survivor | History]) -> list[LedgerCopy]:
 
 
 def _reference(copies: list[LedgerCopy], histories: list[History]) -> LedgerCopy | None:
-    """Choose the reference: the longest committed copy of the ledger that includes the most
-    complete history."""
+    """Choose the reference: the longest committed copy of the ledger that begins with the committed
+    rows of the most complete history (the journal with the most committed orders)."""
     if not histories:
         return max(copies, key=lambda copy: copy.ledger.length, default=None)
     best = most_complete(histories)

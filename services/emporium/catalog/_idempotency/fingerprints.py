@@ -1,4 +1,4 @@
-"""Request fingerprints, which detect a different request under a used key (PROTOCOL 3.1).
+"""Fingerprints that detect the reuse of an idempotency key for another request (PROTOCOL 3.1).
 
 A retry may list a cart's lines in another sequence, or split a quantity over them differently, and
 still has the same fingerprint. A stored rejection therefore cannot identify the offending line by

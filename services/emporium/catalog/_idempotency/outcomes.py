@@ -1,8 +1,9 @@
 """Stores the outcomes of item changes and of rejected item batches, by idempotency key.
 
-An outcome expires after 24 hours of log time, and is never evicted earlier (PROTOCOL 3.3). While
-the table is full, a request whose outcome would be stored here gets `Overloaded`, and its key stays
-unused. Customers cannot fill the table, because rejected orders are stored in `Refusals`.
+An outcome expires after 24 hours of log time (the timestamps of the catalog's log entries), and is
+never evicted earlier (PROTOCOL 3.3). While the table is full, a request whose outcome would be
+stored here gets `Overloaded`, and its key stays unused. Customers cannot fill the table, because
+rejected orders are stored in `Refusals`.
 """
 
 from __future__ import annotations

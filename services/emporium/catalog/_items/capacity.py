@@ -18,7 +18,10 @@ item events carry them.
 An item with a capacity has no deducted units, and this invariant replaces the second equation
 (PROTOCOL 6.14):
 
-    H.stock - H.uncounted_units = H.capacity - occupied, where one of the first two is 0
+    H.stock - H.uncounted_units = H.capacity - occupied
+
+Here `occupied` counts the units of H that held and confirmed orders need. At most one of `H.stock`
+and `H.uncounted_units` is above 0.
 """
 
 from __future__ import annotations
@@ -82,8 +85,9 @@ class Capacity:
             changes.subtract({used: units * item.bought for used, units in former})
 
     def count_ledger(self, taken: UsedUnits) -> None:
-        """Recompute the balances from the ledger, and add the differences to `pending`. This reads
-        every row that `taken` has not counted in advance.
+        """Recompute the balances from the ledger, and add the differences to `pending`. `taken`
+        sums the units that orders took through `uses`, and now reads all rows that it has not yet
+        counted.
 
         At feature level 6, if no item has `uses` or balances, it assumes that no item ever had
         them."""
@@ -113,9 +117,9 @@ class Capacity:
         return self._adjust(gaps, forgotten)
 
     def adjust(self, written: Iterable[Item] = ()) -> list[Item]:
-        """Apply the pending changes, and restore the invariants of the affected and the `written`
-        items. Returns the changed items, for which the caller must add ledger events and invalidate
-        cache entries."""
+        """Apply the pending changes, and restore the invariants of the items that they affect and
+        of the items that the command wrote directly (`written`). Returns the changed items, for
+        which the caller must add ledger events and invalidate cache entries."""
         return self._adjust(Counter({item.item: 0 for item in written}), Counter())
 
     def lend(self, needed: Mapping[str, int], returned: Mapping[str, int]) -> list[Item]:

@@ -1,4 +1,6 @@
-"""Tracks when each open hold expires, in log time. The holds' order lines stay in the ledger.
+"""Tracks when each open hold expires. The holds' items and quantities stay in the ledger.
+
+Times are in log time: the timestamps of the catalog's log entries, which never decrease.
 
 Holds do not end in the sequence in which they began, so the table is not a FIFO queue. It is split
 into pages by order number. Each page is a section of the snapshot and is named by its digest, so a

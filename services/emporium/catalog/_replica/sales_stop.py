@@ -4,8 +4,9 @@ This happens if the catalog has lost committed data. A proof (`RowProof`) has th
 a committed row, and comes from a halted replica or from the archive. An operator can *abandon* the
 missing rows with `resume-sales`, and the store then sells without them.
 
-Writes also stop if the order leader registers with a row that the ledger lacks. That evidence is
-not stored, because the order leader registers again with every new catalog leader.
+The order leader reports its last ledger row when it registers with the catalog leader. Writes also
+stop if the catalog's ledger lacks that row. That evidence is not stored, because the order leader
+registers again with every new catalog leader.
 """
 
 from __future__ import annotations
@@ -126,10 +127,10 @@ class SalesStop:
         return HeldReply(AbandonedSources(sources))
 
     def _check(self, context: Context, received: list[RowProof]) -> Background:
-        """Mark the rows that the ledger lacks after a linearizable read as missing. The read begins
-        after the proofs were received, so it sees every row that they name, unless the group has
-        lost that row. A deposed leader, whose ledger may merely be stale, marks nothing because its
-        read fails."""
+        """Do a linearizable read, then mark each proof as MISSING if the ledger still lacks its
+        row. The read begins after the proofs were received, so it sees every row that they name,
+        unless the group has lost that row. A deposed leader, whose ledger may merely be stale,
+        marks nothing because its read fails."""
         self._checking = True
         answer: Answer = yield ReadState(LINEARIZABLE)
         if answer.status == READY:

@@ -27,8 +27,8 @@ class OrderFilter(Part, frozen=True):
 
 class SelectOrders(Record, frozen=True):
     """Read up to `limit` matching orders beyond the order number `cursor`, which is 0 for the first
-    page. They are read as of the ledger row `position` with the hash `chain`, or of the newest row
-    if `position` is 0. Responses: SelectedOrders, CursorInvalid."""
+    page. The orders are shown as they were after ledger row number `position`, whose hash must be
+    `chain`. A `position` of 0 means the newest row. Responses: SelectedOrders, CursorInvalid."""
 
     min_level: ClassVar[int] = 7
     wanted: OrderFilter

@@ -2,8 +2,9 @@
 
 The records of feature level 3 have their own fields for the attributes of that level, and cannot
 gain fields, because earlier releases must still decode them. Each therefore has a subclass whose
-last field holds the extended attributes, which identifiers call "later" attributes. The subclass is
-used only if an extended attribute is set, so every other record is encoded as in earlier releases.
+last field holds the *extended* attributes, which were added from level 5 on (`later` in the code).
+The subclass is used only if an extended attribute is set, so every other record is encoded as in
+earlier releases.
 """
 
 from __future__ import annotations
@@ -155,9 +156,9 @@ def edited_values(edit: shop.ItemEdit) -> dict[str, Any]:
 
 
 def without_resets(request: shop.EditItems) -> shop.EditItems:
-    """Adapt a request to a store below the request's feature level, by omitting the values that
-    reset that level's attributes to their defaults. Such a store has only the defaults anyway. The
-    request's level drops unless it sets one of these attributes to another value."""
+    """Adapt a request that needs feature level N for a store below N. Omit each value that only
+    resets an attribute of level N to its default, because such a store has the default anyway. The
+    result still needs level N if it sets such an attribute to another value."""
     level, edits = request.min_level, []
     resets = [(each.name, each.default) for each in LATER_ITEM_ATTRIBUTES if each.level == level]
     for edit in request.items:

@@ -30,7 +30,9 @@ MAX_STALL_MS = 10_000.0
 FOLLOWED_SALES = 512  # the rows that the catalog streams for one `FollowLedger` subscription
 FOLLOWED_BYTES = 512 * 1024  # the size limit of those rows
 FOLLOWED_MS = 2_000.0  # the lifetime of the subscription
-EPOCH, GROUP, DEADLINE = "epoch", "group", "deadline"  # the reasons of `TakeFenced`
+# Why the catalog rejects an order leader's attempt as outdated (`TakeFenced`): its epoch is old,
+# its order group is not the registered group, or its deadline has passed.
+EPOCH, GROUP, DEADLINE = "epoch", "group", "deadline"
 
 
 def text_problem(field: str, value: str) -> Malformed | None:

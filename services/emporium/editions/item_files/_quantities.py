@@ -28,7 +28,8 @@ def repeated_lines(file: ItemFile) -> set[int]:
 
 
 def capacity_of(cell: FileCell, mark: str) -> int:
-    """Parse a capacity, which must be an absolute number. Raises CellError."""
+    """Parse a capacity, which must be a total, not an increment such as "+5". `mark` is the file's
+    decimal mark, if known. Raises CellError."""
     if cell.text.lstrip().startswith("+"):
         raise CellError(cell, f"{cell.text[:40]!r} is a change; enter the whole capacity")
     return amounts.stock_of(cell, mark)

@@ -44,7 +44,8 @@ confirmed: Final = as_order
 class OrderReader:
     """Reads orders from the order group. The methods make several calls, so use them within
     `single_permit`, which keeps one slot under the frontend's concurrency limit for all those
-    calls. They raise the errors of `Reader.ask`."""
+    calls. Their parameter `level` is the read consistency, not a feature level. They raise the
+    errors of `Reader.ask`."""
 
     cluster: ClusterClient
     reader: Reader

@@ -1,11 +1,11 @@
 """Authorization by bearer token.
 
 Tokens are ranked: operator > manage > sell > read. Each includes the access of all lower tokens. If
-the setting `Limits.faults` is on, every caller is treated as an operator.
+fault injection is enabled (`Limits.faults`), every caller is treated as an operator.
 
 The values of `Scope` are public API and cannot be renumbered, and no integer is free between SELL
-and OPERATOR. The manage token therefore has the scope SELL, and the item writes ask for it with
-`require_manager`.
+and OPERATOR. The manage token therefore has the scope SELL, and routes that write items call
+`require_manager` to tell it from the sell token.
 """
 
 from __future__ import annotations

@@ -38,8 +38,9 @@ _FAILED: Final = "Some concurrent purchases failed"
 
 def crowd(shopper: Shopper, contested: Item | None = None) -> Iterator[list[Call]]:
     """Place rounds of concurrent orders, and yield the calls of each round. Some stock is left for
-    later checks, and `LAST_UNITS` of the item `contested` for `_race_for_last_units`. If the store
-    allows selling, the units are sold back in every second round."""
+    later checks. In addition, the item `contested` keeps `LAST_UNITS` units for
+    `_race_for_last_units`. If the store allows selling, the units are sold back in every second
+    round."""
     deadline, sells = time.monotonic() + CROWD_S, "{type}" in shopper.lab.api.placeholders
     sales, failed = list[Trade](), 0
     while len(shopper.concurrent) < MAX_ORDERS and failed <= 2 * BUYERS:
@@ -136,8 +137,9 @@ def race(shopper: Shopper) -> str:
 
 
 def _verify(shopper: Shopper, item: Item, rejected: Sequence[Call] = ()) -> bool:
-    """Verify the item's stock, and that it was too low for the first `rejected` purchase. Returns
-    False if an unexpected restock made the comparison impossible."""
+    """Verify that the item's stock matches the purchases, and that a lack of stock justifies
+    rejecting the first of the `rejected` purchases. Returns False if an unexpected restock made the
+    comparison impossible."""
     problem = shopper.wrong_rejection(rejected[0]) if rejected else None
     try:
         verified = shopper.verify_stock(item)

@@ -313,8 +313,9 @@ class Shopper:
             was_stale = True
             time.sleep(0.05)
         for each in lookups:
-            # Skip a lookup above `account.highest`. It may show the stock from before the item's
-            # last verified lookup, and `account` no longer records when that stock was current.
+            # Skip a lookup that shows more than the highest stock that is possible now. It may show
+            # the stock from before the item's last verified lookup, and `account` no longer records
+            # when that stock was current.
             if each.meaning.quantity <= account.highest and not account.explains(each, stale_s):
                 raise fail(each)
         if was_stale:

@@ -34,7 +34,8 @@ class PickedLeader:
         """Return the wait before a campaign, in ms.
 
         The nominee campaigns at once, except for a backoff after failed campaigns. Any other
-        replica first waits for a nomination, and then for each voter that is preferred to it.
+        replica first waits for a nomination, and then a quarter of the failure timeout for each
+        voter that should campaign before it.
         """
         if view.nominated:
             return delay_after_failures(view)

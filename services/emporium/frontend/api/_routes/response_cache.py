@@ -32,8 +32,9 @@ URI: Final = "RAW_URI"  # the WSGI key under which gunicorn and werkzeug store t
 
 @dataclass(frozen=True, slots=True)
 class KnownRead:
-    """How to repeat a read. `key` is its cache key, or empty if it bypasses the cache. `again` and
-    `again_async` perform the read after a miss."""
+    """How to repeat a read. `key` is its cache key, or empty if it bypasses the cache. `form` names
+    the response format, which `encode` produces. `again` and `again_async` perform the read after a
+    miss."""
 
     key: str
     route: str
