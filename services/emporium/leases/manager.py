@@ -60,7 +60,8 @@ class Session:
 
 @dataclass(slots=True)
 class Renewal:
-    """A renewal that waits until a majority confirms the leader by echoing `round`."""
+    """A renewal that waits until a majority has echoed the round number `round`, which confirms
+    that this replica still leads."""
 
     message: m.Renew
     round: int
@@ -170,7 +171,7 @@ class LeaseManager:
 
     def proposed(self, index: int, keys: tuple[str, ...]) -> None:
         """Invalidate `keys` in parallel with the replication of the entry at `index`. The holders
-        then reject fills of these keys that are older than the entry."""
+        then refuse to cache values of these keys that were read at a lower log index."""
         if index and keys:
             self._proposed[index] = keys
             self._invalidate_everywhere(index, keys)
@@ -294,7 +295,8 @@ class LeaseManager:
 
     def _begin_session(self, renew: m.Renew) -> None:
         """Open an accepted session, whose holder has emptied its cache. It receives invalidations
-        from now on, and its minimum index is the current commit index."""
+        from now on. It has missed earlier invalidations, so it may cache only values that were read
+        at the current commit index (`minimum_index`) or later."""
         replica = self.replica
         if len(self._sessions) >= MOST_HOLDERS and renew.holder not in self._sessions:
             return

@@ -30,11 +30,12 @@ def live_changes(ledger: Ledger, open_holds: Container[int]) -> Iterator[tuple[O
 
 
 class UsedUnits:
-    """The units that held and confirmed orders have taken through `uses`.
+    """The units that held and confirmed orders have taken from other items through the attribute
+    `uses`, such as a hall's seats for a ticket.
 
     Rows can be counted in advance, while the ledger grows. Each replica does so at its own pace, so
-    `totals` must not depend on when a row was counted. Nor may the sequence of its keys, because it
-    determines the sequence of the items in a ledger row."""
+    `totals` must not depend on when a row was counted. The same applies to the iteration order of
+    the dict that it returns, which determines the sequence of the items in a ledger row."""
 
     def __init__(self, ledger: Ledger, open_holds: Container[int]) -> None:
         self._ledger, self._open_holds = ledger, open_holds

@@ -212,8 +212,8 @@ class Ledger:
         return self._shifts
 
     def fits(self, sale: LedgerRecord, text: str = "") -> bool:
-        """Whether the record continues the chain and has an unused key. `text` is its row in the
-        ledger that it came from."""
+        """Whether the record continues the chain and no stored row has its idempotency key. `text`
+        is its row text, as stored in the source ledger."""
         follows = self.following([(sale, text or row_of(0, sale))])
         return bool(follows) and self.find(sale.request_id) is None
 
@@ -286,7 +286,8 @@ class Ledger:
         return decode_row(self._rows.text(number)) if 0 < number <= self.length else None
 
     def find(self, request_id: str) -> LedgerRecord | None:
-        """The record with this idempotency key or derived key, or None."""
+        """The record whose unique key is `request_id`, or None. That is a client's idempotency key,
+        or a key built by `event_keys`."""
         for text in self._rows.find(request_id):
             sale = decode_row(text)
             if sale.request_id == request_id:
@@ -294,8 +295,8 @@ class Ledger:
         return None
 
     def after(self, number: int, last: int, limit: int) -> tuple[LedgerRecord, ...]:
-        """At most `limit` records with numbers above `number`, up to `last`. Large events shorten
-        the page."""
+        """At most `limit` records with numbers above `number`, up to `last`. If the ledger has rows
+        that place no order, the result is also limited to about `PAGE_CHARACTERS`."""
         size = None if self.orders == self.length else PAGE_CHARACTERS
         return tuple(decode_rows(self._rows.after(number, last, limit, size)))
 

@@ -1,4 +1,4 @@
-"""Limits the connections of unknown clients, without locking out legitimate clients.
+"""Limits unauthenticated connections, without locking out legitimate clients.
 
 Every new connection gets a permit. If none is free, the address with the most permits loses its
 oldest connection. A legitimate client needs its permit for only milliseconds, so only a burst of

@@ -109,9 +109,9 @@ class OrderState:
         if isinstance(record, RecordSales) or self.level < levels.NEWEST:
             self._check_known([sale for sale, _ in rows])
         done = 0
-        # Rows of a `RecordRows` that continue the hash chain need no check for duplicate keys. The
-        # leader checked the keys before proposing, and the chain shows that these are the catalog's
-        # rows.
+        # Rows of a `RecordRows` that continue the hash chain need no check for duplicate
+        # idempotency keys. The leader checked the keys before proposing, and the chain shows that
+        # these are the catalog's rows.
         if isinstance(record, RecordRows) and (done := self.orders.following(rows)):
             self._record(index, rows[:done])
         self.rows.prefetch([sale.request_id for sale, _ in rows[done:]])
@@ -156,8 +156,8 @@ class OrderState:
             yield from self.totals.columns.changed_sections(stored)
 
     def resume(self, head: str) -> None:
-        """Restore the state from the snapshot text `head`, whose orders must be in the table.
-        Raises BadState, Unsupported."""
+        """Restore the state from the snapshot text `head`, whose ledger rows must already be in the
+        row table on disk. Raises BadState, Unsupported."""
         try:
             self._load(load_object(head))
         except (ValueError, TypeError, KeyError, LookupError, RuntimeError) as error:

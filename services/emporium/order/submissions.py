@@ -7,6 +7,8 @@ Purchases, carts, confirmations and cancellations all go this way (PROTOCOL 3.1 
 3. The catalog's response ends the attempts. A plain purchase is answered by its ledger row.
 4. The reply waits until this replica has verified the order's ledger row against its hash chain.
 
+An order is *large* if it has more than `SMALL_LINES` lines (`node/_shares.py`).
+
 A new leader sends nothing until the catalog has accepted (registered) it as the order leader. A
 failure is definite only if no attempt can have had an effect. Otherwise it is OutcomeUnknown.
 """
@@ -202,7 +204,8 @@ class Submissions:
         return True
 
     def rows_seen(self, context: Context, rows: Iterable[LedgerRecord]) -> None:
-        """Complete the plain purchase with each row's key, whichever attempt created the row."""
+        """For each ledger row, complete the pending plain purchase that has the row's idempotency
+        key, whichever attempt created the row."""
         for row in rows:
             submission = self._by_key.get(row.request_id)
             if submission and submission.outcome is None and type(submission.request) is Purchase:

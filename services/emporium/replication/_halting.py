@@ -30,10 +30,11 @@ def conflict(what: str) -> Halt:
 
 
 class CheckMatch(Record, frozen=True):
-    """The leader of `epoch` asks `incarnation` to verify its acknowledgement of entry `index`.
+    """Asks a follower to check that both logs still have entry `index`, which it acknowledged.
 
-    The leader's log ends at `last_index`. `chain` is the leader's chain hash at `index`, or empty
-    if it has no such entry.
+    The leader of `epoch` sends it. `incarnation` identifies the follower's journal.
+    The leader's log ends at `last_index`. `chain`
+    is the leader's chain hash at `index`, or empty if it has no such entry.
     """
 
     min_version = 11

@@ -28,9 +28,10 @@ from emporium.replication.state import ReplicaState
 from emporium.replication.state_machine import Leveled, Outcome, Section, Sectioned, StateMachine
 
 ROWS_A_WRITE: Final = 64
-"""Waiting rows are added to the next batch once there are this many, or at a snapshot."""
+"""The state machine's new rows are added to the next write batch once there are this many, or at a
+snapshot."""
 WRITE_CHARACTERS: Final = 16 * 1024
-"""Waiting rows are also added to the next batch once they reach this total size."""
+"""New rows are also added to the next write batch once they reach this total size."""
 _PATIENCE_MS: Final = 150.0
 APPLY_CHARACTERS: Final = 32 * 1024
 """A step stops applying entries after this many characters. Each entry counts with the size of its
@@ -56,8 +57,9 @@ class Applier:
         self._characters = 0  # applied since the last snapshot
         self._staged: dict[str, str] = {}  # sections encoded for the next snapshot
         self._staging_steps = 0
-        # The commit index at startup. Entries up to it are not reported to the durability marker,
-        # because that would lower the index that the marker already has.
+        # The commit index at startup. The durability marker, a file next to the journal, records
+        # the last committed entry. Replayed entries up to `_marked` are not reported to the
+        # marker, because that would lower the recorded index.
         self._marked = 0
         self._queue = WriteQueue(replica, outbox)
         self._urgent = 0  # the index that a snapshot must reach as soon as possible

@@ -108,8 +108,9 @@ class LeadershipTransfer:
         replica, backoff = self.replica, self._backoff
         own_ms, timeout_ms = replica.costs_ms[replica.id], replica.settings.failure_timeout_ms
         max_delay_ms = 0.0 if own_ms >= UNREACHABLE else MAX_HANDOVER_DELAY_MS
-        # If no peer has a much lower cost, the leader's disk is the problem. Any peer that is not
-        # slow itself is then a better leader.
+        # A replica's cost is the latency that it would add to an order as the leader. If no peer
+        # has a much lower cost, the leader's disk is the problem. Any peer that is not slow itself
+        # is then a better leader.
         faster = [
             peer
             for peer, cost_ms in replica.costs_ms.items()

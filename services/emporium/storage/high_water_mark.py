@@ -3,10 +3,10 @@
 The code calls it the high-water mark. It is unrelated to Kafka's high watermark.
 
 SQLite silently drops a corrupt tail of its write-ahead log, and a replica that lost a vote that way
-could elect a second leader. After each transaction, the incarnation, transaction counter and vote
-are therefore written to one of two alternating, checksummed slots, without an fsync. A torn write
-leaves the other slot intact. A write lost in a power cut leaves an older marker, which never
-rejects a good journal.
+could elect a second leader. After each transaction, the journal's unique id (incarnation),
+transaction counter and vote are therefore written to one of two alternating, checksummed slots,
+without an fsync. A torn write leaves the other slot intact. A write lost in a power cut leaves an
+older marker, which never rejects a good journal.
 
 A third slot has the last entry that the replica knew to be committed (PROTOCOL 1.17). Releases
 before 0.5.0 never update this slot, so it may be stale. The slot therefore includes the entry's

@@ -3,7 +3,8 @@
 Each replica restores for itself. The group forms only if all of them have the same state (PROTOCOL
 1.8), and the order group then copies its ledger. Once the group exists, `--if-exists` restores
 nothing, because a volume that is behind the archive may be merely lagging rather than rolled back.
-It only records the last archived row in the volume, for the leader to check.
+It only records the last archived row in the volume, so that the leader can check that its ledger
+has that row.
 
 Nothing is archived before the group forms, and it forms only once every replica has started. With
 `--if-exists`, a replica that starts late in a first installation therefore finds the same empty
@@ -82,9 +83,9 @@ def _rejoins(given: argparse.Namespace) -> bool:
 def _is_in_use(data: Path) -> bool:
     """Whether the volume has a store that must be kept.
 
-    An earlier result of this program is kept only once the replica has joined a group. Until then,
-    each new pod decides again whether to restore: the options may have changed, or the peers that
-    the replica waits for may have lost their volumes too.
+    A state that an earlier run of this init container restored is kept only once the replica has
+    joined a group. Until then, each new pod decides again whether to restore: the options may have
+    changed, or the peers that the replica waits for may have lost their volumes too.
     """
     if placed := placed_backup(data, "catalog"):
         return placed.group != _OWN or ((data / JOURNAL).exists() and _may_have_joined(data))

@@ -1,4 +1,4 @@
-"""Validates all items of a catalog, by the rules that a write checks only for the items it changes.
+"""Validates every item of a catalog. A normal write validates only the items that it changes.
 
 Recovery can produce invalid items: a batch of item changes may span several ledger rows, and a
 recovered ledger may have only the first of those rows.

@@ -73,7 +73,9 @@ class Remains:
     prepared: Survivor | None
     transfers: tuple[LedgerCopy, ...]  # committed rows of state transfers and bootstrap states
     placed: bool  # the survivors are bootstrap states, which have replaced the journals
-    replaced: tuple[str, ...]  # replicas with a bootstrap state, even a used or corrupt state
+    # Replicas that were given a bootstrap state, even if it is corrupt or they have already started
+    # from it.
+    replaced: tuple[str, ...]
     # Journals that cannot vote but show what was committed, such as quarantined journals.
     evidence: tuple[History, ...] = ()
     outsiders: tuple[History, ...] = ()  # intact journals of other groups
@@ -162,8 +164,9 @@ def read_remains(folder: StoreFolder, role: str, replicas: int, progress: Progre
     transfers += [LedgerCopy(each.log.name, each.state.sales) for each in states]
     unformed = bool(placed) and not _groups(logs)
     complete = len(placed) == replicas and all(each[0] == placed[0][0] for each in placed)
-    # After an interrupted `force-new`, these files do not show that a journal was replaced: that
-    # run may have written part of a bootstrap state, but has not quarantined any journal.
+    # The files `RESTORE` and `RESTORED` normally show that a bootstrap state has replaced a
+    # journal. Ignore them after an interrupted `force-new`, which may have written part of a
+    # bootstrap state, but has not quarantined any journal.
     marks = () if forced_role(folder) == role else (RESTORE, RESTORED)
     electable = can_elect(working)
     outsiders = [log for log in logs if log.report.group != group]
@@ -294,7 +297,7 @@ def _placed(
             backup = placed_backup(path, role)
             if backup is None:
                 return None
-            # A replica's first start turns the placed rows into its journal.
+            # A replica's first start turns the bootstrap state's row file into its journal.
             table = log.table if log.contents else RowsOfFile(path / RESTORED_ROWS)
             machine = CatalogState(table) if role == "catalog" else OrderState(table)
             machine.start(restore_bootstrap(backup, table))

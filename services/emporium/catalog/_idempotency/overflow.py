@@ -1,8 +1,9 @@
 """A second table for the rejections that do not fit in the 24-hour table (PROTOCOL 3.3).
 
-A sold-out store rejects more orders than any table can keep for a day. Once the 24-hour table is
-full, a new rejection is kept only until every other attempt with its key must have ended. Memory
-then depends on the rate of rejections instead of their number.
+The catalog stores each rejection under its idempotency key for 24 hours, so that a retry gets the
+same response. A sold-out store rejects more orders than any table can keep for a day. Once the
+24-hour table is full, a new rejection is kept only until every other attempt with its key must have
+ended. Memory then depends on the rate of rejections instead of their number.
 """
 
 from __future__ import annotations
@@ -34,8 +35,8 @@ class Overflow:
         self._kept = kept
 
     def age(self, stamp: int) -> None:
-        """Expire rejections in the second table after `brief_ms`. The newest rejections, up to the
-        capacity of the first table, stay for up to 24 hours."""
+        """Expire rejections in the second table after `brief_ms`. Its newest `max_kept` rejections
+        are exempt, and stay for up to 24 hours. `stamp` is the current time in ms."""
         if self.limits is not None and self.brief:
             self.brief.age(stamp)
             spared = min(self.limits.max_kept, self.limits.max_brief - 1)

@@ -63,12 +63,13 @@ class RowPage(Struct, frozen=True):
     inherited: int
     began: int  # the time of the first row that this group wrote itself, or `now` if there is none
     store: StoreInfo
-    # The time since any archiver succeeded at this leader; None from a 0.3.0 leader.
+    # The time since any archiver last reported success to this leader; None from a 0.3.0 leader.
     silent_ms: int | None = None
     clock_shift: int = 0
     reset_row: int = 0  # the row of the newest clock reset
 
     @property
     def log_time(self) -> int:
-        """The log time. Unlike `now`, it can measure durations across a clock reset."""
+        """Cluster time (`now`) without the jumps of clock resets, whose sum is `clock_shift`.
+        Unlike `now`, it can measure durations across a clock reset."""
         return self.now - self.clock_shift

@@ -40,11 +40,15 @@ def money(cents: int) -> float:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Dialect:
-    """A dialect's response formats. `leader` and `ping` take a replica's id and public port."""
+    """A dialect's response formats. `leader` formats the response to a leader query, and `ping` the
+    response to a liveness check. Both take an order replica's id and public port."""
 
     word: str  # what an item is called
-    parameter: str = "name"  # the query parameter that an error names if the item's name is missing
-    body_field: str = "name"  # likewise, for a request body
+    # Requests may name an item with `name` or `stock_name`. If a query string has neither, the
+    # error says "<parameter> is required".
+    parameter: str = "name"
+    # If a request body has neither, the error says "<body_field> is required".
+    body_field: str = "name"
     sides: tuple[str, ...] = (BUY,)
     sells_within_stock: bool = False  # whether a customer may sell at most the current stock
     logs_frontend_cache: bool = False  # whether frontends keep an activity log of their cache

@@ -78,7 +78,7 @@ async def _serve(worker: AsgiWorker, responder: Responder) -> None:
 
 
 class AsgiWorker(Worker):  # type: ignore[misc]
-    """Serves a role's WSGI application and its routes for the event loop."""
+    """Serves a role's WSGI application: async routes on the event loop, and others in threads."""
 
     CONFIG_KWARGS: ClassVar[dict[str, Any]] = {
         "http": "httptools",

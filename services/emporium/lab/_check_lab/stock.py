@@ -2,8 +2,8 @@
 
 That checker assumes that purchases take effect in the sequence of their order numbers, which the
 course assignments do not require. Purchases are therefore passed to it as restocks with a negative
-quantity, which have no number. A failed purchase has no return time, so it may take effect at any
-later time, or never.
+quantity, which have no number. A purchase with an unknown outcome ("failed") is passed without a
+return time, so it may take effect at any later time, or never.
 
 The assignments also allow lookups to disagree with each other during a purchase, so each lookup or
 rejection is checked separately.

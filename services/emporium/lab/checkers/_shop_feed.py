@@ -41,7 +41,8 @@ class ShopFeed:
         self._model = ShopModel()
         self._pending: list[Event] = []  # read, but not yet in the model
         self._cursor = ""
-        # The used items (PROTOCOL 6.8) of each order that has any, by order number.
+        # By order number: the units that an order took from other items through `uses`, such as a
+        # hall's seats for a ticket (PROTOCOL 6.8). Orders that took none are absent.
         self._used: dict[int, tuple[Line, ...]] = {}
         self._start = 0  # the number of pending events before the current run
 
@@ -73,8 +74,8 @@ class ShopFeed:
         """Check the history, all `orders` and all items of an idle store against its feed.
 
         Clients outside the history may place, confirm and cancel their own orders, and write items.
-        They may set the stock only of `shared_items` and of items that the history does not use.
-        Raises StoreError.
+        They may set the stock only of `shared_items` and of items that no operation in `history`
+        names. Raises StoreError.
         """
         items = tuple(_item(msgspec.to_builtins(each)) for each in client.items())
         self._read(client)
@@ -136,8 +137,8 @@ def plain_part(history: Sequence[Operation], shared_items: Collection[str]) -> l
     """The part of a history that `linearizability.check` can verify, even without a feed.
 
     That checker knows only plain purchases, so each item's operations are cut off before its first
-    cart or cancellation, at the last moment when none of its requests was in flight. `shared_items`
-    are left out.
+    cart or cancellation, at the last moment when none of its requests was in flight. Operations on
+    `shared_items`, whose stock can also change outside this history, are left out.
     """
     end = dict.fromkeys(shared_items, -math.inf)
     for each in history:

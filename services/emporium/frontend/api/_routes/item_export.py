@@ -25,8 +25,8 @@ from emporium.ops import errors
 
 ROUTE: Final = "/v1/item-export"
 PAGE_ITEMS: Final = 100
-"""The number of items per page. It is small, because orders wait while the catalog reads a page and
-its used items."""
+"""The number of items per page. It is small, because orders wait while the catalog reads a page's
+items and every item that they name in `uses`."""
 
 
 class ItemExportPage(Struct):

@@ -97,7 +97,8 @@ def _error_of(
             return rejections.error_of(rejection, key, items)
         case PurchaseRefused(reason=reason) if reason not in REASONS:
             return rejections.error_of(Rejection(reason, line=0), key, items)
-        # For compatibility, the rejections that the first release had do not include `line`.
+        # For compatibility, the errors for rejection reasons that the first release already had
+        # (`REASONS`) omit the field `line`, which identifies the rejected order line.
         case PurchaseRefused(reason=reason) if reason == UNKNOWN_ITEM:
             return errors.NotFound(f"there is no item {items[0]}").settling(key)
         case PurchaseRefused(reason=reason):
@@ -123,8 +124,9 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         body = write_requests.batch_document(limits, "lines", *FIELDS)
         purchase = purchase_of(request_id, body, dependencies.edition.sides)
         has_secret_key = limits.keys_private or isinstance(purchase, PlaceOrder)
-        # Resending a secret key returns the existing order, so this request can act as a read.
-        # Reject an invalid token, as the routes that read an order by its key do.
+        # A retry returns the existing order. If the idempotency key is secret, as a cart's key is,
+        # this request can therefore act as a read that the key authorizes. Reject an invalid token,
+        # as the routes that read an order by its key do.
         if has_secret_key and not limits.ordering_needs_token:
             access.reject_invalid_token(limits)
         # A replacement requires the sell token. Otherwise a buyer could extend a hold by replacing
