@@ -32,7 +32,8 @@ to its stdin, so an end of input without a line means that the test process is g
 class _IsolatedLauncher(Launcher):
     def environment(self, endpoint: Endpoint) -> dict[str, str]:
         """Pass on only the environment variables that the store needs. Others can differ from test
-        to test, and each distinct environment would start another fork server."""
+        to test, and each distinct environment would start another fork server, the process from
+        which the store's processes are forked."""
         variables = super().environment(endpoint)
         return {name: text for name, text in variables.items() if name.startswith(_VARIABLES)}
 

@@ -224,8 +224,9 @@ def keep_newest(
     made: Path | None = None,
     say: Callable[[str], object] = lambda _: None,
 ) -> list[str]:
-    """Of the backups whose ledger `made` extends, delete all but the newest `keep`. `made` defaults
-    to the store's latest backup. Returns the deleted names. Raises LocalError."""
+    """Among the backups whose ledger is a prefix of the ledger in the backup `made`, delete all but
+    the newest `keep`. `made` defaults to the store's latest backup. Returns the deleted names.
+    Raises LocalError."""
     paths = sorted(path for path in folder.glob(f"*{SUFFIX}") if is_backup_of(store, path.name))
     if not paths:
         return []
@@ -251,8 +252,9 @@ def move_to_bucket(
     ledger = read_ledger(made)
     with scratch_in(made.parent) as scratch:
         index = BucketIndex(s3, bucket, prefix, scratch, say)
-        # Write the index record before the backup. Then an interruption leaves no backup without a
-        # record, and the newest object in the bucket is a backup rather than a record.
+        # Before the upload, write the backup's record, an empty object whose name says where the
+        # backup's ledger ends. Then an interruption leaves no backup without a record, and the
+        # newest object in the bucket is a backup rather than a record.
         index.record(made.name, made.stat().st_size, ledger.end if ledger else None)
         s3.upload_file(str(made), bucket, f"{prefix}{made.name}")
         others = index.others(made.name.rpartition("-")[0], made.name)

@@ -1,4 +1,4 @@
-"""`emporium.AsyncClient`. Importing it works without the package's extra `async`."""
+"""`emporium.AsyncClient`. It can be imported without the optional `async` dependencies."""
 
 from __future__ import annotations
 

@@ -17,7 +17,8 @@ _Hold = TypeVar("_Hold", Order, OrderChange)
 
 
 class ClockShifts:
-    """The clock resets of a ledger. A shift is cluster time minus log time, in ms."""
+    """The clock resets of a ledger. Log time, which timestamps the catalog's log entries, never
+    decreases. A reset instead changes the *shift*, which is cluster time minus log time, in ms."""
 
     def __init__(self, newest_first: Iterable[LedgerRecord]) -> None:
         changes = ((each.number, change_of(each)) for each in newest_first)

@@ -122,7 +122,7 @@ class OrderBook:
         return [placed, *later]
 
     def _expired_in(self, change: RowChange) -> LedgerEvent | None:
-        """The batch that has expired the hold which `change` placed."""
+        """If `change` placed a hold that later expired in a batch, return that batch's event."""
         if isinstance(change, OrderChange) and change.state == HELD:
             for row in self._ledger.rows.matching_numbers(of_expiries(change.number)):
                 batch, orders = self._batches.get(row) or self._batch(row)
@@ -224,10 +224,11 @@ class OrderBook:
     def release_units(
         self, holds: dict[int, OrderChange], open_holds: Container[int]
     ) -> list[tuple[int, str, int]]:
-        """Compute `customer_units` for the batch that expires `holds`, which are keyed by row. The
-        caller must append that batch next. An owner needs a correction only if a row after its hold
-        states its total. Otherwise the hold's own row is the newest, and `_current_units` subtracts
-        the expired hold from that row's total."""
+        """Return the corrections for the batch that expires `holds`, each as (row that states the
+        total, item, new total). `holds` is keyed by the row that placed each hold. This updates the
+        cached totals, so the caller must append that batch next. An owner needs a correction only
+        if a row after its hold states its total. Otherwise the hold's own row is the newest, and
+        `_current_units` subtracts the expired hold from that row's total."""
         released: dict[_Owner, int] = {}
         rows: dict[_Owner, int] = {}
         for row, hold in holds.items():

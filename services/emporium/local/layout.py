@@ -1,8 +1,8 @@
 """Plans the processes of a local store and their ports, without starting anything.
 
-A **plan** is everything that `up` decides before it starts a process. The run file keeps it, so
-that `start` runs a replica again with the same settings. An **endpoint** is one process in the
-plan.
+A **plan** is everything that `up` decides before it starts a process. It is saved in the run file,
+run.json, so that `emporium start` runs a replica again with the same settings. An **endpoint** is
+one process in the plan.
 
 Ports count from a base (8000, or a free block for a temporary store): frontends 8000, 8010, 8020 …;
 catalog 8001 to 8009; order 8011 to 8019; cache 8031. The internal port is 1000 higher, the health

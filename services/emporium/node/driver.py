@@ -15,8 +15,9 @@ A one-second disk stall would silence a healthy leader for longer than the failu
 it its leadership. A further thread therefore repeats the leader's last heartbeat during a long
 step. That heartbeat may be stale, just like a heartbeat that the network has delayed.
 
-Any error except `Halt` ends the process (PROTOCOL 5.3): a core that has raised is in an impossible
-state, and a journal that has raised cannot be trusted until the next start.
+`Halt` (an untrusted journal or a conflicting history) stops only the replica. Any other error ends
+the process (PROTOCOL 5.3): a consensus core that has raised is in an impossible state, and a
+journal that has raised cannot be trusted until the next start.
 """
 
 from __future__ import annotations
@@ -410,7 +411,8 @@ class Driver:
             self._expire_calls(now, events)
         effects = self._node.step(events, now, self._clock.stamp_ms())
         if effects.heartbeat and not (effects.persist or effects.replies or effects.events):
-            # Batch the heartbeat and the vitals into one frame, which wakes each peer only once.
+            # Batch the heartbeat and the vitals (the report on this replica's links and disk) into
+            # one frame, which wakes each peer only once.
             with all_gathered():
                 self._apply(transport, effects)
         else:

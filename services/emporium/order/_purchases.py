@@ -23,7 +23,8 @@ from emporium.replication.settings import DRIFT
 def attempt(number: int, purchase: Purchase, group: str, epoch: int, until: int) -> RequestTake:
     """Build the stock deduction request for attempt `number` of a plain purchase.
 
-    `group` and `epoch` identify the order leader, and `until` is the deadline in log time.
+    `group` and `epoch` identify the order leader, and `until` is the deadline in log time, the
+    never-decreasing clock that timestamps the catalog's log entries.
     """
     take = TakeStock(
         purchase.item, purchase.quantity, purchase.side, purchase.request_id, group, epoch, until
@@ -52,7 +53,7 @@ class CatalogTime:
 
     def __init__(self, watch: CatalogWatch) -> None:
         self._watch = watch
-        self._leader = 0  # the leader's `CatalogWatch.number`
+        self._leader = 0  # the last seen `CatalogWatch.number`, which counts leader changes
         # The timestamp in that leader's newest heartbeat, and the local time of its arrival.
         self._stamp, self._seen_at = 0, 0.0
         # The newest timestamp that `watch` knew when that leader appeared. It is not a safe lower

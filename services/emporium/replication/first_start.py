@@ -1,7 +1,8 @@
 """Forms a new group, or joins an existing group, when a replica starts empty (PROTOCOL 1.8).
 
 Each empty replica sends an offer to every configured peer, with the digest of the bootstrap entry
-it would write and the incarnations of the empty replicas it knows. The group forms when all
+(log entry 1) it would write and the incarnations of the empty replicas it knows. An incarnation is
+a random identity that a replica keeps until it loses its journal. The group forms when all
 configured replicas are empty and their offers agree. Each then writes the same bootstrap entry
 independently.
 

@@ -30,7 +30,8 @@ PAGE_ROWS: Final = 256  # the number of rows read from the table at once
 PAGE_CHARACTERS: Final = 2 * 1024 * 1024
 """The size limit of a page of rows that is read outside a replica's step, such as for a backup."""
 INDEXED: Final = ""
-"""The placeholder for `Row.key` when the row's keys are already in the index."""
+"""The placeholder for `Row.key` when the row's keys are already in the index, the on-disk map from
+key hashes to row numbers."""
 _ABSENT_KEYS: Final = 10_000
 """The size limit of the cache of keys that are known to be absent from the table."""
 _CACHED_HASHES: Final = 4_096

@@ -63,7 +63,7 @@ class ReplicaState:
     applied: int = 0
     durable: int = 0  # the last index on local stable storage
     replayed: int = 0  # entries up to here were in the journal at the start
-    visible_index: int = 0  # no lease holder's cache contradicts the state up to this index
+    visible_index: int = 0  # no cache can still serve a value overwritten up to this index
     state_received: float = -math.inf  # when the state transfer started or last made progress
     state_rows: int = 0  # the rows that remain in the state transfer, according to its source
 
@@ -82,7 +82,7 @@ class ReplicaState:
     peers: dict[int, PeerState] = field(default_factory=dict)
     lag: Lag = field(default_factory=Lag)
 
-    # Disks and links (PROTOCOL 2.6), by the ids of the voters that report vitals.
+    # Disks and links (PROTOCOL 2.6), by the ids of the voters that report their latencies.
     # The latency that each voter would add to an order if it were the leader.
     costs_ms: dict[int, float] = field(default_factory=dict)
     suspects: frozenset[int] = frozenset()  # unfit to lead at this moment
@@ -154,7 +154,8 @@ class ReplicaState:
     # --- votes ---
 
     def counts(self, replica: int, incarnation: str) -> bool:
-        """Whether the votes and acknowledgements of this incarnation count."""
+        """Whether the votes and acknowledgements of `replica` count. `incarnation` is its random
+        identity, which changes when it loses its journal."""
         return self.voters.counts(replica, incarnation, self.commit)
 
     @property
@@ -219,8 +220,9 @@ class ReplicaState:
 
     @property
     def clock_ahead(self) -> bool:
-        """Whether the local wall clock is so far ahead of the others' median that log time could
-        jump if this replica led. Such a replica campaigns last (PROTOCOL 3.3)."""
+        """Whether the local wall clock is so far ahead of the others' median that the timestamps of
+        log entries could jump forward if this replica led. Such a replica campaigns last
+        (PROTOCOL 3.3)."""
         clocks = [
             peer.heartbeat.clock
             for peer in self.peers.values()

@@ -3,7 +3,8 @@
 A marker is an archive object that has only a header, which names the last archived row. Object
 stores limit the writes and versions of one key, so each marker has a new key, and replaces the
 earlier ones by deleting them. Deleted keys slow the listings of a versioned bucket, so each hour
-has its own prefix, and the ledger's `latest` object names the current hour.
+has its own prefix, and the object `ledger/latest.jsonl.gz` holds a recent header, whose time gives
+the current hour.
 """
 
 from __future__ import annotations
@@ -27,8 +28,9 @@ _MAX_MARKERS: Final = 1_000  # a history has more markers only if deleting them 
 
 
 class End(NamedTuple):
-    """The end of a history. `doubt` explains why objects after `tip` may be lost, and `latest` is
-    the header in the ledger's `latest` object."""
+    """The end of a history. `tip` is its newest readable header, and `markers` are the object keys
+    of its markers. `doubt` explains why objects after `tip` may be lost, and `latest` is the header
+    in the ledger's `latest` object."""
 
     tip: Header | None
     markers: list[str]

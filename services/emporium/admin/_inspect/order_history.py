@@ -106,7 +106,8 @@ class OrderHistory:
         return with_later(order, replaced_by=successor) if successor else order
 
     def confirmed_sales(self) -> Iterator[list[Sale]]:
-        """Like `pages`, with a sale for each line of each confirmed order. It builds no `Order`."""
+        """Yield pages with one `Sale` for each line of each confirmed order, by ascending order
+        number. Unlike `pages`, this builds no `Order` objects."""
         states, confirmed = self._states, _STATES.index(CONFIRMED)
         for page in self._records():
             sales = []

@@ -161,8 +161,8 @@ class ReplayedState:
         )
 
     def row_texts(self) -> Iterator[str]:
-        """Yield the state's ledger rows as text, in the form that a new group starts from. Raises
-        DamagedState."""
+        """Yield the state's ledger rows as text, with their log indexes reset to 0, for restoring
+        into a new group. Raises DamagedState."""
         rows, done = self.machine.rows, 0
         with reading(self.name):
             while page := rows.after(done, rows.length, _PAGE_ROWS, PAGE_CHARACTERS):

@@ -11,8 +11,9 @@ _MAX_NAMED: Final = 25
 
 
 def users_of(items: Iterable[str], stored: Iterable[ReadItem]) -> dict[str, set[str]]:
-    """Map each other item that uses any of `items` to the IDs in `items` that it uses. The result
-    is sorted like `stored`."""
+    """Find the `stored` items that take stock from any of the IDs in `items`, and are not in
+    `items` themselves. For ["hall"], the result may be {"ticket": {"hall"}}. It is sorted like
+    `stored`."""
     named = set(items)
     return {
         each.item: used

@@ -1,7 +1,9 @@
 """Finds the items that are on sale, will go on sale, or have `uncounted_units` (see `capacity.py`).
 
-This is a cache, not replicated state. A query summarizes the catalog block by block, and a summary
-is reused until one of its items is edited or one of its sale windows starts or ends.
+Uncounted units are needed by existing orders, but have not been deducted from the item's stock, as
+in an overbooked hall. This module is a cache, not replicated state. A query summarizes the catalog
+block by block, and a summary is reused until one of its items is edited or one of its sale windows
+starts or ends.
 """
 
 from __future__ import annotations

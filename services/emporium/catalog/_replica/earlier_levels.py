@@ -44,7 +44,8 @@ class EarlierLevels:
     def add_rejection(
         self, key: str, stamp: int, fingerprint: Sequence[object], rejection: Rejection
     ) -> None:
-        """Store a rejection with only its reason. Later levels also store its line and value."""
+        """Store a rejection with only its reason. Later levels also store the offending order line,
+        and a value such as the available stock."""
         self._refusals.add(key, stamp, fingerprint, rejection.reason)
 
     # --- journal format 1 ---

@@ -19,8 +19,8 @@ MAX_SUMMARY_ROWS: Final = 64
 
 
 class AskSummary(Record, frozen=True):
-    """Ask any replica for a StateSummary. An order replica includes its totals at those of the
-    ledger `rows` that it has applied recently."""
+    """Ask any replica for a StateSummary. `rows` are ledger row numbers. An order replica includes
+    a `TotalsAt` for each of them that it has applied recently."""
 
     rows: tuple[Int64, ...] = ()
 
@@ -82,7 +82,8 @@ class CopyItems:
 
 @dataclass(frozen=True, slots=True)
 class ColumnCopy:
-    """An immutable copy of a table. Each page has comma-separated JSON values for each name."""
+    """An immutable copy of a table. `names` are its columns. Each page has one string per column,
+    with that column's values as comma-separated JSON."""
 
     names: tuple[str, ...]
     pages: tuple[tuple[str, ...], ...]

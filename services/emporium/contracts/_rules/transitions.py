@@ -19,10 +19,12 @@ NEW: Final = ""
 
 
 class Transition(NamedTuple):
-    """The effect of a transition. `ordered` and `held` are multiplied by each line's quantity.
-    `ordered` units leave the stock, or enter it if the customer sells. `slot` names the event's key
-    in the row index (see `ledger/event_keys.py`); an order uses each slot at most once. A new
-    order's event has the client's key instead."""
+    """The effect of a transition. For each order line, the item's ordered and held units change by
+    the line's quantity times `ordered` and `held`. Ordered units leave the stock, or enter it if
+    the customer sells. Each transition is recorded as a ledger event, which is looked up by the
+    order's number and the label `slot` (see `ledger/event_keys.py`). An order has at most one event
+    per label. The event that places an order has no label, and is looked up by the client's
+    idempotency key."""
 
     ordered: int
     held: int

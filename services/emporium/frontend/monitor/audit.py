@@ -113,7 +113,8 @@ class Auditor:
         clock: Clock = SYSTEM,
         versions: Callable[[], Mapping[str, int]] = dict,
     ) -> None:
-        """`versions` returns the message version of each connected process, by name."""
+        """`versions` returns the wire protocol version of each connected process, keyed by a name
+        such as catalog-0."""
         self.last = Audit()
         self._cluster, self._clock, self._versions = cluster, clock, versions
         self._lock = threading.Lock()

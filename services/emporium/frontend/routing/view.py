@@ -15,9 +15,9 @@ The view numbers its changes from 1 and keeps the last 256. Their kinds are:
   replica has entered this state.
 - `leader`: a role has a new leader, or none if the replica is -1.
 - `chosen`: an operator has chosen the replica as leader.
-- `upgrade`: the replica reports a different revision.
+- `upgrade`: the replica reports a different revision, which identifies its program and settings.
 - `nominated`: this frontend proposes the replica as leader.
-- `route`: the replica now receives the requests for an unchanged leader.
+- `route`: the leader is unchanged, but requests for it are now sent to the replica.
 """
 
 from __future__ import annotations

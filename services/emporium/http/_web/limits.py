@@ -12,8 +12,9 @@ from emporium.ops.telemetry._audit_log import AuditLog
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """An app's limits and tokens. An empty token matches no request. `faults` opens every route to
-    every caller."""
+    """An app's limits and tokens. A token that is left empty authorizes no request. `faults` is the
+    setting for fault injection exercises, under which every caller counts as an operator, even
+    without a token."""
 
     max_body_bytes: int = 65_536
     operator_token: str = field(default="", repr=False)

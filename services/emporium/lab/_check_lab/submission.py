@@ -61,7 +61,8 @@ class Submission:
         run = self._run_copy(seed)
         output = run.processes.output.values() if run.processes else ()
         if not (run.started or run.interrupted or run.late) and any(map(PORT_TAKEN.search, output)):
-            # Without SO_REUSEADDR, the closed connections of the previous store block a port.
+            # If the student's server does not set SO_REUSEADDR, it cannot bind its port while the
+            # previous run's connections are in TIME_WAIT.
             self.progress(f"a port is not free yet; trying again in {TIME_WAIT_S} s")
             time.sleep(TIME_WAIT_S)
             run = self._run_copy(seed)

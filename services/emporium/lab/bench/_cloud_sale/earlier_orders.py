@@ -34,8 +34,8 @@ FINGERPRINT: Final = "0" * 16
 
 
 def write_store(folder: StoreFolder, orders: int, progress: Progress) -> None:
-    """Write the data directory of a store with one replica per group, in the form that a restore
-    from a backup leaves. Raises OSError."""
+    """Write the data directory of a store with one replica per group, as a pending restore: each
+    replica gets a snapshot and a table of ledger rows to start from. Raises OSError."""
     folder.make()
     path = folder.root / "table"
     table = RowsOfFile(path)
