@@ -46,9 +46,9 @@ class ComparedSummaries:
         """Add one round of a group's summaries, by replica name."""
         started = {name: each for name, each in summaries.items() if each.digests}
         for name, summary in started.items():
-            # Ignore the checkpoints below the group's highest index in the first round, because
-            # agreement there says nothing about the current state. A replica that is still behind
-            # that index contributes only its current digest.
+            # Ignore digests below the highest log index that the group reported in the first round,
+            # because agreement at older indexes says nothing about the current state. A replica
+            # that is still behind that index contributes only its current digest.
             newest = max(each.digests[-1][0] for each in started.values())
             first = min(self._first_index.setdefault(role, newest), summary.digests[-1][0])
             for index, digest in summary.digests:

@@ -46,15 +46,16 @@ def of_units(customer_key: str, item: str) -> str:
 
 
 def of_expiries(order: int) -> str:
-    """The secondary key of the batches that have expired this hold, or another hold in its block of
-    `_NEIGHBORS` order numbers."""
+    """The secondary key of the expiry batches (rows that expire several holds at once) that may
+    include the hold with the number `order`. Each block of `_NEIGHBORS` consecutive order numbers
+    shares one key."""
     return f"{order >> 8:010x}\t\texpired {order // _NEIGHBORS}"
 
 
 def of_corrections(row: int, item: str) -> str:
-    """The secondary key of the expiry batches that have lowered the customer's total of `item`
-    since ledger row `row` recorded it (PROTOCOL 6.3). Unlike customer keys, these keys cluster on a
-    few index pages."""
+    """The secondary key of the expiry batches that correct ledger row `row`. That row recorded how
+    many units of `item` its customer had in total, and these batches have since lowered the total
+    (PROTOCOL 6.3). Unlike customer keys, these keys cluster on a few index pages."""
     return f"{row >> 8:010x}\t\tcorrected {row} {item}"
 
 

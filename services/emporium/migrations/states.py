@@ -82,10 +82,10 @@ def _catalog(old: dict[str, Any]) -> dict[str, Any]:
         }
     if old["version"] != _CATALOG_VERSION:
         raise ValueError(f"unsupported catalog snapshot version {old['version']}")
-    # `deleted` counts the expired keys of the `refusals` and `outcomes` tables. Replicas that
-    # migrate from different snapshots start at 0 at different points, so their counts differ. That
-    # is harmless: the counts only name the tables' pages in the local journal, state digests omit
-    # them, and installing a snapshot rewrites every page.
+    # `deleted` counts the idempotency keys that have expired from the `refusals` and `outcomes`
+    # tables. Replicas that migrate from different snapshots start counting at different log
+    # indexes, so their counts differ. That is harmless: the counts only name the tables' pages in
+    # the local journal, state digests omit them, and installing a snapshot rewrites every page.
     return old | {"deleted": [0, 0]}
 
 

@@ -41,8 +41,9 @@ ITEMS_SHARE = 250
 """Replaces `SHARE` for the item file, which must be rewritten completely after any sale."""
 PAGES = 64  # the maximum `ExportOrders` queries per update, enough for 16,384 orders
 NEWEST_ORDERS = 10_000
-"""The file covers at least this many of the newest orders, and at most twice as many. Its first
-order number follows a multiple of this number, so that all replicas write identical files."""
+"""The file covers at least this many of the newest orders, and at most twice as many. It always
+starts just after a multiple of this number (at order 1, 10,001, 20,001 and so on), so that all
+replicas write identical files."""
 COPY_BYTES = 1024 * 1024
 ASK_MS = 1_000.0
 STOP_S = 2.0

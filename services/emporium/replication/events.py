@@ -133,7 +133,8 @@ class TransferReady:
 
 @dataclass(frozen=True, slots=True)
 class IndexObserved:
-    """The leader of `epoch` has reported its commit index and its visible index."""
+    """The leader of `epoch` has reported its commit index and its visible index, which is the
+    highest log index for which no cache can still serve older data."""
 
     epoch: int
     commit: int

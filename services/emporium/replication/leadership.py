@@ -95,7 +95,8 @@ class Leadership:
             index = self._majority_index()
             if index <= replica.commit or not self._countable(index):
                 return
-            # Committing a REPLACE entry makes the new voter count, so the loop checks again.
+            # Once an entry that replaces a voter (REPLACE) is committed, the new voter counts
+            # toward the majority. That may commit further entries, so the loop checks again.
             replica.commit = index
 
     def completes_majority(self) -> bool:

@@ -2,8 +2,9 @@
 
 Requests are imperative (`Append`), facts are past tense (`Appended`). Every message between the
 replicas of one group travels in an `Envelope`, which names the group, the sender and the sender's
-incarnation (PROTOCOL 5.5). Times are milliseconds, indexes and epochs count from 1; epoch 0 is
-that of the bootstrap entry alone.
+incarnation, a random identity that it keeps until it loses its journal (PROTOCOL 5.5). Times are in
+milliseconds. Log indexes and epochs count from 1, except that a group's first entry, the bootstrap
+entry, has epoch 0.
 """
 
 from __future__ import annotations
@@ -138,8 +139,8 @@ class StatePart(Record, frozen=True):
 class CopyRows(Record, frozen=True):
     """Requests a part of a peer's row table up to row `last`, for a replica without a journal.
 
-    It asks for the rows after row `after`. Once all rows are copied, it asks for the index entries
-    after `key`, which is (hash, row number).
+    It asks for the rows after row `after`. Once all rows are copied, it asks for the entries of the
+    table's lookup index after `key`, which is (key hash, row number).
     """
 
     last: Int64
@@ -213,7 +214,9 @@ class LogEntries(Record, frozen=True):
 
 class Append(Record, frozen=True):
     """The leader's entries after `previous_index`, like Raft's AppendEntries. Even without entries,
-    it carries the commit index, the visible index and the confirmation round."""
+    it carries the commit index, the visible index (up to which no cache can serve older data) and
+    the confirmation round (a counter that a majority must echo to confirm that the sender still
+    leads)."""
 
     epoch: Int64
     previous_index: Int64
@@ -254,7 +257,8 @@ class StaleEpoch(Record, frozen=True):
 
 
 class AskReadIndex(Record, frozen=True):
-    """A follower's request for a confirmed commit index, for its reads up to number `read`."""
+    """A follower's request for a confirmed commit index, like Raft's ReadIndex. The follower
+    numbers its reads, and the request covers all reads up to number `read`."""
 
     epoch: Int64
     read: Int64
@@ -272,7 +276,7 @@ class ReadIndex(Record, frozen=True):
 
 class TimeoutNow(Record, frozen=True):
     """The leader of `epoch` asks the receiver to campaign at once. `leases` has the remaining lease
-    of each holder, in ms (PROTOCOL 2.4)."""
+    of each cache or frontend that may serve cached items, in ms (PROTOCOL 2.4)."""
 
     epoch: Int64
     visible_index: Int64
@@ -395,7 +399,7 @@ class Renew(Record, frozen=True):
 
 class Granted(Record, frozen=True):
     """Grants a lease of `lease_ms`, or offers a session if `lease_ms` is 0. The holder must reject
-    cache fills that were read below `minimum_index`."""
+    new cache entries that were read at a commit index below `minimum_index`."""
 
     session: str
     epoch: Int64
@@ -412,7 +416,8 @@ class NotGranted(Record, frozen=True):
 
 
 class Invalidate(Record, frozen=True):
-    """Tells a holder to drop its entries for `keys` older than `index`, and to acknowledge."""
+    """Tells a holder to drop its cache entries for `keys` that predate log index `index`, and to
+    acknowledge."""
 
     session: str
     index: Int64

@@ -1,4 +1,4 @@
-"""State transfer: fetches the rows and a snapshot from another replica (PROTOCOL 1.14).
+"""State transfer: fetches ledger rows and a snapshot from another replica (PROTOCOL 1.14).
 
 It is used by an empty replica that joins an existing group, and by a follower that lacks entries
 which the leader has compacted.
@@ -36,7 +36,8 @@ from emporium.replication.states import State
 
 _NO_HEAD = (0, "", 0)
 _MOST_ROWS = 1_024  # per message; a busy CPU needs 25 ms to check this many
-# The size limit of one message's rows. This much text of carts has up to 10,000 index keys.
+# The size limit of one message's rows. It also bounds the receiver's work: if the rows are cart
+# orders, this much text adds up to 10,000 lookup keys to the row table's index.
 _MAX_CHARACTERS = 160 * 1024
 
 

@@ -2,7 +2,7 @@
 
 Processes outside the group cache its state. The manager invalidates their cache entries, and raises
 `ReplicaState.visible_index` once no cache can contradict the state. The core tells the manager when
-a leadership begins and ends, which entries were applied, and when to advance.
+a leadership begins and ends, which entries were applied, and when to try to raise that index.
 """
 
 from __future__ import annotations

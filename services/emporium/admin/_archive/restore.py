@@ -156,8 +156,9 @@ def read_history(
         if (end := stored.text(tip.last)) and decode_row(end).chain != tip.chain:
             raise BadObject(f"row {tip.last} does not have the hash in the marker of {name}")
         states = _rebuild(stored, store, progress)
-        # Archive objects normally end at a command boundary. The rows that a group started with do
-        # not record those boundaries, so a restore that ends there may split an item batch.
+        # An archive object normally ends with the last row of a Raft log entry. The rows of a
+        # group's initial state all have log index 0, which hides those boundaries, so a restore
+        # that ends among these rows may split an item batch.
         read, length = stored.last, states[1].orders.length
         if length < tip.origin.rows and (text := cut_batch(states[1].orders, length)):
             warn(text)
@@ -239,9 +240,10 @@ def _pages(
                 first_later = first_later or decode_row(rows[count]).stamp
                 later.writelines(f"{row}\n" for row in rows[count:])
     except LocalError as error:
-        # The error lies beyond `until`, so only the warnings are incomplete. That is uncertain if a
-        # row is newer than the history's last row: the unread rows then include a clock reset, and
-        # may be needed.
+        # If a row later than `until` was read before the error, all needed rows have been read, and
+        # only the warnings in `undone` are incomplete. The exception is when the last row read has
+        # a later time than the history's final row (`tip`): the unread rows then include a clock
+        # reset, and may be needed.
         if first_later and newest <= tip.stamp:
             undone.append(f"cannot list all changes to orders that are undone: {error}")
         elif not isinstance(error, BadObject):

@@ -36,7 +36,7 @@ class NoLeader(LocalError):
 
 
 class OtherHistory(LocalError):
-    """The store's ledger does not continue a history."""
+    """The store's ledger is not a continuation of the rows in an archived history."""
 
 
 class CatalogLeader:
@@ -118,10 +118,10 @@ def _continuing(page: RowPage, history: History, row: int, chain: str) -> RowPag
 def next_object(
     source: Source, history: History, tip: Header, last: int, first_page: RowPage | None = None
 ) -> tuple[Header, list[str]]:
-    """Fetch the header and rows of the archive object that follows `tip` and ends at or before row
-    `last`. It never splits the rows of one Raft log entry, so that a restore never has half of an
-    item batch or of a replacement. A `first_page` that is already read must begin after `tip`.
-    Raises OtherHistory."""
+    """Fetch the header and rows of the next archive object. `tip` is the previous object's header.
+    The new object ends at or before row `last`. It never splits the rows of one Raft log entry, so
+    that a restore never has half of an item batch or of a replacement. A `first_page` that is
+    already read must begin after `tip`. Raises OtherHistory."""
     rows: list[str] = []
     chain, characters = tip.chain, 0
     while True:
@@ -148,8 +148,8 @@ def _in_whole_entries(rows: Sequence[str]) -> int:
     """Count the `rows`, without those of the last Raft log entry, which may have more rows on the
     next page.
 
-    A row's last field is the index of its entry. The rows that a group started with all have index
-    0, and may be split anywhere.
+    A row's last field is the index of its entry. The rows of a group's initial state, such as rows
+    restored from a backup, all have index 0, and may be split anywhere.
     """
     index = rows[-1][rows[-1].rindex(",") :]
     return len(rows) if index == ",0]" else sum(not row.endswith(index) for row in rows)

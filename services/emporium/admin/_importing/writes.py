@@ -49,6 +49,7 @@ class ImportPlan:
     warnings: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
     returning: list[Returning] = field(default_factory=list)
     repriced: list[ItemWrite] = field(default_factory=list)  # price changes that may be accidental
-    # The revision at which each item that was edited in an export was compared with the store.
+    # By item id, the revision (a hash of the item's values) that the store had when the plan was
+    # made. It is kept only for items that staff have edited in an exported file.
     revisions: dict[str, str] = field(default_factory=dict)
     rooms: set[str] = field(default_factory=set)  # the items that have or get a capacity

@@ -1,9 +1,9 @@
 """Determines each journal's committed ledger rows, and finds the most complete history.
 
-A journal that is poisoned (marked as failed), behind its durability marker or quarantined may have
-forgotten a vote, so it never counts towards an election. If its checksums are valid, such an
-untrusted journal is still *evidence* of what was committed. Commands only read it, and copy the
-verified data to new files.
+A journal is *untrusted* if it is poisoned (marked as failed), is quarantined, or has lost
+transactions according to its durability marker file. It may have forgotten a vote, so it never
+counts towards an election. If its checksums are valid, it is still *evidence* of what was
+committed. CLI commands only read it, and copy the verified data to new files.
 """
 
 from __future__ import annotations

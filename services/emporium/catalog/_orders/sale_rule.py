@@ -115,9 +115,10 @@ class SaleRule:
         return Basket(stamp, customer, ordered, needed, uses, replaces, old)
 
     def _uses(self, name: str, quantity: int, old: Predecessor | None) -> Iterable[tuple[str, int]]:
-        """The items that one unit of a line uses. In a replacement, a line that does not grow keeps
-        its former `uses`, unless its hold has run out. Used items with a capacity always follow the
-        current `uses`."""
+        """Return the (used item, units) pairs that one unit of the item `name` takes. If the cart
+        replaces the order `old` without raising this item's quantity, the `uses` from when `old`
+        was placed still apply, unless `old` is an expired hold. Used items with a capacity always
+        follow the current `uses`."""
         item = self._inventory.get(name)
         current = () if item is None else item.attributes.uses
         if old and old.kept(name, quantity) and not (old.lapsed and self._capacity.enabled):
@@ -216,8 +217,9 @@ class SaleRule:
 
     def explained(self, rejection: Rejection, cart: PlaceOrder, used: str = "") -> Rejection:
         """Add details to a rejection: the `used` item that caused it, the item's sale window, or
-        the order that has already replaced the cart's predecessor. Stored rejections lack the last
-        two, so they come from the current state."""
+        the order that has already replaced the order named in the cart's `replaces`. The rejections
+        that are stored for retries lack the sale window and that order's number, so both are read
+        from the current state."""
         reason, line, value = rejection.reason, rejection.line, rejection.value
         if used:
             return _ExplainedRejection(reason, line, value, used)

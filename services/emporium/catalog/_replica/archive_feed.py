@@ -29,7 +29,8 @@ MAX_ARCHIVERS: Final = 16
 def page_of(
     state: CatalogState, query: ReadRows, group: str, now: int, store: StoreInfo
 ) -> RowPage:
-    """Build the page of ledger rows that an archiver has requested. `now` is the log time."""
+    """Build the page of ledger rows that an archiver has requested. `now` is the log time, which is
+    cluster time without the shift of clock resets."""
     now += state.clock_shift
     ledger, within = state.ledger, state.sells_within_stock
     initial = ledger.visible(0)

@@ -243,7 +243,8 @@ Switch = Annotated[bool, Meta(), _Switch()]
 Total = Annotated[int, Meta(ge=0), _Total()]
 """A number of units that the store computes, and that requests cannot set."""
 Balances = Annotated[tuple[tuple[_Id, int], ...], Meta(), _Uses()]
-"""Like `Uses`, but of any sign and size."""
+"""Pairs of an item id and a number of units. Unlike in `Uses`, units may be zero or negative, and
+neither the units nor the number of pairs is limited."""
 Count = Annotated[int, Meta(ge=0, le=MAX_COUNT), _Count()]
 """An upper limit on a number of units. 0 means no limit."""
 Size = Annotated[Annotated[int, Meta(ge=0, le=MAX_COUNT)] | None, Meta(), _Size()]
@@ -259,7 +260,7 @@ Number = Annotated[int, Meta(ge=0, le=_MAX_NUMBER), _Number()]
 Time = Annotated[int, Meta(ge=0, le=_MAX_TIME), TimeKind()]
 """A time in ms since 1970. 0 means none."""
 Uses = Annotated[tuple[tuple[_Id, _Units], ...], Meta(max_length=MAX_USES), _Uses()]
-"""Units by item, sorted by id."""
+"""The items that one unit of an item uses, as (item id, units) pairs sorted by id."""
 
 
 class Attributes(Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True, gc=False):

@@ -1,5 +1,5 @@
-"""The limits of carts, holds and item batches. `apply` enforces them, so changing one needs a new
-feature level (PROTOCOL 1.15)."""
+"""The limits of carts, holds and item batches. The catalog enforces them when it applies a log
+entry, so changing a limit needs a new feature level (PROTOCOL 1.15)."""
 
 from __future__ import annotations
 
@@ -32,8 +32,9 @@ MAX_OPEN_HOLDS: Final = 250_000
 MAX_ITEMS: Final = 250_000
 MAX_CREATED_ITEMS: Final = 2_000
 MAX_EDITED_ITEMS: Final = 1_000
-# The maximum number of a customer's order lines that `apply` reads to check `limit_per_customer`
-# after a change of `uses` (PROTOCOL 6.14).
+# The maximum number of a customer's order lines that the catalog reads to recount the customer's
+# units for `limit_per_customer`. A recount is needed after an edit of an item's `uses`, such as
+# moving sold tickets to another hall (PROTOCOL 6.14).
 MAX_RECOUNTED_LINES: Final = 100
 
 _ITEM_RANGES: Final = (

@@ -154,8 +154,9 @@ class ClusterObserver:
         return since if stamp - since > STOPPED_MS else None
 
     def checks(self) -> Verdict:
-        """This frontend's check results, with `lost` summed over all frontends. `at` is the time of
-        the least recent check among them."""
+        """This frontend's check results, with `lost` (the number of acknowledged orders that the
+        ledger lacks) summed over all frontends. `at` is the oldest of the frontends' last check
+        times."""
         own, reports = self._verdict(), self.peers.reports(self._clock.now_ms()).values()
         if own.at is None or own.lost is None:
             return own

@@ -2,8 +2,8 @@
 
 A read moves on to the next replica if a replica cannot serve it, or does not respond within the
 failure timeout. After trying all replicas, it starts over until the deadline. A read is retried
-after a timeout only once, and a list query never: it may be slow because it is expensive, and would
-then slow down every replica.
+after a timeout only once. A list query is never retried after a timeout: it may be slow because it
+is expensive, and would then slow down every replica.
 """
 
 from __future__ import annotations

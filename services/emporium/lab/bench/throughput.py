@@ -24,7 +24,8 @@ CLIENTS = (1, 9)
 WARM = 30  # warm-up requests per client before the first round
 BARE = "bare endpoint"
 LOOKUPS, BUYS = {"get": [LOOKUP]}, {"buy": systems_under_test.BOOKS}
-ONE_EVENT = "1"  # as STEP_EVENTS, it disables group commit: each event gets its own transaction
+# A value for the STEP_EVENTS setting that disables group commit: one transaction per event.
+ONE_EVENT = "1"
 CACHED_AIM = Aim(1.2, ">= 1.2x")
 UNCACHED_AIMS = {1: Aim(0.4, ">= 0.4x"), 9: Aim(0.6, ">= 0.6x")}
 REPLICATED_AIM = Aim(0.5, ">= 0.5x of 1 replica")

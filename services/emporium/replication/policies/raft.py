@@ -28,7 +28,8 @@ class Raft:
         """Return a pseudo-random wait before a campaign, in ms.
 
         It lasts up to one failure timeout, or half of that if the leader is known to be gone. A
-        replica that should campaign last (`goes_last`) waits one timeout longer.
+        replica waits one timeout longer (`goes_last`) if it is far behind, impaired or shutting
+        down, or if its clock is ahead.
         """
         longest = view.timeout_ms / 2 if view.leader_gone else view.timeout_ms
         return self.fraction(view) * longest + view.timeout_ms * view.goes_last
