@@ -109,6 +109,19 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--reverse", action="store_true", help="run each file's tests last to first")
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(collector: pytest.Collector):
+    """Let each worker begin at a different place in a directory. In a fresh checkout, they would
+    otherwise all compile the same file at the same time, instead of using each other's results."""
+    report = yield
+    worker = getattr(collector.config, "workerinput", None)
+    if worker and isinstance(collector, pytest.Directory):
+        number, children = int(worker["workerid"].removeprefix("gw")), report.result
+        first = len(children) * number // worker["workercount"]
+        report.result = children[first:] + children[:first]
+    return report
+
+
 def _rank(item: pytest.Item) -> int:
     if not item.get_closest_marker("local"):
         return len(LONGEST) + 1
@@ -124,5 +137,5 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     if config.getoption("--reverse"):
         files = groupby(items, lambda item: item.path)
         items[:] = [item for _, tests in files for item in reversed(list(tests))]
-    items.sort(key=_rank)
+    items.sort(key=lambda item: (_rank(item), item.path.parts))  # the same in every worker
     gc.freeze()  # what has been loaded lives as long as the process
