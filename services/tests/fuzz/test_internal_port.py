@@ -54,6 +54,7 @@ def seeds() -> Iterator[int]:
         seed += 1
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize(("role", "data"), sampled([("catalog", DATA), ("order", "")]))
 def test_no_message_of_a_broken_peer_ends_a_node(role: str, data: str) -> None:
     """Wrong types where anything may stand, huge numbers, other groups, strangers' ids."""
@@ -77,6 +78,7 @@ def test_no_message_of_a_broken_peer_ends_a_node(role: str, data: str) -> None:
                 raise AssertionError(f"FUZZ_SEED={seed} ({role}): {event}") from error
 
 
+@pytest.mark.acceptance
 def test_every_command_that_a_request_appends_can_be_applied():
     """Otherwise one request would stop every replica."""
     kinds = (ChangeItem, ForwardChange, RegisterOrders, RequestTake)

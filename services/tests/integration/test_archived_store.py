@@ -270,6 +270,7 @@ def test_down_archives_every_acknowledged_order(tmp_path, run):
         assert restored(objects, tmp_path).ledger.orders >= max(numbers)
 
 
+@pytest.mark.acceptance
 def test_a_restored_catalog_is_ready_once_the_order_group_has_its_ledger(tmp_path):
     """Nothing sells before that, so `helm install --wait` must not return."""
     plan = temporary_plan({"frontend": 1, "catalog": 1, "order": 1}, edition="shop")

@@ -140,7 +140,7 @@ def inject(store, buyer, fault, random):
 
 @pytest.mark.parametrize(
     ("seed", "archived"),
-    sampled([(seed, seed % 3 > 0) for seed in range(FIRST_SEED, LAST_SEED + 1)], 3),
+    sampled([(seed, seed % 3 > 0) for seed in range(FIRST_SEED, LAST_SEED + 1)]),
 )
 def test_random_faults(store, seed):
     """The verdicts are true after each fault, and the remedies lose no order that a disk had."""

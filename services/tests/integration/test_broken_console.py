@@ -17,6 +17,7 @@ from tests.support.up_process import READY, SERVICES, WITH_STAND_IN, config_text
 from tests.support.waiting import eventually
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("connect", sampled([os.pipe, os.openpty]))
 def test_up_restarts_a_process_after_its_reader_has_gone(tmp_path, connect):
     """It also stops normally."""

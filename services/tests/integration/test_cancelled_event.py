@@ -10,7 +10,7 @@ from emporium.lab.cluster.local import LocalCluster
 from tests.support.ticket_shop import TicketShop, kill_leader, tickets
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 @pytest.mark.timeout(600)
 def test_every_buyer_is_refunded_once_despite_failovers(tmp_path, monkeypatch, capsys):
     """Cy and Di pay the original amounts after the cancellation."""

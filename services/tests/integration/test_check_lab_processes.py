@@ -13,6 +13,7 @@ from emporium.editions import designs
 from emporium.local.ports import free_base
 from tests.support.documented_commands import is_seen, repository_terminal, steps
 from tests.support.lab_variants import LEAN, setting
+from tests.support.sampling import sampled
 from tests.support.student_store import (
     COMMAND,
     LESSON,
@@ -63,7 +64,7 @@ def lone_process(directory, command, settings=""):
     return port
 
 
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
+@pytest.mark.parametrize("number", sampled([signal.SIGINT, signal.SIGTERM, signal.SIGKILL]))
 def test_a_stopped_run_leaves_no_process(tmp_path, number):
     """The server hangs, ignores SIGTERM and has a daemon. Its output is bounded, and is text."""
     lone_process(tmp_path, f"{sys.executable} hanging.py $PORT", "timeout_seconds = 200")
@@ -79,11 +80,13 @@ def test_a_stopped_run_leaves_no_process(tmp_path, number):
 
 @pytest.mark.parametrize(
     ("command", "settings", "shown"),
-    [
-        ("echo $((6 * 7))nd; exit 3", "", "42nd"),
-        ("sleep 300", "startup_seconds = 0.1", "startup_seconds"),
-        ("sleep 300", 'setup = "echo $((6 * 7))nd; false"', "42nd"),
-    ],
+    sampled(
+        [
+            ("echo $((6 * 7))nd; exit 3", "", "42nd"),
+            ("sleep 300", "startup_seconds = 0.1", "startup_seconds"),
+            ("sleep 300", 'setup = "echo $((6 * 7))nd; false"', "42nd"),
+        ]
+    ),
 )
 def test_a_store_that_does_not_start_is_not_checked(tmp_path, command, settings, shown):
     """The message has the reason."""
@@ -139,6 +142,7 @@ def test_invisible_orders_leave_the_kills_unchecked(tmp_path):
     assert (status, with_verdict(report, "not checked")) == (2, ["crash", "recovery"])
 
 
+@pytest.mark.slow
 def test_missed_orders_are_blamed_on_recovery(tmp_path):
     """They go missing during the Crash check, which still completes."""
     quick_store(tmp_path, bugs=[7])

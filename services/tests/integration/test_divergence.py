@@ -52,6 +52,7 @@ def status_shows(cluster, run):
     return wait
 
 
+@pytest.mark.acceptance
 def test_a_diverged_leader_is_named_and_no_order_number_is_reused(cluster, status_shows):
     """Only its stock differs at first. Then it sells a unit that the other replicas lack."""
     with Client(cluster.frontends(), token=cluster.operator_token()) as client:

@@ -85,6 +85,7 @@ def shop(store):
     return Shop(*store)
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("without", [(), ("title", "held", "price", "capacity", "uses")])
 def test_only_edited_cells_are_applied(shop, without):
     """Reformatting and deleting columns are not edits."""

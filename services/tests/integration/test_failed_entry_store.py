@@ -12,12 +12,13 @@ from emporium.local.folder import StoreFolder
 from tests.integration.test_failed_entry import MACHINES
 from tests.support.apply_bug import sitecustomize
 from tests.support.forced_groups import force
+from tests.support.sampling import sampled
 from tests.support.up_process import SERVICES, Up, config_text
 from tests.support.waiting import eventually
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("role", MACHINES)
+@pytest.mark.acceptance
+@pytest.mark.parametrize("role", sampled(MACHINES))
 def test_the_store_returns_with_every_acknowledged_order(tmp_path, monkeypatch, capsys, role):
     """The bug is still present afterwards."""
     folder, config = StoreFolder(tmp_path / "data"), tmp_path / "config"

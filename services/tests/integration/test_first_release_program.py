@@ -13,7 +13,7 @@ from tests.support.repository import ROOT
 PROGRAM = Path(__file__).with_name("programs") / "first_release.py"
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 @pytest.mark.parametrize("code", ["current", pytest.param("c35b047", marks=pytest.mark.long)])
 def test_the_program_runs(code, tmp_path):
     """The run on the release itself shows that the program uses only that release's API."""

@@ -35,6 +35,7 @@ from tests.integration.test_force_new_interrupted import force_until
 from tests.integration.test_force_new_ledger import expect_same, with_sales
 from tests.support.catalog_data import START
 from tests.support.forced_groups import force, new_catalog, recovered
+from tests.support.sampling import sampled
 from tests.support.store_history import History, data_files, key, write_disk, write_disks
 from tests.support.store_journals import VOTERS, bring_to_disk, damage_row, extend, state_at_start
 
@@ -128,7 +129,7 @@ def quarantine(path):
     rejoin(path, [first] if path.name.startswith("order") else [])
 
 
-@pytest.mark.parametrize("pulled", [False, True])
+@pytest.mark.parametrize("pulled", sampled([False, True]))
 @pytest.mark.parametrize("fail", [poison, fall_behind, quarantine])
 def test_every_journal_is_untrusted(folder, tmp_path, monkeypatch, fail, pulled):
     """Each command finds all orders, also through `pods pull`."""
@@ -149,7 +150,7 @@ def test_every_journal_is_untrusted(folder, tmp_path, monkeypatch, fail, pulled)
 
 
 @pytest.mark.parametrize("name", ["catalog-0", "order-0"])
-@pytest.mark.parametrize("corrupt", [False, True])
+@pytest.mark.parametrize("corrupt", sampled([False, True]))
 def test_only_a_quarantined_journal_has_the_last_orders(folder, capsys, name, corrupt):
     """A store that is consistent in itself fails `verify` until it has them back."""
     history, early = with_sales(6, level=3), with_sales(4, level=3)
@@ -198,7 +199,7 @@ def test_a_restore_supersedes_the_later_orders(folder, tmp_path):
 
 
 @pytest.mark.parametrize("pulled", [False, True])
-@pytest.mark.parametrize("nodes", ["*-1", "*-[12]", "order-[01]", "catalog-[01]"])
+@pytest.mark.parametrize("nodes", sampled(["*-1", "*-[12]", "order-[01]", "catalog-[01]"]))
 def test_disks_from_before_a_restore_return(folder, tmp_path, monkeypatch, capsys, nodes, pulled):
     """Their group is superseded, even if it has a majority."""
     history, early = with_sales(5, level=3), with_sales(1, level=3)
@@ -265,7 +266,9 @@ def two_histories(level=3):
 
 
 @pytest.mark.parametrize(("level", "snapshots"), [(1, False), (3, True)])
-@pytest.mark.parametrize("roles", [("catalog",), ("order",), ("catalog", "order")])
+@pytest.mark.parametrize(
+    "roles", sampled(map(pytest.param, [("catalog", "order"), ("catalog",), ("order",)]))
+)
 @pytest.mark.parametrize("majority_is_richer", [False, True])
 def test_conflicting_histories(folder, capsys, roles, majority_is_richer, level, snapshots):
     """One command keeps the more complete history, and saves the other's orders."""
@@ -315,7 +318,7 @@ def test_nothing_is_replaced_unless_the_other_orders_are_saved(folder):
     assert data_files(folder) == before
 
 
-@pytest.mark.parametrize("role", ["catalog", "order"])
+@pytest.mark.parametrize("role", sampled(["catalog", "order"]))
 @pytest.mark.parametrize("noted", [False, True])
 def test_a_conflict_without_ledger_rows(folder, role, noted):
     """Either the marker or the halted replica's note shows it."""

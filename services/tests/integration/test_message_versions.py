@@ -67,6 +67,7 @@ def rolled(cluster: LocalCluster, program: tuple[str, ...]) -> list[int]:
     return numbers
 
 
+@pytest.mark.acceptance
 def test_a_group_is_rolled_to_a_newer_message_version_and_back(cluster):
     """One process after the other: purchases go on, and two newer ones speak the newer version."""
     numbers = rolled(cluster, NEWER)

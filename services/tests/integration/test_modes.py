@@ -96,6 +96,7 @@ def buying(customers: list[Customer]) -> Iterator[None]:
         assert all(each.result() for each in trades)
 
 
+@pytest.mark.acceptance
 def test_no_customer_notices_a_switchover(
     cluster: LocalCluster, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -130,6 +131,7 @@ def test_no_customer_notices_a_switchover(
     assert switch_over("order", 2) == 0  # as the next tests expect
 
 
+@pytest.mark.acceptance
 def test_frontends_pick_the_greatest_id_and_no_customer_notices(cluster: LocalCluster) -> None:
     """`kill order-2`: 1 leads. `start order-2`: it gets the orders that it missed, then the
     leadership."""

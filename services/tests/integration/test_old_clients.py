@@ -77,7 +77,7 @@ def test_the_client_of_the_newest_release_sells():
         subprocess.run(command, cwd=source, check=True, timeout=60)
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 @pytest.mark.parametrize("mode", ["server", "frontend"])
 def test_every_old_field_and_metric_is_served(mode):
     """The expected names and types come from a running store of c35b047."""

@@ -117,6 +117,7 @@ def test_up_serves_old_data(fixture, kind, tmp_path):
         assert buy(send) == len(sales_in(calls)) + 1
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize(
     ("fixture", "kind"),
     [

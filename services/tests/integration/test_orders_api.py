@@ -303,6 +303,7 @@ def test_the_sdk_reports_windows_replacements_and_conditions(api):
     includes(api(400, f"POST orders/{new.number}/confirm", {"if_state": "held"}), field="if_state")
 
 
+@pytest.mark.acceptance
 def test_a_plain_purchase_stays_readable_without_the_catalog():
     """Only a local read still has a state."""
     with LocalCluster.fresh(COUNTS, cache_mode="off", settings=PATIENT) as cluster:

@@ -52,6 +52,7 @@ def check_route(endpoint, method, rule, read_token):
                 assert status in (401, 404), case
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize(
     "edition",
     [

@@ -172,7 +172,7 @@ def test_the_primary_is_killed_and_started_again(start_up: StartUp, folder: Stor
     run_here("verify", *data)
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_restart_restore_and_force_new(
     start_up: StartUp, folder: StoreFolder, tmp_path: Path
 ) -> None:

@@ -103,7 +103,7 @@ class Crowd:
             self._come(selector, *stranger)
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_a_store_with_few_descriptors_sells_among_strangers(tmp_path: Path) -> None:
     """No process ends, probes are answered, a killed frontend and a killed replica come back."""
     descriptors.raise_limit()  # this process has all of the strangers' sockets

@@ -66,6 +66,7 @@ def crash_and_wait(store, name):
     assert store.launcher.state(name) == "up"
 
 
+@pytest.mark.acceptance
 def test_a_crashed_process_is_restarted_and_a_killed_one_is_not(store):
     """The log records the restart. After `start`, a crash leads to a restart again."""
     store.launcher.kill("order-0")

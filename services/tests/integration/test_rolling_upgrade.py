@@ -204,7 +204,7 @@ def verify(store):
 
 
 @pytest.mark.acceptance
-@pytest.mark.parametrize("release", sampled(LEVELS, 2))
+@pytest.mark.parametrize("release", sampled(LEVELS))
 def test_a_shop_upgrades_and_rolls_back_under_load(old_store, release, tmp_path, capsys):
     """Holds, limits and a feed cursor survive, and every mixture of processes settles carts. The
     second upgrade is finalized with a hold open, which locks out the code of a lower level."""

@@ -52,6 +52,7 @@ def test_lasting_faults_are_tolerated(tmp_path: Path, mode: str) -> None:
     expect_passed("41-42", mode, tmp_path)
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize(
     ("waiting", "edition", "mode"), sampled([(True, "stocks", "leader"), (False, "toys", "raft")])
 )

@@ -39,6 +39,7 @@ def store_like(design: str, tmp_path: Path) -> Iterator[str]:
         up.close(list(left.keys().values()) if left else [])
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize(
     ("design", "program", "words"),
     sampled(

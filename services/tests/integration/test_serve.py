@@ -168,6 +168,7 @@ def test_sigterm_transfers_the_leadership_while_the_replica_still_answers(tmp_pa
         assert sorted(said, key=lines.index) == said
 
 
+@pytest.mark.acceptance
 def test_a_frontend_stays_open_for_a_while_after_sigterm(tmp_path: Path) -> None:
     """Clients that don't know yet are answered."""
     with served(tmp_path, "frontend", STUB_DRAIN_MS="4000") as frontend:

@@ -40,6 +40,7 @@ def run(store: Launcher, *words: str) -> int:
     return main([*words, "--data", str(store.folder.root)])
 
 
+@pytest.mark.acceptance
 def test_a_new_price_is_charged_and_shown(
     store: Launcher, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -118,6 +118,7 @@ def run(run, tmp_path, monkeypatch):
     return lambda line, code=0: run(*shlex.split(line), code=code)
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize(
     ("line", "role"),
     [

@@ -43,8 +43,8 @@ class Moment:
     def find_spec(self, name, path, target=None):
         if name == "emporium.cli.main":
             os.kill(os.getpid(), signal.SIGINT)
-sys.meta_path.insert(0, Moment())
 from emporium.__main__ import main
+sys.meta_path.insert(0, Moment())  # ahead of the hook for released names
 sys.exit(main())
 """
 

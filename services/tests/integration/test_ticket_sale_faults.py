@@ -67,6 +67,7 @@ def shop(cluster, tmp_path, monkeypatch):
         yield made
 
 
+@pytest.mark.acceptance
 def test_every_payment_ends_with_tickets_or_a_refund(cluster, store, shop, tmp_path):
     """The hall is never oversold, and the previous release's SDK and consumer still work."""
     lucky, unlucky = pay_after_expiry(store, shop)

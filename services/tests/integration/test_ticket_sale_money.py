@@ -70,6 +70,7 @@ def test_a_throttled_checkout_keeps_its_hold_for_the_retry(store, shop, monkeypa
     assert [order.state for order in store.orders()] == ["held"]
 
 
+@pytest.mark.acceptance
 def test_a_late_payment_for_a_closed_item_is_refunded(emporium_store, store, shop):
     """The end of a sale window is no reason for a refund, and the first decision is final."""
     shop.start()
@@ -103,6 +104,7 @@ def test_a_store_below_level_7_causes_no_refund(emporium_store, store, shop, mon
     assert (tickets(store, "ada"), shop.refunds(late)) == ({"early": 1}, [])
 
 
+@pytest.mark.acceptance
 def test_each_refund_is_made_once_and_reported(store, shop):
     """Repeated `--keep` options add up."""
     shop.start()
@@ -116,6 +118,7 @@ def test_each_refund_is_made_once_and_reported(store, shop):
     assert all(each["id"] in shop.log.read_text() for each in shop.stripe.refunds)
 
 
+@pytest.mark.acceptance
 def test_each_difference_is_reported_until_it_is_resolved(store, shop):
     """A full refund in Stripe leaves the same state as a restore that undoes a cancellation."""
     shop.start()

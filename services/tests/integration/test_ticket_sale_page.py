@@ -14,6 +14,7 @@ import pytest
 
 from emporium import Client, StoreError
 from emporium.testing import TemporaryStore
+from tests.support.sampling import sampled
 from tests.support.ticket_shop import HOST, TicketShop
 
 pytestmark = pytest.mark.acceptance
@@ -224,7 +225,7 @@ def test_a_buyer_pays_only_the_price_that_the_form_showed(buyer, store):
     assert buyer.submit(1)["amount_total"] == 777
 
 
-@pytest.mark.parametrize("allowed", range(5))
+@pytest.mark.parametrize("allowed", sampled(range(5), 2))
 def test_a_change_resumes_after_any_throttled_call(buyer, shop, allowed):
     """A crash before that call leaves the same state."""
     buyer.submit(1)
@@ -394,7 +395,7 @@ def test_the_return_settles_a_late_payment(buyer, shop, emporium_store, monkeypa
     assert shop.refunds(session) == [400] * (state == "refunded")
 
 
-@pytest.mark.parametrize("end", ["payment", "release", "expiry", "lost file"])
+@pytest.mark.parametrize("end", sampled(["payment", "release", "expiry", "lost file"]))
 def test_an_address_has_few_open_holds(buyer, shop, emporium_store, monkeypatch, tmp_path, end):
     """A buyer at the limit can still change the cart."""
     first, second, third = (buyer.other() for _ in range(3))
@@ -436,7 +437,7 @@ def test_orders_in_flight_count_for_their_address(buyer):
     assert results == [False, True]
 
 
-@pytest.mark.parametrize("peer", ["", "127.0.0.1", "10.0.0.1"])
+@pytest.mark.parametrize("peer", sampled(["", "127.0.0.1", "10.0.0.1"], 2))
 def test_buyers_do_not_share_the_limit_of_a_proxy(buyer, monkeypatch, caplog, peer):
     """The log reports the missing setting."""
     monkeypatch.setattr("admission.IS_LOCAL", False)

@@ -15,6 +15,7 @@ from emporium.testing import TemporaryStore
 from emporium_tools.releases import checkout
 from tests.integration.test_upgraded_sale import running
 from tests.support.in_process import run_here
+from tests.support.sampling import sampled
 from tests.support.ticket_shop import EXAMPLES, HOST, TicketShop, tickets
 from tests.support.waiting import eventually
 
@@ -110,6 +111,7 @@ def test_the_json_route_needs_its_secret_and_sells_one_topic(store, shop):
     assert states(store) == ["held"]
 
 
+@pytest.mark.acceptance
 def test_a_payment_keeps_its_seats_while_stripe_throttles(emporium_store, store, shop):
     """A refunded payment revives no expired hold. If its hold was open, `reconcile` reports it."""
     names = ("late", "plain", "reduced", "refunded")
@@ -147,6 +149,7 @@ def test_a_saved_error_blocks_no_buyer(store, shop):
     assert states(store)[4:] == ["cancelled", "held"]
 
 
+@pytest.mark.acceptance
 def test_a_refund_gets_a_new_key_only_if_it_cannot_be_made_twice(shop):
     """Otherwise it is reported until Stripe forgets the key."""
     full, half = (shop.pay(shop.checkout(name, seat=2)) for name in "ab")
@@ -208,7 +211,8 @@ def test_only_unpaid_holds_are_released(store, shop):
     assert "open" not in [each["status"] for each in shop.stripe.sessions.values()]
 
 
-@pytest.mark.parametrize("release", ["a25a3e3a", "5ca4d97d"])
+@pytest.mark.acceptance
+@pytest.mark.parametrize("release", sampled(["a25a3e3a", "5ca4d97d"]))
 def test_payments_survive_a_deployment_and_stay_with_their_store(store, shop, release):
     """In the second store, the same buyers get the same order numbers and keys."""
     shop.deploy(checkout(release) / "docs/ticket_sale")
@@ -236,6 +240,7 @@ def test_payments_survive_a_deployment_and_stay_with_their_store(store, shop, re
     assert (shop.deploy().staff("reconcile"), len(shop.stripe.refunds)) == (0, 1)
 
 
+@pytest.mark.acceptance
 def test_a_restored_store_keeps_its_payments(tmp_path, request):
     """A lost order's payment is reported, and does not confirm an order with its number and key."""
     files = (str(tmp_path / "backup"), "--data", str(tmp_path / "data"))

@@ -28,6 +28,7 @@ SERVES_S = 30.0
 pytestmark = needs_openssl
 
 
+@pytest.mark.acceptance
 def test_certificates_are_replaced_under_a_running_store_and_bind_roles(tmp_path: Path) -> None:
     """After a change of authority, old processes and a new one know each other. A catalog replica
     with a frontend's certificate is kept out, and the others sell."""

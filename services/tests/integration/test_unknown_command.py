@@ -15,8 +15,6 @@ from emporium.local.readiness import status_of
 from tests.support.up_process import SERVICES, Up, config_text
 from tests.support.waiting import eventually
 
-pytestmark = pytest.mark.slow
-
 OLD = "catalog-2"
 NEWER_RELEASE = """
 import os, pathlib, sys
@@ -51,6 +49,7 @@ def store(tmp_path, monkeypatch):
         up.close([])
 
 
+@pytest.mark.acceptance
 def test_an_old_replica_stops_with_its_journal_and_continues_after_upgrading(
     store, tmp_path, capsys
 ):

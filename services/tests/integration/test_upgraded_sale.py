@@ -50,6 +50,7 @@ def running(directory, *through):
         up.close([])
 
 
+@pytest.mark.acceptance
 def test_seats_sales_and_payments_agree(tmp_path, monkeypatch):
     """The hall fills exactly, although a ticket type was sold without its `uses`."""
     monkeypatch.setenv("no_proxy", "127.0.0.1")

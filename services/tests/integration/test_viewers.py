@@ -153,6 +153,7 @@ def test_a_slow_viewer_is_dropped_and_comes_back(store: Launcher) -> None:
             assert (status_of(frontend) or {}).get("viewers") == OTHERS
 
 
+@pytest.mark.acceptance
 def test_viewers_get_a_clean_end_when_the_frontend_leaves(store: Launcher) -> None:
     """The last chunk of a whole answer, at SIGTERM, and no process that waits for them."""
     (frontend,) = store.plan.of("frontend")

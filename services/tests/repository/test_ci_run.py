@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.ci_checkout import TOTALS, Checkout
+from tests.support.sampling import sampled
 from tests.support.waiting import eventually
 
 
@@ -126,7 +127,9 @@ def test_the_parts_together_are_the_full_run(checkout):
     assert all(re.fullmatch("venv|.*-packages", each) for each in calls if calls.count(each) > 1)
 
 
-@pytest.mark.parametrize("words", [["--full"], ["--part", "e2e-releases"], ["--part=chart"]])
+@pytest.mark.parametrize(
+    "words", sampled([["--full"], ["--part", "e2e-releases"], ["--part=chart"]])
+)
 def test_a_part_that_the_machine_cannot_run_fails(checkout, words):
     """Resuming it fails too, until the machine can run it."""
     status, output = checkout.run(*words, NO_CLUSTER="requires root")
@@ -141,7 +144,7 @@ def test_parts_do_not_depend_on_the_others(checkout):
     assert (status, checkout.targets()) == (0, ["venv", "simulate", "test-planted", "test-long"])
 
 
-@pytest.mark.parametrize("name", ["nothing", "", "e2e", "chart memory", "*"])
+@pytest.mark.parametrize("name", sampled(["nothing", "", "e2e", "chart memory", "*"]))
 def test_an_unknown_part_is_rejected_with_the_names(checkout, name):
     """Nothing runs."""
     status, output = checkout.run("--part", "chart", "--part", name)

@@ -15,6 +15,7 @@ from emporium.local import layout
 from emporium.ops.errors import SettingsError
 from emporium.order import wsgi
 from emporium_tools.releases import checkout
+from tests.support.sampling import sampled
 
 
 def python(*arguments):
@@ -87,7 +88,9 @@ def test_import_forms(program):
 
 @pytest.mark.parametrize(
     "name",
-    ["client.job", "client.smoke", "client.hands", "admin._archiver", "admin._restore_replica"],
+    sampled(
+        ["client.job", "client.smoke", "client.hands", "admin._archiver", "admin._restore_replica"]
+    ),
 )
 def test_released_programs_run(name):
     """`python -m` accepts the paths that the chart uses."""

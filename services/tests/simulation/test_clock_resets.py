@@ -14,7 +14,7 @@ from tests.support.sampling import sampled
 DAY_MS, SLEEP_MS = 86_400_000, 600_000
 
 
-@pytest.mark.parametrize("seed", sampled(range(40), 3))
+@pytest.mark.parametrize("seed", sampled(range(40)))
 def test_every_guarantee_holds_while_the_clocks_step(seed, monkeypatch):
     """All wall clocks step three times, and the leader follows them. With odd seeds, the second
     step is forward. With every third seed, the operator also keeps asking for a reset."""

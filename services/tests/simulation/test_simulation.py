@@ -36,6 +36,7 @@ def test_promises_hold_in_every_seed() -> None:
     assert SEEDS < ENOUGH_SEEDS or not missing(counts)
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("seed", sampled([3, 20]))
 def test_a_seed_replays_its_trace(seed: int) -> None:
     """Bit by bit, in another process with other hash values too."""

@@ -7,10 +7,14 @@ import pytest
 
 def sampled(cases: Iterable[object], count: int = 1) -> list[object]:
     """Parameters of which all but the first `count` are `long`. A tuple holds several arguments."""
+    parameters = map(_as_parameter, cases)
     return [
-        pytest.param(
-            *(case if isinstance(case, tuple) else (case,)),
-            marks=pytest.mark.long if number >= count else (),
-        )
-        for number, case in enumerate(cases)
+        each if number < count else each._replace(marks=[*each.marks, pytest.mark.long])
+        for number, each in enumerate(parameters)
     ]
+
+
+def _as_parameter(case):
+    if isinstance(case, type(pytest.param())):
+        return case
+    return pytest.param(*case) if isinstance(case, tuple) else pytest.param(case)

@@ -152,6 +152,7 @@ class World:
         return state
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("batch", sampled(range(40)))
 def test_a_restore_returns_every_archived_order_or_names_the_cause(tmp_path, monkeypatch, batch):
     """The output names the failing seed and its steps."""

@@ -97,6 +97,7 @@ def test_pages_have_every_item_once_and_in_order(limit: int) -> None:
         assert pages[-1] or not whole
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("title", ["t", '"' * 200, "東" * 200, "\U0001f600" * 200])
 def test_a_page_fits_into_a_message_whatever_its_titles(title: str) -> None:
     """And a shop of usual size is one page."""

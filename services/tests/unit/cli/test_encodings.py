@@ -12,6 +12,7 @@ import pytest
 from emporium.cli import main as cli
 from emporium.cli.commands import MODULE_OF
 from emporium.ops import terminal
+from tests.support.sampling import sampled
 
 COMMANDS = [
     (),
@@ -27,7 +28,7 @@ COMMANDS = [
 ENCODINGS = ("ascii", "latin-1", "cp437", "utf-8")
 
 
-@pytest.mark.parametrize("encoding", ENCODINGS)
+@pytest.mark.parametrize("encoding", sampled(ENCODINGS))
 @pytest.mark.parametrize("words", COMMANDS, ids=lambda words: ascii(" ".join(words)))
 def test_every_command_prints_on_every_terminal(
     words: tuple[str, ...], encoding: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

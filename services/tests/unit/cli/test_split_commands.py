@@ -5,6 +5,8 @@ import sys
 
 import pytest
 
+from tests.support.sampling import sampled
+
 COMMANDS = {  # in release 0.5.0
     "store": "up status down",
     "replicas": "kill start restart pause resume logs",
@@ -28,7 +30,7 @@ for name, parser in commands.choices.items():
 """
 
 
-@pytest.mark.parametrize("path", PATHS)
+@pytest.mark.parametrize("path", sampled(PATHS))
 def test_a_released_module_registers_all_its_commands(path):
     """It also has the function of each command, as the first import of a process."""
     printed = subprocess.check_output([sys.executable, "-c", PROGRAM.format(path=path)], text=True)

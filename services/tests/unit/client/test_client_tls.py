@@ -18,6 +18,7 @@ from emporium.contracts._messages.archive import ReadRows
 from emporium.ops.config._token_files import archive_token
 from emporium.ops.config.settings import Address
 from tests.support.certificates import Authority, needs_openssl
+from tests.support.sampling import sampled
 
 pytestmark = needs_openssl
 FOREVER = 3600
@@ -162,8 +163,11 @@ def test_an_unusable_ca_file_is_an_error_also_later(serve, ours, damage):
 
 @pytest.mark.parametrize(
     "command",
-    [f"{name} --url" for name in ("buy 1", "events --follow", "status", "upgrade finalize")]
-    + [f"{name} --frontends" for name in ("client", "load", "sweep")],
+    sampled(
+        [f"{name} --url" for name in ("buy 1", "events --follow", "status", "upgrade finalize")]
+        + [f"{name} --frontends" for name in ("client", "load", "sweep")],
+        2,
+    ),
 )
 def test_commands_verify(command, serve, ours, other, monkeypatch, capsys):
     """The option overrides the variable, and misuse is a usage error."""

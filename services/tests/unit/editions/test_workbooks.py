@@ -250,6 +250,7 @@ def large(path):
         file.truncate(script.MAX_FILE_BYTES + 1)
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize(
     ("write", "cause"),
     [

@@ -14,6 +14,7 @@ from emporium.lab.checkers.shop_history import Call, ReadAvailability, SeenAvail
 from tests.simulation.shop_recorder import RESPONSES, events_of
 from tests.support.fakes import FakePending
 from tests.support.loop_server import Server
+from tests.support.sampling import sampled
 from tests.support.wired_frontend import CACHE_MODES, WiredFrontend
 from tests.support.wired_shop import cancel, cart
 from tests.unit.frontend.api.test_loop_routes import request
@@ -118,7 +119,7 @@ def random_history(mode):
     return check(calls, [event for entry in entries for event in events_of(entry)])
 
 
-@pytest.mark.parametrize("mode", CACHE_MODES)
+@pytest.mark.parametrize("mode", sampled(CACHE_MODES))
 def test_the_checker_notices_a_reader_that_joins_a_sent_request(mode, monkeypatch):
     """The same schedule passes without the injected bug."""
     finding = random_history(mode)

@@ -17,6 +17,7 @@ from emporium.lab._check_lab import advice, basic_checks, lab_file, races, trans
 from emporium.lab._check_lab.problems import Failure
 from tests.support import repository
 from tests.support.fake_server import json_response, serve
+from tests.support.sampling import sampled
 from tests.support.student_store import ToyStore, violations, with_verdict
 
 WITHOUT_FAULTS = ["api", "cache", "race"]
@@ -76,18 +77,24 @@ def test_faults_are_not_checked_without_processes():
 
 @pytest.mark.parametrize(
     "store",
-    [
-        restocking(1, 100),
-        restocking(1, 5000),
-        restocking(10, 100),
-        store_with(lookup=lambda s, n: ToyStore.lookup(s, n) if s.stock.get(n) else s.reject()),
-        store_with(reject=lambda _: json_response({"error": {"code": 404}})),
-        store_with(reject=lambda _: json_response({"error": {"message": "no"}}, 500)),
-        store_with(reject=lambda _: json_response({"order_no": -1, "message": "Trade failed!"})),
-        store_with(accept=lambda _, number: Response(str(number))),
-        store_with(accept=lambda _, n: json_response({"error": None, "orderNumber": str(n)}, 201)),
-        store_with(accept=lambda _, n: json_response(json.dumps({"order_number": n}))),
-    ],
+    sampled(
+        [
+            restocking(1, 100),
+            restocking(1, 5000),
+            restocking(10, 100),
+            store_with(lookup=lambda s, n: ToyStore.lookup(s, n) if s.stock.get(n) else s.reject()),
+            store_with(reject=lambda _: json_response({"error": {"code": 404}})),
+            store_with(reject=lambda _: json_response({"error": {"message": "no"}}, 500)),
+            store_with(
+                reject=lambda _: json_response({"order_no": -1, "message": "Trade failed!"})
+            ),
+            store_with(accept=lambda _, number: Response(str(number))),
+            store_with(
+                accept=lambda _, n: json_response({"error": None, "orderNumber": str(n)}, 201)
+            ),
+            store_with(accept=lambda _, n: json_response(json.dumps({"order_number": n}))),
+        ]
+    ),
 )
 def test_correct_variations_pass_without_settings(store):
     """Restocking and response formats are the student's choice."""
@@ -97,37 +104,43 @@ def test_correct_variations_pass_without_settings(store):
 
 @pytest.mark.parametrize(
     ("steps", "found"),
-    [
-        ({"reject": lambda _: Response("Traceback", 500)}, {"api": "wrong_response"}),
-        ({"reject": lambda _: None}, {"api": "wrong_response"}),
-        (
-            {"order": lambda self, n: ToyStore.order(self, min(n, len(self.orders) - 1))},
-            {"api": "wrong_response"},
-        ),
-        (
-            {"allows": lambda self, name, _: self.stock.get(name, 0) > 0},
-            {"api": "wrong_response", "race": "oversold"},
-        ),
-        (
-            {"allows": lambda self, name, quantity: self.stock.get(name, 0) > quantity},
-            {"race": "wrong_rejection"},
-        ),
-        ({"shown": lambda *_: 100}, {"cache": "stale_stock"}),
-        ({"deduct": lambda s, name, q: ToyStore.deduct(s, name, min(q, 9))}, {"race": "oversold"}),
-        ({"shown": lambda self, name: 2 * self.stock[name] - 100}, {"cache": "wrong_stock"}),
-        (
-            {"accept": lambda self, n: ToyStore.accept(self, n - (n == 3))},
-            {"cache": "reused_number"},
-        ),
-        (
-            {"order": lambda self, n: self.reject() if n == 5 else ToyStore.order(self, n)},
-            {"race": "lost_order"},
-        ),
-        (
-            {"order": lambda *_: json_response({"name": "Tux", "quantity": 77})},
-            {"api": "changed_order", "race": "changed_order"},
-        ),
-    ],
+    sampled(
+        [
+            ({"reject": lambda _: Response("Traceback", 500)}, {"api": "wrong_response"}),
+            ({"reject": lambda _: None}, {"api": "wrong_response"}),
+            (
+                {"order": lambda self, n: ToyStore.order(self, min(n, len(self.orders) - 1))},
+                {"api": "wrong_response"},
+            ),
+            (
+                {"allows": lambda self, name, _: self.stock.get(name, 0) > 0},
+                {"api": "wrong_response", "race": "oversold"},
+            ),
+            (
+                {"allows": lambda self, name, quantity: self.stock.get(name, 0) > quantity},
+                {"race": "wrong_rejection"},
+            ),
+            ({"shown": lambda *_: 100}, {"cache": "stale_stock"}),
+            (
+                {"deduct": lambda s, name, q: ToyStore.deduct(s, name, min(q, 9))},
+                {"race": "oversold"},
+            ),
+            ({"shown": lambda self, name: 2 * self.stock[name] - 100}, {"cache": "wrong_stock"}),
+            (
+                {"accept": lambda self, n: ToyStore.accept(self, n - (n == 3))},
+                {"cache": "reused_number"},
+            ),
+            (
+                {"order": lambda self, n: self.reject() if n == 5 else ToyStore.order(self, n)},
+                {"race": "lost_order"},
+            ),
+            (
+                {"order": lambda *_: json_response({"name": "Tux", "quantity": 77})},
+                {"api": "changed_order", "race": "changed_order"},
+            ),
+        ],
+        2,
+    ),
 )
 def test_a_bug_fails_its_check_with_few_requests_as_proof(steps, found):
     """No other check is blamed."""
@@ -159,7 +172,7 @@ def test_a_late_invalidation_is_allowed_for_the_stated_time(stale_seconds, statu
     assert status or report["checks"][0]["notes"]
 
 
-@pytest.mark.parametrize("effect", ["at once", "never", "later"])
+@pytest.mark.parametrize("effect", sampled(["at once", "never", "later"]))
 def test_an_unanswered_purchase_has_an_unknown_outcome(effect):
     """It may take effect at any time. A hidden retry would show as a second deduction."""
     count, delayed = itertools.count(), []
@@ -240,6 +253,7 @@ def test_an_empty_store_is_not_checked():
     assert (status, with_verdict(report, "passed"), violations(report)) == (2, [], {})
 
 
+@pytest.mark.slow
 def test_a_seed_repeats_the_purchases():
     """Another seed changes them."""
     stores = [ToyStore() for _ in range(3)]
@@ -348,7 +362,8 @@ def restock_on_rejection(self, name, quantity):
 
 
 @pytest.mark.parametrize(
-    "store", [restocking(50, 100), restocking(1, 5), store_with(allows=restock_on_rejection)]
+    "store",
+    sampled([restocking(50, 100), restocking(1, 5), store_with(allows=restock_on_rejection)]),
 )
 def test_an_undeclared_restock_is_not_overselling(store):
     """The other buyers hide it by buying the new units."""

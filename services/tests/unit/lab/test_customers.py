@@ -20,6 +20,7 @@ from emporium.lab.workload.latencies import LatencySummary
 from emporium.local.errors import CommandLineError
 from tests.support.fake_shop import RESET, UNAVAILABLE, FakeShop
 from tests.support.fake_store import CHANGE, LOSE
+from tests.support.sampling import sampled
 
 VISITS = CustomerSettings(p=0.8, clients=3, iterations=20, sell_share=0.0, tries=2)
 
@@ -32,7 +33,16 @@ def visit(shop: FakeShop, settings: CustomerSettings = VISITS) -> CustomerReport
 
 @pytest.mark.parametrize(
     ("edition", "dialect"),
-    [("stocks", "course"), ("toys", "course"), ("stocks", "002"), ("toys", "003"), ("toys", "004")],
+    sampled(
+        [
+            ("stocks", "course"),
+            ("toys", "course"),
+            ("stocks", "002"),
+            ("toys", "003"),
+            ("toys", "004"),
+        ],
+        2,
+    ),
 )
 def test_customers_understand_each_edition_in_each_dialect(edition: str, dialect: str) -> None:
     """They buy until little is left, and find every order as they remember it."""
@@ -101,7 +111,7 @@ def test_the_command_prints_and_writes_its_figures(tmp_path: Path) -> None:
         assert run_client(build_parser().parse_args([*words, url]), console) == 1
 
 
-@pytest.mark.parametrize("command", ["client", "sweep"])
+@pytest.mark.parametrize("command", sampled(["client", "sweep"]))
 def test_another_edition_than_the_stores_is_refused(command: str) -> None:
     """In one line, before any customer comes."""
     with FakeShop("stocks").served() as url:

@@ -6,6 +6,8 @@ import random
 from dataclasses import replace
 from functools import cache
 
+import pytest
+
 from emporium.admin._inspect.digests import AutomaticRestock
 from emporium.client.orders import BUY, READ, RESTOCK, SELL, Order
 from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation
@@ -159,6 +161,7 @@ def test_agrees_with_brute_force_on_small_histories() -> None:
     assert bad >= HISTORIES // 2 and bad >= 1_000
 
 
+@pytest.mark.slow
 def test_agrees_with_brute_force_where_a_store_restocks_by_itself() -> None:
     """The restocks are in no history; both find the moments at which they are possible."""
     chance = random.Random(11)

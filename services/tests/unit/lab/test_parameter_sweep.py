@@ -124,6 +124,7 @@ def test_the_files_have_every_setting(result: ParameterSweepResult, tmp_path: Pa
     assert all(f"(images/{name})" in text for name in names if name.endswith(".svg"))
 
 
+@pytest.mark.slow
 def test_png_files_are_reproducible(tmp_path: Path) -> None:
     """They contain no date or random identifier."""
     pytest.importorskip("matplotlib")

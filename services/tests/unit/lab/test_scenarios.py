@@ -75,20 +75,23 @@ def test_all_scenarios_pass_on_a_correct_store(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     ("bug", "name", "checks"),
-    [
-        (fake_store.OVERSELL, "4", {"three clients win, one loses", "nothing oversold"}),
-        (fake_store.LOSE, "9", {"no acknowledged purchase lost", "order numbers without gap"}),
-        (
-            fake_store.DOUBLE,
-            "13",
-            {"all requests return the same order", "no duplicate order"},
-        ),
-        (fake_store.GAP, "9", {"order numbers without gap"}),
-        (fake_store.STALE, "9", {"reads linearizable"}),
-        (fake_store.UNEQUAL, "2", {"replicas equal"}),
-        (fake_store.NOT_CONSERVED, "1", {"conservation"}),
-        (fake_replicas.UNEVEN, "3", {"reads are balanced across live replicas"}),
-    ],
+    sampled(
+        [
+            (fake_store.OVERSELL, "4", {"three clients win, one loses", "nothing oversold"}),
+            (fake_store.LOSE, "9", {"no acknowledged purchase lost", "order numbers without gap"}),
+            (
+                fake_store.DOUBLE,
+                "13",
+                {"all requests return the same order", "no duplicate order"},
+            ),
+            (fake_store.GAP, "9", {"order numbers without gap"}),
+            (fake_store.STALE, "9", {"reads linearizable"}),
+            (fake_store.UNEQUAL, "2", {"replicas equal"}),
+            (fake_store.NOT_CONSERVED, "1", {"conservation"}),
+            (fake_replicas.UNEVEN, "3", {"reads are balanced across live replicas"}),
+        ],
+        3,
+    ),
 )
 def test_a_broken_promise_is_seen(bug: str, name: str, checks: set[str], tmp_path: Path) -> None:
     """Each planted bug fails the check for it."""
@@ -100,7 +103,7 @@ def test_a_broken_promise_is_seen(bug: str, name: str, checks: set[str], tmp_pat
     assert not report.passed
 
 
-@pytest.mark.parametrize("name", ["5", "9", "10", "11", "16", "18"])
+@pytest.mark.parametrize("name", sampled(["5", "9", "10", "11", "16", "18"]))
 def test_a_fault_that_did_not_happen_is_not_a_pass(name: str, tmp_path: Path) -> None:
     """Where kills have no effect, no scenario that needs one passes."""
     report = run(

@@ -309,6 +309,7 @@ json_values = st.recursive(
 )
 
 
+@pytest.mark.acceptance
 @given(st.lists(json_values, max_size=6))
 def test_any_introduction_is_refused(fields: list[object]) -> None:
     """Whatever stands in its fields: surrogates, NaN, huge numbers, nested lists."""

@@ -40,6 +40,7 @@ def test_a_replica_begins_anew_once_its_source_shows_many_rows() -> None:
         assert handle.starting == ""
 
 
+@pytest.mark.acceptance
 def test_a_replica_that_became_a_voter_meanwhile_keeps_its_journal() -> None:
     """What it has promised counts from then on."""
     world = World()

@@ -57,7 +57,7 @@ def test_a_follower_that_only_lags_keeps_its_vote(settings):
     assert not group.halted
 
 
-@pytest.mark.parametrize("settings", sampled([COMPACTING, "", "mode=raft"], 2))
+@pytest.mark.parametrize("settings", sampled([COMPACTING, "", "mode=raft"]))
 @pytest.mark.parametrize("elections", [0, 1, 2], ids=["later epoch", "same epoch", "earlier epoch"])
 @pytest.mark.parametrize(("lost", "resold"), [(1, 0), (1, 20), (20, 0), (20, 1), (20, 40)])
 def test_committed_entries_survive_a_majority_that_forgot_them(settings, elections, lost, resold):

@@ -127,6 +127,7 @@ def assert_bounded(pages):
     assert max(max(step[JOURNAL], step[WAL]) for step in pages) <= MAX_PAGES
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize(
     ("commands", "rows", "keys"),
     [

@@ -278,6 +278,7 @@ def zero(start: int, length: int) -> Callable[[bytes], bytes]:
     return lambda data: data[:start] + bytes(length) + data[start + length :]
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("name", [JOURNAL, WAL])
 @pytest.mark.parametrize("samples", [30, pytest.param(120, marks=pytest.mark.long)])
 def test_flipped_byte_is_never_a_silent_loss(

@@ -15,6 +15,7 @@ from emporium.local.folder import StoreFolder, read_json, write_json
 from emporium.local.launcher import Launcher
 from emporium.local.modes import recorded
 from emporium.ops.config import settings
+from tests.support.sampling import sampled
 
 PRESCRIBED = [
     ("--acknowledge", "order_acknowledge", "recorded", "order-0"),
@@ -71,7 +72,7 @@ def edit(path, **changes):
     write_json(path, read_json(path) | changes)
 
 
-@pytest.mark.parametrize(("option", "field", "value", "process"), PRESCRIBED)
+@pytest.mark.parametrize(("option", "field", "value", "process"), sampled(PRESCRIBED, 3))
 def test_a_setting_lasts_until_it_is_reset(up, monkeypatch, option, field, value, process):
     """The option or the variable sets it, and only a run that changes it reports the old value."""
     variable, default = settings.SETTINGS[field].variable, getattr(up().of(process), field)

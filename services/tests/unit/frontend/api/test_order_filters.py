@@ -12,6 +12,7 @@ from emporium.ledger import _item_creations, _order_scan
 from emporium.order import state_reads
 from tests.support.frontend import OPERATOR
 from tests.support.restarts import restarted
+from tests.support.sampling import sampled
 from tests.support.wired_frontend import WiredFrontend
 from tests.support.wired_shop import cancel, cart, confirm, edit, key
 from tests.unit.order.test_conference import HALL, create
@@ -63,7 +64,7 @@ def download(store, query="", between_pages=lambda: None):
 
 
 @pytest.mark.usefixtures("short_scans")
-@pytest.mark.parametrize("level", [7, 6, pytest.param(5, marks=pytest.mark.long)])
+@pytest.mark.parametrize("level", sampled([7, 6, pytest.param(5, marks=pytest.mark.long)]))
 def test_every_list_has_exactly_the_matching_orders(level):
     """In both directions, wherever its pages end."""
     store = busy_store(level)
