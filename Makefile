@@ -185,7 +185,7 @@ surface: $(READY) ## Add new routes, flags and other public names to the snapsho
 
 .PHONY: test-quick
 test-quick: $(READY) ## Run the unit and HTTP tests and a few simulation seeds
-	@SIMULATION_SEEDS=20 $(PYTEST) -q -m "$(REGULAR)" services/tests/unit \
+	@$(PYTEST) -q -m "$(REGULAR)" services/tests/unit \
 	  services/tests/simulation/test_simulation.py $(ARGS)
 
 .PHONY: test

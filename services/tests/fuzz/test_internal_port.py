@@ -115,6 +115,7 @@ def event_of(odd: Odd, member: Member, now: float) -> object:
     return fx.Received(m.Envelope(name, sender, f"life-{max(sender, 0)}", payload))
 
 
+@pytest.mark.acceptance
 def test_whatever_is_decoded_can_be_sent_and_kept() -> None:
     """No surrogate, no NaN, no number beyond 64 bits comes through the decoder; nothing but
     FrameError comes out of it."""

@@ -345,6 +345,7 @@ def test_a_finished_restore_outlasts_a_closed_output(tmp_path):
     assert placed_backup(folder.replica("catalog-0"), "catalog").ledger_length == 2
 
 
+@pytest.mark.acceptance
 def test_status_and_down_do_not_import_the_archive():
     """The import would slow them down."""
     program = (

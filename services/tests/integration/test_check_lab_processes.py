@@ -64,6 +64,7 @@ def lone_process(directory, command, settings=""):
     return port
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("number", sampled([signal.SIGINT, signal.SIGTERM, signal.SIGKILL]))
 def test_a_stopped_run_leaves_no_process(tmp_path, number):
     """The server hangs, ignores SIGTERM and has a daemon. Its output is bounded, and is text."""

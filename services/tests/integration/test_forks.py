@@ -48,6 +48,7 @@ def process(launcher, name):
     return psutil.Process(launcher.key(name).pid)
 
 
+@pytest.mark.acceptance
 def test_a_fork_looks_and_ends_like_an_executed_role(prepare):
     """It has its own session, log and command line, and no descriptor of another process."""
     store = started(prepare())

@@ -93,6 +93,7 @@ def test_a_scenario_is_played_and_its_verdict_is_good(shop: Shop, number: int) -
     eventually(lambda: shop.changes(0) == shop.changes(1), "both frontends have the same history")
 
 
+@pytest.mark.acceptance
 def test_a_cut_link_is_seen_and_healed(shop: Shop) -> None:
     """From a terminal; the frontends show it."""
     shop.run("cut", "order-2", "order-1")
@@ -120,6 +121,7 @@ def test_a_slow_disk_is_seen_and_healed(shop: Shop) -> None:
     eventually(lambda: not faults(), "the disk is healed")
 
 
+@pytest.mark.acceptance
 def test_the_shop_from_a_terminal(shop: Shop) -> None:
     """Items, orders, load and restock as JSON."""
     figures = shop.run("load", "--clients", "2", "--p", "1", "--seconds", "2")

@@ -12,6 +12,8 @@ from tests.support.ci_checkout import TOTALS, Checkout
 from tests.support.sampling import sampled
 from tests.support.waiting import eventually
 
+pytestmark = pytest.mark.acceptance
+
 
 @pytest.fixture
 def checkout(tmp_path: Path) -> Checkout:
@@ -114,7 +116,6 @@ def test_steps_that_the_machine_cannot_run_are_reported(checkout):
         assert name not in checkout.targets()
 
 
-@pytest.mark.acceptance
 def test_the_parts_together_are_the_full_run(checkout):
     """Only installations are repeated."""
     checkout.run("--full")

@@ -15,7 +15,7 @@ from tests.simulation.run import run_seed
 from tests.support.repository import SERVICES
 from tests.support.sampling import sampled
 
-SEEDS = int(os.environ.get("SIMULATION_SEEDS", "20"))
+SEEDS = int(os.environ.get("SIMULATION_SEEDS", "5"))
 PRINT_DIGEST = (
     "import hashlib; from tests.simulation.run import run_seed;"
     " print(hashlib.sha256('\\n'.join(run_seed({seed}, tracing=True).trace).encode()).hexdigest())"

@@ -359,6 +359,7 @@ def test_nothing_is_pruned_in_favor_of_a_corrupt_base(objects, restore, monkeypa
     assert contents(restore()) == contents(shop.state)
 
 
+@pytest.mark.slow
 def test_more_objects_than_one_listing_has(objects):
     """S3 lists and deletes 1,000 at a time."""
     with ThreadPoolExecutor(4) as pool:

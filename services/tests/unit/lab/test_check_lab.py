@@ -102,6 +102,7 @@ def test_correct_variations_pass_without_settings(store):
     assert (status, with_verdict(report, "passed")) == (0, WITHOUT_FAULTS)
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize(
     ("steps", "found"),
     sampled(

@@ -143,6 +143,7 @@ def hide_some(chance: random.Random, history: list[Operation]) -> list[Operation
     return visible
 
 
+@pytest.mark.acceptance
 def test_agrees_with_brute_force_on_small_histories() -> None:
     """On thousands of small histories, half of them broken, both give the same verdict."""
     chance = random.Random(7)

@@ -344,6 +344,7 @@ def cancels_unasked():
     return bug
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize(
     ("make_bug", "diagnosis"),
     sampled(
@@ -428,6 +429,7 @@ def test_the_retry_storm_also_sends_a_cart(make_bug, passed, tmp_path):
     assert report.passed == passed, report.to_text()
 
 
+@pytest.mark.acceptance
 def test_a_kind_that_never_succeeds_is_not_a_pass(tmp_path):
     """The buyers' token is wrong, so they cannot cancel plain purchases."""
 

@@ -133,6 +133,7 @@ def test_a_low_open_file_limit_is_an_error(monkeypatch) -> None:
         _rush.run(_rush.FULL, print)
 
 
+@pytest.mark.acceptance
 def test_a_failed_rush_is_reported_before_the_error(monkeypatch, tmp_path) -> None:
     """Even without a single answer, the JSON file and the plot are written."""
     checks = check(TICKETS, [], STORED)

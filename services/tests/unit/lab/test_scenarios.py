@@ -73,6 +73,7 @@ def test_all_scenarios_pass_on_a_correct_store(tmp_path: Path) -> None:
     assert "Client0: Send request http" in (tmp_path / "client_log").read_text()
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize(
     ("bug", "name", "checks"),
     sampled(
@@ -152,6 +153,7 @@ def test_a_scenario_that_needs_a_fresh_store_runs_once(tmp_path: Path) -> None:
     assert runner.ONCE in report.to_text()
 
 
+@pytest.mark.acceptance
 def test_customers_of_a_bazaar_sell_too(tmp_path: Path) -> None:
     """The bookstore's scenarios are left out there. A store that forgets what it bought back
     fails."""

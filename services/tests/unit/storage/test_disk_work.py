@@ -203,6 +203,7 @@ def test_a_burst_is_written_evenly_and_not_in_lockstep(tmp_path):
     assert len(writing[0] & writing[1]) < len(writing[0]) / 2
 
 
+@pytest.mark.acceptance
 def test_no_step_handles_a_whole_batch(tmp_path):
     """Hashing its keys, or dropping its rows from memory, would take as long as a large write."""
     replica = Replica(tmp_path)

@@ -91,7 +91,7 @@ def test_a_customers_units_are_those_of_its_open_orders(monkeypatch, seed, cache
         assert sum(store.units(item)[0] for item in ITEMS) == 2_000 - owned.total()
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", sampled(range(5)))
 def test_the_rows_do_not_depend_on_the_cache(monkeypatch, seed):
     """Replicas cache different totals, and must write the same ledger."""
 

@@ -479,6 +479,7 @@ def test_a_trace_comes_back_and_a_bad_one_is_replaced(shop: Frontend) -> None:
     assert traced("x" * 129) != "x" * 129
 
 
+@pytest.mark.acceptance
 def test_the_document_is_valid_and_is_served(shop: Frontend) -> None:
     """OpenAPI 3.1."""
     told = shop.client.get("/v1/openapi.json").get_json()
