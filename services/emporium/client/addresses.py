@@ -50,7 +50,8 @@ def is_local(url: str) -> bool:
         return (
             host in {"localhost", socket.gethostname().lower()}
             or host.endswith(LOCAL_DOMAINS)
-            or (".svc." in host and "KUBERNETES_SERVICE_HOST" in os.environ)  # any cluster domain
+            # Inside a pod, also accept a cluster domain other than cluster.local.
+            or (".svc." in host and "KUBERNETES_SERVICE_HOST" in os.environ)
         )
     address = getattr(address, "ipv4_mapped", None) or address
     return address.is_loopback or address.is_unspecified

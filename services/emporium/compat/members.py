@@ -33,9 +33,9 @@ def alias_members(cls: type[Any], renames: Mapping[str, str]) -> None:
 
 
 def _forward(name: str) -> object:
-    """Build the property or method that serves an old member name. `name` is the current attribute,
-    or a function of the instance: `module:function` for a property, and `module:function()` for a
-    method."""
+    """Build the property or method that serves an old member name. `name` is either the attribute's
+    current name, or the path of a function that takes the instance. The path `module:function`
+    produces a property, and `module:function()` produces a method."""
 
     def call(self: object) -> Any:
         return pkgutil.resolve_name(f"emporium.{name.removesuffix('()')}")(self)

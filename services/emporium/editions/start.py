@@ -56,9 +56,10 @@ def build(settings: Settings) -> Flask:
 def _initial_items(
     settings: CatalogSettings, edition: Edition
 ) -> Callable[[], Sequence[InitialItem]]:
-    """Return a function that supplies the initial items. A small file is read into the edition now.
-    Errors are deferred until the function is called, because a replica whose journal has the
-    catalog must start even if the file is missing or invalid."""
+    """Return a function that supplies the initial items. A small item file is read into
+    `edition.items` at once, and a large file only when the function is called. Errors are deferred
+    until the function is called, because a replica whose journal has the catalog must start even if
+    the file is missing or invalid."""
 
     def read() -> tuple[InitialItem, ...]:
         try:

@@ -1,8 +1,9 @@
 """Stores a large table in a snapshot by column, in pages that are named by their content's hash.
 
 Orders for random items touch nearly every page of a table, but only one or two narrow columns. The
-other columns are neither encoded nor written again. The joined sections are a JSON object with one
-array per column.
+other columns are neither encoded nor written again. Each page of a column is a *section*, a
+separately stored piece of the snapshot's text. Concatenated, the table's sections form a JSON
+object with one array per column.
 """
 
 from __future__ import annotations

@@ -429,7 +429,7 @@ class FatalError(EmporiumError):
 
     slug = "fatal"
     title = "Fatal error"
-    exit_code: ClassVar[int] = 3  # gunicorn's WORKER_BOOT_ERROR, which halts its master too
+    exit_code: ClassVar[int] = 3  # WORKER_BOOT_ERROR, which also halts gunicorn's master process
 
 
 class DataFolderInUse(FatalError):

@@ -1,9 +1,9 @@
 """Proofs that a group has committed a row, which its replicas store and share (PROTOCOL 1.18).
 
-A proof names a row and its hash, so every replica can check it against its own rows. A proof comes
-from a witness, such as a halted replica or the archive, and may reveal that the group has lost
-committed data. The catalog service discards each proof whose row it has, so a healthy group has no
-proofs.
+A proof has the number and hash of a ledger row, so every replica can check it against its own rows.
+A proof comes from a witness, such as a halted replica or the archive, and may reveal that the group
+has lost committed data. The catalog service discards a proof once it finds the row in its own
+ledger, so a healthy group has no proofs.
 
 Proofs are kept outside the log, so that they work at every feature level. They need no consensus,
 because the states of a proof are ordered (UNCHECKED < MISSING < ABANDONED), and a merge keeps the

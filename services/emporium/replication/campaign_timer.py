@@ -50,8 +50,8 @@ class CampaignTimer:
     def restart_later(self) -> None:
         """Restart the timer so late that every other voter can campaign first.
 
-        This holds even if frontends keep nominating this replica, which makes the other voters wait
-        for `FRONTENDS_SILENT` timeouts.
+        If frontends keep nominating this replica, the other voters wait for `FRONTENDS_SILENT`
+        timeouts before they campaign. The timer is therefore postponed by one timeout more.
         """
         self.restart()
         self._since += (FRONTENDS_SILENT + 1) * self.replica.timeout

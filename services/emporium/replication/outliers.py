@@ -13,8 +13,8 @@ from emporium.replication.vital_signs import SLOW_TIMEOUTS, UNREACHABLE
 SLOW_FOR_TIMEOUTS: Final = 3
 UNREACHABLE_FOR_TIMEOUTS: Final = 1
 """A replica with a broken link is impaired after this many failure timeouts. Replicas report the
-state of their links twice per timeout, so the peers have time to report that the same fault affects
-them too."""
+state of their links twice per timeout, so if the same fault affects the other replicas, their
+reports arrive before this replica is singled out."""
 
 
 def much_slower(cost_ms: float, other_ms: float, timeout_ms: float) -> bool:

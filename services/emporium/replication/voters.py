@@ -134,8 +134,8 @@ class Voters:
 
     def counts(self, replica: int, incarnation: str, commit: int) -> bool:
         """Whether votes and acknowledgements of this incarnation count, if the log is committed up
-        to `commit`. Only the last change can be pending: each is appended when those before it are
-        committed."""
+        to `commit`. Only the last change of the voter set can be uncommitted, because a leader
+        appends a change only after all earlier changes are committed."""
         if self._changes:
             last = self._changes[-1]
             if last.replica == replica and last.kind == REPLACE and last.index > commit:

@@ -8,8 +8,9 @@
 | anything else: locks, permissions, memory, a failed read       | kept        |
 
 A failed write or fsync is corruption that no check can see: the page cache still shows pages that
-never reached the disk. The file `poisoned` keeps the next start from using the journal as it is
-(`_poisoned`). After the other failures SQLite has the transaction entirely or not at all.
+never reached the disk. To *poison* a journal is to create the file `poisoned` beside it, so that
+the next start does not trust the journal (see `_poisoned.py`). After the other failures, the
+journal can be kept, because SQLite has stored the transaction entirely or not at all.
 """
 
 from __future__ import annotations
@@ -37,7 +38,8 @@ _NEEDS_SPACE = (  # what SQLite reports when a file can't grow and the errno isn
 _CORRUPTION = (
     sqlite3.SQLITE_CORRUPT,
     sqlite3.SQLITE_NOTADB,
-    # The statements are fixed, so these mean that the schema or a stored value has changed.
+    # The journal always runs the same SQL statements, so the following errors mean that the schema
+    # or a stored value has changed.
     sqlite3.SQLITE_ERROR,
     sqlite3.SQLITE_CONSTRAINT,
     sqlite3.SQLITE_MISMATCH,
@@ -125,9 +127,10 @@ def poison(path: Path, reason: str) -> None:
 
 
 def poisoned(action: str, error: Exception, path: Path) -> JournalError:
-    """Poison the journal, and return the fatal error. After a device error, the durability marker's
-    last write may never reach the disk. The marker is therefore copied into the file `poisoned`,
-    where it tells the next start which transactions the journal must have."""
+    """Poison the journal, and return the fatal error. The durability marker is a separate file that
+    records the journal's last transaction. After a device error, the marker's last write may never
+    reach the disk. The marker is therefore copied into the file `poisoned`, where it tells the next
+    start which transactions the journal must have."""
     reason = f"{action} the journal failed: {error} ({_name(error)})"
     lines = [reason]
     if not is_corruption(error):

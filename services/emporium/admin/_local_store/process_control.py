@@ -81,6 +81,7 @@ def stop_supervisor(launcher: Launcher, supervisor: processes.ProcessKey) -> Non
         time.sleep(processes.POLL_S)
     if processes.runs(supervisor):
         raise LocalError(f"`emporium up` (pid {supervisor.pid}) did not stop in time")
-    # `up` was killed while it was stopping the store's processes.
+    # A leftover run file means that `up` was killed before it had stopped all the store's
+    # processes, so stop them here.
     if launcher.folder.run_file.exists():
         launcher.stop()

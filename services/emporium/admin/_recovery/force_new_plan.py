@@ -18,7 +18,7 @@ class ForceNewPlan:
 
     folder: StoreFolder
     role: str
-    logs: tuple[ReplicaLog, ...]  # of all replicas, by id
+    logs: tuple[ReplicaLog, ...]  # the journals of all the group's replicas, in id order
     chosen: ReplicaLog
     state: ReplayedState  # the state of `chosen`, plus the rows recovered from other disks
     other: ReplayedState | None  # the other group's state; None if it has lost its majority
@@ -33,7 +33,8 @@ class ForceNewPlan:
     # Journals that cannot vote but may show what was committed, such as quarantined journals.
     # Unreadable ones are included.
     evidence: tuple[ReplicaLog, ...] = ()
-    # Replicas that were rolled back to a group that an operator has since replaced.
+    # Replicas whose disks were rolled back, so that their data belongs to an earlier group that an
+    # operator has since replaced.
     outdated: tuple[str, ...] = ()
 
     @property

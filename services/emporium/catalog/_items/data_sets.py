@@ -32,7 +32,8 @@ def data_set(
 
 
 def sells_within_stock_of(plain: dict[str, Any]) -> bool:
-    """The option `sells_within_stock` of a data set or snapshot. Raises Unsupported."""
+    """Read the option `sells_within_stock` from a data set or snapshot. If it is set, a customer
+    cannot sell back more units than are in stock. Raises Unsupported."""
     value = plain.get("sells_within_stock", False)
     if not isinstance(value, bool):
         raise unsupported.unknown("sells_within_stock", value)

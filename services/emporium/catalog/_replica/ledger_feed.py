@@ -23,8 +23,9 @@ FOLLOWERS_LIMIT = 16
 
 @dataclass(slots=True)
 class LedgerReader:
-    """A subscription. Rows up to `sent` were sent. It covers the rows up to `last`, lasts until the
-    time `until`, and has a remaining budget of `room_bytes`."""
+    """A subscription to the ledger. `sent` is the number of the last row sent. Unless the
+    subscriber renews, sending stops at row `last`, at the time `until`, or after `room_bytes` more
+    bytes."""
 
     sent: int
     last: int

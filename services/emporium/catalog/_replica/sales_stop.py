@@ -83,9 +83,9 @@ class SalesStop:
 
     @property
     def source(self) -> str:
-        """The replica or archived history that has the most missing rows. Empty if no row is
-        missing. Also empty if the order group has all missing rows, because the order leader then
-        reports the problem as a ledger mismatch."""
+        """The replica or archived history from which the most lost rows can be recovered. Empty if
+        no row is lost. Also empty if the order group still has all the lost rows, because the order
+        leader then reports the problem as a ledger mismatch."""
         return best_source(each for each in self._missing if each.row > self._order_rows)
 
     def registered(self, request: RegisterOrders, outcome: object) -> None:

@@ -13,7 +13,7 @@ from typing import Final, TextIO, cast
 from emporium.cli._shared.console import Console
 from emporium.ops._progress import write_unbuffered
 
-MAX_WAITING: Final = 1_000  # writes per stream
+MAX_WAITING: Final = 1_000  # the maximum number of queued writes per stream
 _DRAIN_S: Final = 1.0
 _LOST: Final = "\nWarning: some output could not be written, and was dropped.\n"
 
@@ -35,7 +35,7 @@ class _LossyStream(io.TextIOBase):
     """Writes in its own thread, because a full pipe or a suspended terminal blocks."""
 
     def __init__(self, stream: TextIO | None) -> None:
-        self._stream = stream  # None if the process started without it
+        self._stream = stream  # None if the process started with this stream closed
         self._waiting = queue.SimpleQueue[str | None]()
         self._has_lost = False
         self._writer = threading.Thread(target=self._drain, name="output", daemon=True)

@@ -245,8 +245,8 @@ class Remedies:
 
 
 def _has_lost_majority(group: Sequence[Process]) -> bool:
-    """Whether every replica runs, and too few can vote. The replicas of a group that is forming
-    cannot vote either. To exclude that case, some replica must be halted or stalled."""
+    """Whether every replica runs, and too few can vote. A new group that is still forming has too
+    few voters as well, so the majority counts as lost only if some replica is halted or stalled."""
     if any(each.down for each in group) or not any(each.halted or each.stalled for each in group):
         return False
     size = max(each.group_voters for each in group) or len(group)

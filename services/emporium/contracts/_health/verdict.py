@@ -82,8 +82,9 @@ def diagnose(
 
 
 def _outages(processes: Sequence[Process]) -> Iterator[str]:
-    """Yield each reason why the store cannot sell that the processes' status shows. They override a
-    frontend's report, because a frontend notices them only after a delay."""
+    """Yield the reasons why the store cannot sell, judging by the status of its processes. These
+    reasons override a frontend's report, because a frontend notices an outage only after a
+    delay."""
     candidates = [each for each in processes if each.may_lead]
     for role in GROUPS:
         if all(each.role != role for each in candidates):
@@ -107,7 +108,8 @@ def _leaders_obstacle(processes: Sequence[Process]) -> str:
         if leaders and all(each.can_commit is False for each in leaders):
             return f"the leader {leaders[0].name} cannot commit"
     # If the frontend reaches the order leader only through a follower, it lacks that leader's
-    # status (`voter` is None). Use the catalog leader's view of the link instead.
+    # status (`voter` is None). In that case, use the catalog leader's status to tell whether the
+    # two leaders are connected.
     witnesses = [each for each in order if each.voter is not None] or catalog
     if witnesses and all(each.unlinked for each in witnesses):
         return "the catalog does not accept orders from the order leader"

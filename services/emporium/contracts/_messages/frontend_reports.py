@@ -12,9 +12,9 @@ class SalesSecond(Record, frozen=True):
     """The purchases of one second at one frontend.
 
     `latencies` has (bucket, count) pairs; see `frontend.monitor.latencies`. `decided` is used to
-    measure write downtime. Each pair has the time at which a purchase got its outcome, and the time
-    since which the longest-waiting purchase had been waiting. Outcomes that closely follow another
-    are omitted."""
+    measure write downtime. Each of its pairs has two times: when a purchase got its outcome, and
+    when the oldest purchase that was pending at that moment began to wait. Outcomes that closely
+    follow another are omitted."""
 
     at: Int64
     purchases: Int64

@@ -76,7 +76,8 @@ class Rejection(Record, frozen=True):
 
 
 class _ExplainedRejection(Rejection, frozen=True):
-    """A rejection with details of feature level 5. `item` is the used item that `value` concerns.
+    """A rejection with the details that feature level 5 added. If the cause is an item that the
+    ordered item uses, such as a ticket's hall, `item` names it, and `value` is its stock or limit.
     For an invalid item, `field` names the field and `rule` the constraint that it violates."""
 
     item: str = ""
@@ -178,8 +179,9 @@ class ListOrders(ShopRecord, frozen=True):
 
 
 class OrderList(Record, frozen=True):
-    """Orders by ascending number. Large orders shorten a page, so `more` tells whether others
-    follow. `watermark` is the number of the store's newest order."""
+    """Orders by ascending number. A page of large orders may have fewer orders than requested, so
+    only `more` tells whether another page follows. `watermark` is the number of the store's newest
+    order."""
 
     orders: tuple[AnyOrder, ...]
     more: bool
@@ -309,8 +311,9 @@ class SearchItems(ShopRecord, frozen=True):
 
 
 class SubmitOrder(ShopRecord, frozen=True):
-    """A write that the order leader pushes to the catalog. As with TakeStock, an outdated group,
-    epoch or deadline gives TakeFenced. Its outcome returns as TakeDecided with this `number`."""
+    """A write that the order leader pushes to the catalog. As with TakeStock, the outcome is
+    TakeFenced if the sender's group or epoch is outdated, or the deadline has passed. The catalog
+    returns the outcome in a TakeDecided message with the same `number`."""
 
     number: Int64
     request: PlaceOrder | SettleOrder | _ExtendedPlaceOrder | _ConditionalSettle | KeyedConfirmation

@@ -39,7 +39,9 @@ class Table(NamedTuple):
     warning: str
     others: dict[str, bool]  # whether each other sheet with values is visible
     sheet: str = ""
-    has_header: bool = False  # also True for the bookstore's `init,...` lines, which need none
+    # Whether the sheet has a header row. It is also True for the bookstore's format of `init,...`
+    # lines, which needs no header.
+    has_header: bool = False
 
 
 def read_table(path: str | Path, options: ReadOptions) -> Table:

@@ -8,7 +8,8 @@ from emporium.editions.item_files.amounts import readings
 from emporium.editions.item_files.drafts import CellError, FileCell
 from emporium.editions.item_files.sheet import Sheet, SheetRow
 
-# Spreadsheets translate true and false. In WooCommerce, -1 is a draft and 2 is pending review.
+# Spreadsheets save true and false in the user's language. In WooCommerce's `Published` column, -1
+# marks a draft, and 2 a product that is pending review.
 _YES: Final = "1 true yes wahr vrai verdadero vero waar verdadeiro".split()
 _NO: Final = "0 -1 2 false no falsch faux falso onwaar".split()
 

@@ -98,7 +98,7 @@ class ClusterClient:
         self._changed = threading.Condition()
         self._in_flight: dict[PendingCall, _InFlightCall] = {}
         self._wakeups: set[Wakeup] = set()  # the tasks that wait for a change
-        self._notified = 0  # the last change that woke them
+        self._notified = 0  # the number of the last view change for which `_wakeups` were woken
         self._closed = False
         self.ticker = Ticker("cluster-view", self._tick, clock)
         self.stopped = StoppedGroups()

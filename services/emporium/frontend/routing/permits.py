@@ -36,13 +36,14 @@ class _SinglePermit(HeldPermit):
 def single_permit(gate: SharedGate | None = None) -> AbstractAsyncContextManager[None]:
     """Keep the permit of the block's first call until the block ends. The permit comes from `gate`,
     or by default from the gate that the call would use. This has no effect if the request already
-    holds a permit, as a request to place an order does if it queued before its handler started."""
+    holds a permit. For example, a request to place an order may have queued for its permit before
+    its handler started."""
     return _SinglePermit(gate) if HELD_PERMIT.get() is None else _ALREADY_HELD
 
 
 class SharedGate:
-    """Takes a permit of `gate` in a thread, and of `loop_gate` on the event loop. A request that
-    holds a permit takes no other."""
+    """Acquires a permit from `gate` if the request runs in a thread, and from `loop_gate` if it
+    runs on the event loop. A request that already holds a permit reuses it."""
 
     def __init__(
         self,

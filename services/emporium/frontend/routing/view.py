@@ -47,7 +47,8 @@ class ObservedLeader:
     replica: int
     epoch: int
     group: str = field(default="", compare=False)
-    via: int = field(default=NO_REPLICA, compare=False)  # the follower that relays to it
+    # The follower that relays requests to the leader, or NO_REPLICA if they are sent directly.
+    via: int = field(default=NO_REPLICA, compare=False)
 
     @property
     def route(self) -> int:
@@ -232,8 +233,9 @@ class ClusterView:
         return chosen
 
     def in_vain(self, change: ClusterChange, replica: int, leader: ObservedLeader | None) -> bool:
-        """Whether a change means that a call to `replica` will get no useful response. `leader` is
-        the leader under which it was sent, or None if the call does not depend on one."""
+        """Whether a change means that a call to `replica` will get no useful response. `leader` was
+        the group's leader when the call was sent, and is None if the call does not depend on a
+        leader."""
         if change.what == "silent":
             return change.replica == replica
         now = self.leader(change.role)
@@ -406,8 +408,9 @@ class ClusterView:
 
     def _missed(self, role: str, leader: ObservedLeader, heard: float) -> bool:
         """Whether a follower heard from the leader more than a failure timeout after this frontend
-        last did. If so, the leader is alive and only this frontend's link to it is down. Without
-        the margin, a follower's last report about a crashed leader would look the same."""
+        last did. If so, the leader is alive and only this frontend's link to it is down. The margin
+        of one timeout is needed because a crashed leader's last message may also have reached the
+        follower slightly later than this frontend."""
         seen = self._replicas.get((role, leader.replica))
         if seen is None:
             return 0 <= leader.replica < len(self.addresses[role])

@@ -14,7 +14,8 @@ from typing import Final, Generic, TypeVar
 T = TypeVar("T")
 
 ROOM: Final = 64
-"""The total cost that a lane may start before it yields to the loop. A small request costs 1."""
+"""A lane yields to the loop once the costs of the requests that it has started add up to this
+value. A small request costs 1."""
 REST_MS: Final = 0.1
 """How long a lane pauses for each unit of cost by which it has exceeded `ROOM`."""
 

@@ -55,14 +55,17 @@ class RequestLimits:
     def reset(self) -> None:
         """Prepare for the next request."""
         self.received = 0
-        self._head = 0  # the memory of the complete headers
+        self._head = 0  # the estimated memory of the request line and headers, once complete
         self.start = b""  # the beginning of the request, for error responses
-        self._limit: int | None = None  # of the body; None until the headers are complete
+        # The maximum body size in bytes. It depends on the route, and is None until the headers are
+        # complete.
+        self._limit: int | None = None
         self._line = b""  # the current line
         self._lines = 0
         self._remaining = 0  # bytes left in the body or the current chunk
         self._body = 0  # the body's announced size so far
-        self._trailer_bytes: int | None = None  # None until the last chunk
+        # The size of the trailers received so far. It is None until the body's last chunk.
+        self._trailer_bytes: int | None = None
 
     def transfer_budget(self) -> None:
         """Do nothing. `ClientConnection` charges the request's memory to the input budget
@@ -70,7 +73,8 @@ class RequestLimits:
 
     def memory_bytes(self) -> int:
         """The estimated memory of the request while it arrives or waits. Only received bytes count,
-        so that an announced length alone cannot exhaust the budget."""
+        so that a client cannot exhaust the server's memory budget for requests just by sending a
+        large Content-Length."""
         if self._limit is None:
             return 2 * self.received + _HEADER_OVERHEAD * self._lines
         body = self._body - self._remaining

@@ -233,8 +233,8 @@ def _validate(lab: Lab, directory: Path) -> None:
         one_of(f"the role of {each.name}", each.role, *ROLES)
         if not lab.setup and not (directory / each.cwd).is_dir():
             raise ValueError(f"the cwd of {each.name} is not a directory: {directory / each.cwd}")
-    # `url` must belong to a listed frontend. Otherwise requests could go to one store and faults to
-    # another, so every check would pass.
+    # `url` must belong to a listed frontend. Otherwise the checks could kill the listed processes
+    # while another, undisturbed store answers their requests, so every check would pass.
     frontends = [(each.host or host, each.port) for each in lab.process if each.role == "frontend"]
     if lab.process and (host, port) not in frontends:
         raise ValueError(f'url has port {port} of {host}, but no process with role "frontend" does')

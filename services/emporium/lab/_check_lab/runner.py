@@ -107,7 +107,7 @@ class Run:
                 reason, self.interrupted = NotChecked("The run was interrupted."), True
         except BrokenPipeError:
             raise
-        except Exception:  # noqa: BLE001 - a traceback's exit status, 1, would blame the store
+        except Exception:  # noqa: BLE001 - a crash exits with 1, which means "a check failed"
             reason = NotChecked(f"This is a bug in Emporium:\n{traceback.format_exc()}")
         for name in labs.checks_of(self.lab, self.selected):
             self.results.setdefault(name, Result(reason))

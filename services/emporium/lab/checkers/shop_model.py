@@ -9,8 +9,8 @@ For an item with a capacity, the model counts the occupied units itself:
     occupied = its own held and confirmed units + those of the items that use it, by current `uses`
     stock    = max(0, capacity - occupied)
 
-One log command can produce several events. The feed's stock may differ from this formula between
-them, but the command's final item events must correct it.
+One log command can produce several events. Between those events, the stock in the feed may differ
+from this formula, but the command's final item events must correct the stock.
 """
 
 from __future__ import annotations
@@ -182,8 +182,10 @@ class ShopModel:
         self.events: list[Event] = []
         self.items: _Versions[str, ItemState] = _Versions()
         self.orders: _Versions[int, SeenOrder] = _Versions()
-        self._units: _Versions[tuple[str, str], int] = _Versions()  # by customer and item
-        self._placements: dict[int, tuple[str, _Uses]] = {}  # by order: its key and its uses
+        # The units in held and confirmed orders, for each (customer, item).
+        self._units: _Versions[tuple[str, str], int] = _Versions()
+        # For each order number: the idempotency key, and the `uses` with which it was placed.
+        self._placements: dict[int, tuple[str, _Uses]] = {}
         self._numbers: defaultdict[str, list[int]] = defaultdict(list)  # order numbers by customer
         self._occupied: _Versions[str, int] = _Versions()
         # The held and confirmed units of each item that were ordered directly, not through `uses`.

@@ -58,7 +58,9 @@ CONNECTED_TO: Final = ("catalog", "order", "cache")  # the roles that others ope
 LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
 # As the restock interval, this value means that the edition's own interval applies.
 AS_THE_EDITION: Final = -1
-WAITERS_KEPT_FREE: Final = 2  # threads kept free to respond while all others wait (PROTOCOL 5.1)
+# This many request threads never wait for a replica, so that the process can still respond while
+# all its other threads are waiting (PROTOCOL 5.1).
+WAITERS_KEPT_FREE: Final = 2
 # The patterns of setting names for each `Setting.scope`, which says how `emporium up` treats a
 # setting. The first match applies, and the default is "store".
 _SCOPES: Final = {
@@ -394,7 +396,7 @@ class CommonSettings:
 
     @property
     def waiters(self) -> int:
-        """How many request threads may wait at the same time (PROTOCOL 5.1)."""
+        """How many request threads may wait for replicas at once (PROTOCOL 5.1)."""
         return self.threads - WAITERS_KEPT_FREE
 
     @property

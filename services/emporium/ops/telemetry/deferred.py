@@ -35,8 +35,8 @@ class _Batch:
 
 
 class DeferredUpdates(Collector):
-    """Applies batched metric updates at each scrape. Register it first, so that every scrape sees
-    all updates. Thread-safe."""
+    """Applies batched metric updates at each scrape. Register this collector before the metrics, so
+    that a scrape applies the updates before it reads the metrics. Thread-safe."""
 
     def __init__(self) -> None:
         self._batches: list[_Batch] = []

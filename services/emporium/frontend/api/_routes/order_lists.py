@@ -36,8 +36,9 @@ _Response = TypeVar("_Response")
 
 class Listed(NamedTuple):
     """A page of orders. `at` is the ledger position that it reflects, and `times` has each order's
-    confirmation and cancellation time. `at` is empty if the store's feature level does not support
-    `ListOrdersAt`, and `times` is empty if it does not support `SelectOrders`."""
+    confirmation and cancellation time. Both depend on the query that read the page: `SelectOrders`
+    sets both, `ListOrdersAt` sets only `at`, and the queries of lower feature levels leave both
+    empty."""
 
     orders: Sequence[Sale]
     next: int | None

@@ -1,8 +1,9 @@
 """PostgreSQL's schema and settings for the ticket sale benchmark.
 
 Every ticket also takes a seat from one shared item, the hall. A row stays locked until its commit
-has reached a standby, so a single row for the hall would allow one hold per two disk syncs (the
-primary's and a standby's). Each item's stock is therefore spread over several rows.
+has reached a standby, which takes two disk syncs (the primary's and a standby's). With a single row
+for the hall, each hold would have to wait for both syncs of the previous hold. Each item's stock is
+therefore spread over several rows.
 
 The cart statements of `tuned_sql` also work on this schema. As in that module, there are no prices,
 and no index or job expires holds. A confirmation thus changes no indexed column, and is a heap-only
@@ -28,7 +29,7 @@ SETTINGS: Final = (
     "max_wal_size=4GB",  # large enough that WAL growth never triggers a checkpoint
     "min_wal_size=1GB",  # recycle WAL segments, like a long-running server
     "commit_delay=500",  # in microseconds; applies only while five other transactions are active
-    "wal_sync_method=fdatasync",  # open_datasync would bypass the simulated latency
+    "wal_sync_method=fdatasync",  # open_datasync would bypass the simulated disk latency
 )
 PLACE_CART: Final = "SELECT place_cart($1, $2, $3, $4, $5, $6)"
 SOLD: Final = f"""
