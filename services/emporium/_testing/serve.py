@@ -1,8 +1,9 @@
 """Runs one role of a temporary shop or, without arguments, the server that forks those processes.
 
 Tests can advance the shop's clock: cluster time is at least the time in the file `cluster-time` of
-the replica's data directory. Once a log entry has that timestamp, time continues from it. Only this
-program reads the file, so no route, setting or file can advance the time of a production store.
+the replica's data directory. Once a log entry is stamped with that time, the clock keeps running
+from there. Only this program reads the file, so no route, setting or file can advance the time of a
+production store.
 """
 
 from __future__ import annotations

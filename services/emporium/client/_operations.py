@@ -600,8 +600,8 @@ def _is_transient(answer: HttpAnswer) -> bool:
 
 
 def _naming(request_id: str) -> dict[str, str]:
-    """The query parameter with an order's key. The key is trimmed, because HTTP trimmed it when it
-    was sent as a header."""
+    """The query parameter with an order's key. Surrounding whitespace is removed to match the
+    stored key, which lost that whitespace when it was sent in an HTTP header."""
     return {"request_id": request_id.strip()} if request_id else {}
 
 

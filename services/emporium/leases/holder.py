@@ -28,9 +28,9 @@ Rules
   minimum to the commit index in the grant. Like a group's commit index, minimums never decrease,
   except in the next two cases.
 - An offer from another epoch clears the per-key minimums, because the log entry behind an
-  invalidation may never have been committed. Nothing is lost: before the new session gets a lease,
-  a majority confirms the leader, so the general minimum in the grant covers every write that was
-  visible before.
+  invalidation may never have been committed. Clearing them is safe: before the new session gets a
+  lease, a majority confirms the leader, so the general minimum in the grant is at least the index
+  of every write that was visible before.
 - A session's name includes its group. An offer from another group (a restored store, whose indexes
   restart) also resets the general minimum, and late messages of the old group set no minimum.
 - An invalidation applies even if its session is still unknown, because the grant may be in transit.
@@ -345,9 +345,9 @@ class LeaseHolder:
             self._minimum_index = max(self._minimum_index, minimum_index)
 
     def _raise_minimum_index(self, minimum_index: int) -> None:
-        """Reject fills below `minimum_index`, and drop the per-key minimums that this covers. No
-        cache entry needs to be dropped, because this is called only at the start of a session, when
-        the cache is empty."""
+        """Reject fills below `minimum_index`, and drop the per-key minimums that the general
+        minimum now makes redundant. No cache entry needs to be dropped, because this is called only
+        at the start of a session, when the cache is empty."""
         self._minimum_index = max(self._minimum_index, minimum_index)
         for key in [
             key for key, low in self._key_minimum_indexes.items() if low <= self._minimum_index

@@ -86,8 +86,8 @@ class OrderBook:
     def __init__(self, ledger: Ledger, last: float = inf) -> None:
         self._ledger, self._last = ledger, last
         self._units: OrderedDict[tuple[str, str], int] = OrderedDict()  # by customer and item
-        # The newest row that states an owner's total, for the owners in `_units` whose row an
-        # expiry has already looked up.
+        # By owner, the number of the newest row that states the owner's total. `release_units`
+        # caches its lookups here, and an entry is dropped when the owner is evicted from `_units`.
         self._stating: dict[_Owner, int] = {}
         self._batches: dict[int, tuple[LedgerEvent, Container[int]]] = {}  # by row
 
@@ -209,7 +209,8 @@ class OrderBook:
 
     def prefetch_units(self, wanted: Iterable[tuple[str, str]]) -> None:
         """Cache a total of 0 for each (customer, item) pair that has no order. Most customers have
-        no order at all, and one lookup of the customer then settles all of their pairs."""
+        no order at all, so a single lookup by customer shows that their total is 0 for every
+        item."""
         if missing := [each for each in wanted if each not in self._units]:
             rows, customers = self._ledger.rows, dict(missing)
             found = rows.matching_each([*map(event_keys.of_customer, customers)])
@@ -227,8 +228,9 @@ class OrderBook:
         """Return the corrections for the batch that expires `holds`, each as (row that states the
         total, item, new total). `holds` is keyed by the row that placed each hold. This updates the
         cached totals, so the caller must append that batch next. An owner needs a correction only
-        if a row after its hold states its total. Otherwise the hold's own row is the newest, and
-        `_current_units` subtracts the expired hold from that row's total."""
+        if a row newer than the expiring hold states the owner's total. Otherwise lookups find the
+        row that placed the hold, and `_current_units` subtracts the expired units from that row's
+        total."""
         released: dict[_Owner, int] = {}
         rows: dict[_Owner, int] = {}
         for row, hold in holds.items():

@@ -37,8 +37,9 @@ from emporium.replication.wire import Record
 CALLS_IN_FLIGHT = 4_096
 FRONTEND_DELAY_MS = 2_000.0
 """The maximum delay between attempts to connect to a frontend. It can be long, because a starting
-frontend connects to its peers, which connect back at once. A frontend that the autoscaler has not
-started then costs almost nothing. For other processes, the maximum is one heartbeat interval."""
+frontend connects to its peers, which connect back at once. With a long delay, it costs almost
+nothing to keep trying a frontend that the autoscaler has not started. For other processes, the
+maximum is one heartbeat interval."""
 
 Addresses = Mapping[str, Mapping[int, tuple[str, int]]]
 """(host, internal port) by role and id."""
@@ -186,7 +187,8 @@ class ConnectionManager:
         return call
 
     def reconnect_now(self, role: str, replica: int) -> None:
-        """Connect now rather than after the delay: the replica has connected to this process."""
+        """Reconnect without waiting for the retry delay. Call this when the replica has connected
+        to this process, which shows that the replica is up."""
         connector = self._connectors.get((role, replica))
         if connector is not None and connector.stream is None:
             connector.reconnect_now()

@@ -14,8 +14,8 @@ result is dropped. This keeps the service's tables bounded.
 
 A bug in a handler fails only its request, unless the handler has proposed a command, run another
 handler or set `PendingRequests.changed`. In those cases the service's state may be half updated, so
-the replica stops. A handler must set `changed` before it makes any change that an error would leave
-behind.
+the replica stops. A handler must set `changed` before it makes any change to the service's state
+that would not be undone if the handler then raised an exception.
 """
 
 from __future__ import annotations

@@ -2,7 +2,8 @@
 
 For a traced purchase, the leader of each group records:
 
-- a span for the request (`order/Purchase`, `catalog/RequestTake`), from its step to its reply;
+- a span for the request (`order/Purchase`, `catalog/RequestTake`), from the step that receives the
+  request until the reply;
 - a span for its log entry (`append`), until a majority has it on disk, with an event for each
   replica that has persisted it;
 - in the catalog, a span for each lease holder (`invalidate`), until the holder has dropped its

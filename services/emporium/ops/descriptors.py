@@ -28,7 +28,8 @@ MOST_VIEWERS: Final = 500
 PASSING: Final = frozenset({errno.EAGAIN, errno.EWOULDBLOCK, errno.ECONNABORTED, errno.EINTR})
 """Transient errors of accept(2), such as a connection that has already ended."""
 REST_MS: Final = 50.0
-"""How long no connection is accepted after any other error of accept(2), which means a shortage."""
+"""How long to stop accepting connections after an error of accept(2) that is not in `PASSING`. Such
+an error means that a resource, such as descriptors or memory, has run out."""
 
 
 @dataclass(frozen=True, slots=True)

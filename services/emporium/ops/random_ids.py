@@ -18,7 +18,8 @@ def new_suffix() -> str:
 
 def new_request_id() -> str:
     """A new idempotency key. It is a version 7 UUID (RFC 9562, 5.7) as 32 hexadecimal digits: the
-    time in ms, then 74 random bits. Recent keys are therefore adjacent in an index of any size."""
+    time in ms, then 74 random bits. Keys therefore sort by time, so new keys are inserted next to
+    each other in a database index, however large that index is."""
     stamp = SYSTEM.stamp_ms() % (1 << 48)
     random = secrets.randbits(12) << 64 | secrets.randbits(62)
     return f"{stamp << 80 | _VERSION | _VARIANT | random:032x}"

@@ -5,7 +5,8 @@ Rows come both in responses and in the ledger stream. The code calls every row a
 Rows up to `recorded` are in the state machine, rows up to `proposed` have been proposed to the
 order group's log, and rows up to `reach` have arrived without a gap. Rows above a gap wait in the
 buffer. The ledger subscription continues after `reach`, not after the highest number received.
-Otherwise it would, for example, never deliver row 7 if row 8 arrived first.
+For example, if row 8 arrives before row 7, a subscription that continued after row 8 would never
+deliver row 7.
 
 Invariant: recorded <= proposed <= reach. The buffer has all rows from recorded + 1 to reach, and
 never more than BUFFER_LIMIT.

@@ -98,8 +98,9 @@ class OrderState:
             record = commands.decode(record)
         if isinstance(record, SetLevel):
             if self.level < EVENTS_LEVEL <= levels.checked(record.level):
-                # From this level on, snapshots list items by first sale. Earlier snapshots did not
-                # keep that sequence, so all replicas start with the items sorted by id.
+                # From this level on, snapshots list items in the sequence of their first sales. A
+                # replica that loaded an older snapshot does not know that sequence, so every
+                # replica now sorts its existing items by id, to keep their snapshots identical.
                 self.totals = Totals(self.totals.by_id())
             self.level = max(self.level, levels.checked(record.level))
             return Outcome(record)

@@ -79,9 +79,10 @@ class StateReads:
     def select_orders(self, context: Context, request: Request) -> Steps:
         """Reply to SelectOrders by scanning the ledger over several steps.
 
-        The scan can skip orders that are older than the requested items, so this also searches for
-        the rows that created those items. The search alternates with the scan, because finishing it
-        first would delay the first page if an item was created long ago.
+        An order placed before the requested items existed cannot contain them. To let the scan skip
+        such orders, this method also searches for the rows that created the items. The search
+        alternates with the scan, because finishing it first would delay the first page if an item
+        was created long ago.
         """
         if reply := (yield from self._record_all(context, request)):
             return reply

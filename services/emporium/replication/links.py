@@ -66,7 +66,8 @@ class Links:
         if link.echo not in self._sent:
             # The echo is for another process with our role and id: our predecessor before a
             # restart, or another frontend with the default id. The peer echoes only one process per
-            # name, so while it hears that process, missing echoes do not mean a broken link.
+            # name. If it has heard that other process recently (`held_ms` ago), it may be receiving
+            # our vitals without echoing them, so do not count the link as broken.
             if link.held_ms <= self.timeout_ms:
                 peer.unanswered = 0
         elif link.echo > peer.echoed:

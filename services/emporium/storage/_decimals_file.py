@@ -44,7 +44,8 @@ def keep_decimals(directory: Path, decimals: int, *, has_group: bool) -> None:
     """Check a starting replica's setting against the file, or record the setting.
 
     A replica with no group and no pending restore stores no prices yet, so its file is overwritten.
-    An operator can therefore still correct a setting for which the peers have rejected the replica.
+    If its peers reject it for having a different setting, an operator can therefore still correct
+    that setting.
     Raises SettingsError and JournalError.
     """
     stored = stored_decimals(directory) if has_group or exists(directory / RESTORE) else None

@@ -65,7 +65,7 @@ class Archiver:
         self.silent_ms = 0  # time since any archiver succeeded, as of the last report
         # The newest header that is known to be stored and to match the ledger.
         self._tip: Header | None = None
-        # The header of an existing object that the last append collided with.
+        # If the last append found that its object already existed, this is that object's header.
         self._unmarked: Header | None = None
         self._searched = 0  # when the history's end was last searched for
         # Whether each poll also fetches the new rows. That is wasteful while writes fail or another
@@ -170,7 +170,8 @@ class Archiver:
                 self._unmarked = stored
                 return False
         else:
-            # Another archiver may have stored rows of a higher feature level than that of `page`.
+            # Read the store's description again. Since `page` was read, the feature level may have
+            # risen, and another archiver may have stored rows of the new level.
             page = replace(page, store=read_after(self._source, history, tip.last, tip.chain).store)
             if not known or not _is_current(tip, page):
                 header = _as_of(page, replace(tip, store=page.store), tip)
@@ -207,8 +208,9 @@ class Archiver:
         try:
             self._objects.delete(replaced)
         except StorageError:
-            # Test the target again, unless its problem is already reported: repeated tests would
-            # slow the uploads.
+            # The old markers could not be deleted, so run `check_target` again before the next
+            # upload. Skip that if the target's problem is already reported, because repeated tests
+            # would slow the uploads.
             if not self._problems[_TARGET]:
                 self._is_tested = False
                 raise
@@ -310,8 +312,8 @@ class Archiver:
 
     def _send_proofs(self) -> None:
         """Send the catalog the number and hash of archived rows that it has lost (`proofs`). Every
-        report repeats them, because the leader may run an older release, or may have been rolled
-        back."""
+        report repeats them, because the catalog may not have kept them: its leader may have run an
+        older release, or its data may have been rolled back since."""
         for proof in self._proofs:
             self._source(ReadRows(proof=wire.encode(proof)))
 

@@ -126,8 +126,9 @@ class Maintenance:
         return read.row
 
     def _resume(self, run: Run, previous: str, last: int) -> _Read:
-        """Return the position at which the verification of `run` continues. It starts over after
-        the row `previous` only if the listing of the verified objects has changed."""
+        """Return the position at which the verification of `run` continues. If the listing of the
+        objects that were already verified has changed, verification restarts after the row whose
+        text is `previous`."""
         known = self._read.get(run.prefix) or _Read(previous)
         digest, digest_of_known = hashlib.sha256(), hashlib.sha256()
         for entry in takewhile(lambda each: each[0] <= last, run.entries(number_of(previous))):

@@ -3,9 +3,11 @@
 A *proof* (`RowProof`) is the number and hash of a ledger row that is known to be committed. The
 *branches* of a catalog group are its numbered histories in the archive.
 
-A store writes to the first branch that is a prefix of its ledger. An earlier branch therefore has
-rows that the store has lost. A later branch may come from a clone of the machine, and another
-group's history from a recovery drill or a deliberate restore, so neither proves anything.
+A store's archiver appends to the lowest-numbered branch whose rows are all in the store's ledger.
+It skips a branch only if the ledger lacks some of that branch's rows, so each earlier branch proves
+that the store has lost committed rows. A later branch is no such proof, because a clone of the
+machine may have written it. Nor is another group's history, which may come from a recovery drill or
+a deliberate restore.
 """
 
 from __future__ import annotations
@@ -104,8 +106,9 @@ def _branches(objects: Objects, group: str) -> list[History]:
 
 
 def _proofs(histories: list[History]) -> list[RowProof]:
-    """A proof for the last row of each history. Its `witness` id includes the history's start time,
-    because a new history can get the name of a deleted history."""
+    """A proof for the last row of each history. The proof's `witness` identifies the history by
+    both its name and its start time, because a new history can reuse the name of a deleted
+    history."""
     return [
         RowProof(each.name[:16], f"{each.name}@{tip.origin.time}", ARCHIVE, tip.last, tip.chain)
         for each in histories

@@ -1,4 +1,5 @@
-"""Checks an archive by restoring each history to a temporary directory, with reads only."""
+"""Checks an archive by restoring each history to a temporary directory. The archive itself is not
+modified."""
 
 from __future__ import annotations
 
@@ -95,7 +96,8 @@ def _bad_objects(history: History, progress: Progress, *, scan: bool) -> Iterato
         bases = history.bases()
         for run in bases.values():
             yield from _scan(run, 0, progress)
-        # Retention deletes the ledger's objects up to the oldest base backup.
+        # Retention deletes the ledger objects whose rows are in the oldest base backup (a second
+        # copy of the first rows), so do not report those objects as missing.
         pruned = min(min(bases, default=0), next(history.ledger.firsts(), 1) - 1)
         yield from _scan(history.ledger, pruned, progress)
 

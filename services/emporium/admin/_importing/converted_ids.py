@@ -39,7 +39,8 @@ class ConvertedIds:
         self._dates: dict[tuple[int, ...], list[ReadItem]] = defaultdict(list)
         self._spellings: dict[str, str] = {}
         # An export protects an id from conversion with a leading apostrophe, but only if it looks
-        # like a number, date or truth value. These are the other non-numeric ids, by their hash.
+        # like a number, date or truth value. A spreadsheet may still convert other ids, such as
+        # `3pm`, so this table has the unprotected ids by hash, except those that are all digits.
         self._unprotected: dict[str, str] = {}
         for each in unlisted:
             self._spellings[_spelling(each.item)] = each.item

@@ -38,7 +38,7 @@ def rule_changes(
     for name in changed:
         if toggles and name == "on_sale":
             continue
-        # Compare by identity, because a capacity of 0 is not a cleared value.
+        # Use `is`, because `0 == False`, and setting a capacity to 0 does not clear it.
         if values[name] is None or values[name] is False:
             yield f"the import clears {name}"
         elif name == "on_sale":

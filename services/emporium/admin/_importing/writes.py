@@ -19,7 +19,7 @@ class ItemWrite(NamedTuple):
 
     def request(self) -> dict[str, Any]:
         """Build this item's entry in a batch request. Stock is sent as a difference where the API
-        allows it, so that units sold since the comparison do not return to the stock."""
+        allows it, so that units sold since the plan was made do not return to the stock."""
         fields = {"item": self.item, **self.values}
         difference = fields["stock"] - self.before.stock if self.before and "stock" in fields else 0
         if 0 < abs(difference) <= QUANTITY_LIMIT:

@@ -82,7 +82,7 @@ def cut_batch(ledger: Ledger, row: int) -> str:
     empty string.
 
     A batch is split only when a row is full, and the JSON of a full row is longer than half of
-    `ROW_CHARACTERS`.
+    `ROW_CHARACTERS`. A shorter row must therefore be the end of its batch, and needs no warning.
     """
     change = change_of(last := ledger.record(row))
     is_write = isinstance(change, ItemBatch) and change.action != BASELINE

@@ -2,8 +2,9 @@
 
 The catalog stores each rejection under its idempotency key for 24 hours, so that a retry gets the
 same response. A sold-out store rejects more orders than any table can keep for a day. Once the
-24-hour table is full, a new rejection is kept only until every other attempt with its key must have
-ended. Memory then depends on the rate of rejections instead of their number.
+24-hour table is full, a new rejection is kept only until any concurrent attempt with the same key
+must have finished or timed out. Memory then depends on the rate of rejections instead of their
+number.
 """
 
 from __future__ import annotations

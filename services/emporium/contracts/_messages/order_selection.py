@@ -11,7 +11,8 @@ from emporium.replication.wire import Int64, Record
 
 class OrderFilter(Part, frozen=True):
     """The conditions that a selected order must meet. An empty field matches every order. `items`
-    matches only the items that were ordered, not the items that they take through `uses`."""
+    matches only the items that were ordered, not their used items: an order for a ticket does not
+    match the ticket's hall."""
 
     customer: str = ""
     items: tuple[str, ...] = ()

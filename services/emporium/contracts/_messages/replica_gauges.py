@@ -15,8 +15,8 @@ CAPACITY_VERSION: Final = 10
 CONDITION_VERSION: Final = 11
 """The first message version with `ReplicaCondition`."""
 PERIOD_MS: Final = 250.0
-"""The interval at which a replica checks its gauges for changes. It is short, because the store's
-health depends on the gauges of a new leader."""
+"""The interval at which a replica checks its gauges for changes. It is short, because after a
+failover the frontends need the new leader's gauges to assess the store's health."""
 REFRESH_MS: Final = 1_000.0
 """The interval between reports while nothing changes. A frontend forgets a report after a few
 intervals."""

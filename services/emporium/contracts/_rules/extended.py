@@ -34,7 +34,7 @@ from emporium.replication.wire import Int64, Record
 R = TypeVar("R", bound=Struct)
 Batch = TypeVar("Batch", events.ItemBatch, shop.CreateItems, shop.EditItems)
 
-# ruff: noqa: SLF001 - a record's class name is stored, so these keep their underscores
+# ruff: noqa: SLF001 - these classes cannot be renamed, because stored data has their names
 _EXTENDED: Final[Mapping[type, type]] = {
     events.ItemState: events._ExtendedItemState,
     events.ItemBatch: events._ExtendedItemBatch,

@@ -48,7 +48,8 @@ def foreign_columns(
         is_clear = 0 < valid == len(texts) and [*similar.values()].count(each) == 1
         if each.name in WINDOW and (reduced := _rows_with_amounts(reductions, values)):
             # In a table with discounts, a column such as "Sale starts" may give the period of a
-            # discount. It can be the sale window only if a row without a discount has a time too.
+            # discount. It can mean the sale window (when the item can be ordered) only if it also
+            # has a value in a row without a discount.
             timed = {row for row, text in enumerate(values(at)) if text}
             is_ours = bool(timed - reduced) and valid > 0 and name == each.name
         elif may_mean_discounted(name):

@@ -83,7 +83,8 @@ class Prices:
             ]
             self._surcharges = self._named(_SURCHARGE)
             self._modes = self._named(_MODE)
-            # If there is also a list price, the selling price usually includes the discount.
+            # If the table also has a list price (the role "reference"), the discount has usually
+            # been subtracted from the selling price already.
             is_net = "reference" in priced.values() or _FINAL.search(words_of(sheet.header[price]))
             if not is_net or sheet.options.apply_discounts:
                 for at in self._named(_DISCOUNT):

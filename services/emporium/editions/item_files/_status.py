@@ -85,8 +85,8 @@ class Status:
             kind = next((kind for kind, named in _KINDS.items() if named.fullmatch(bare)), "")
             # WooCommerce and Magento also write -1 or 2 for a product that is not published.
             codes = ("-1", "2") if bare.startswith(("published", "online")) else ()
-            # "Visibility in catalog" is not a status, because WooCommerce sells hidden products
-            # too.
+            # "Visibility in catalog" is not a status, because WooCommerce still sells a product
+            # that this column hides from its listings.
             if not kind and bare != "visibilityincatalog" and _holds_statuses(texts):
                 kind = "positive"
             if not kind or counts[name] > 1:

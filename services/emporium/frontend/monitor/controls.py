@@ -110,7 +110,8 @@ class Controls:
         self.stopping = True
 
         def finish() -> None:
-            # If this process stays paused for long, the call has timed out when it resumes.
+            # Ignore errors: a pause freezes this process during its call to the supervisor, so that
+            # call may have timed out by the time the process resumes.
             with suppress(EmporiumError):
                 self.act(action, name, "", 0)
             self.stopping = False

@@ -84,8 +84,9 @@ class Upgrade:
             if counting_levels(self.level() or levels.BASE, levels.NEWEST):
                 self._count_orders(deadline)
                 _require_none(self.blockers())
-            # A group's only voter applies the level before it responds, so the call can time out
-            # although it succeeds. The loop below checks the result.
+            # If the leader is the only voter, it applies the level before it responds. That can be
+            # slow, so the call may time out although the level is raised. The loop below checks the
+            # result.
             with suppress(TimedOut, Abandoned):
                 _require_none(self._ask("catalog", deadline, dry_run=False))
         while any(self._applied_levels(role) != {levels.NEWEST} for role in GROUPS):

@@ -141,8 +141,8 @@ class Reader:
         self, key: str, question: _Lookup, query: _Query, level: str
     ) -> Coroutine[object, object, ReadResult]:
         """Start a read. On the event loop, identical concurrent reads share one call to a replica.
-        A request that already holds a concurrency permit (`permits.py`) reads separately, because
-        it has its own queue and timeout."""
+        A request that already holds a concurrency permit (`permits.py`) does not share a call,
+        because that request has its own queue and timeout."""
         fetch = partial(self._fetch, key, question, query, level)
         is_shared = on_loop() and HELD_PERMIT.get() is None
         return self._shared.read(query, fetch) if is_shared else fetch()

@@ -18,7 +18,8 @@ ON_INTERRUPT: Final = "emporium.on_interrupt"
 """The WSGI environment key of a function that registers a callback for when the client disconnects
 or sends more data."""
 ON_WAIT: Final = "emporium.on_wait"
-"""The WSGI environment key of an optional callback, which gets a poll when it starts to wait."""
+"""The WSGI environment key of an optional callback, which is called with the request's `LongPoll`
+just before that poll starts to wait."""
 
 
 class LongPoll:

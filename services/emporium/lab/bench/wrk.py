@@ -24,7 +24,7 @@ TIMEOUT_S = 30
 _MARKER = "totals: "
 
 # Lua code that precedes every workload's script. The script may update three counters. `completed`
-# counts operations, for a workload that does not complete one with each successful response.
+# counts finished operations; if it is unset, each successful response counts as one operation.
 # `expected_errors` counts error responses that are not failures. `follow_ups` counts pending
 # requests that continue an operation, such as a hold's confirmation; `_PACING` does not delay them.
 _PRELUDE = """

@@ -40,8 +40,8 @@ OUTCOMES: Final = (
     *((FAILED, reason) for reason in ("not-serving", "overloaded", "unreachable")),
     *((UNKNOWN, reason) for reason in ("outcome-unknown", "timed-out", "abandoned")),
 )
-"""Outcomes of a purchase and their usual reasons. Their counters are initialized to 0, because an
-increase isn't visible in a counter that appears with its first event."""
+"""Outcomes of a purchase and their usual reasons. Their counters are initialized to 0, because
+Prometheus needs an earlier sample to see an increase, and would otherwise miss the first event."""
 _log = logs.logger("health")
 
 Status = Mapping[str, Any]
@@ -71,8 +71,9 @@ class StatusCollector(Collector):
         """Yield a metric for each numeric status field that `meanings.py` lists."""
         status = self._status()
         if self._deprecated:
-            # Python's parser gives the gauge `x` and the counter `x_total` one family name. With
-            # the gauge first, a program that indexes families by name still gets the counter.
+            # The parser of `prometheus_client` names both a deprecated gauge `x` and the counter
+            # `x_total` just `x`. Export the gauge first, so that the counter overwrites it in a
+            # program that stores the parsed metrics by name.
             yield from deprecated_gauges(status, self._labels)
         for name, value in status.items():
             found = meaning(name) if isinstance(value, bool | int | float) else None

@@ -133,7 +133,8 @@ class Visitors:
             began = self.now()
             response = yield from self._exchange(connection, VIEW)
             self.views_ms.append(1000 * (self.now() - began))
-            # Skip an unchanged page, for which the connection returns the same response object.
+            # Parse and check the page only if it has changed. For an unchanged page, the connection
+            # returns the same response object as before.
             if response is not seen:
                 seen, page = response, self._public_page(response, connection.body())
             if page.options and page.options[TICKET] > (units := self._random.randint(1, LIMIT)):
