@@ -3,11 +3,11 @@
     backup_job --store NAME --keep 7 /backups [--bucket BUCKET --prefix PREFIX]
 
 The chart's CronJob runs it. It copies the journals of all replicas, as `emporium pods pull` does,
-makes one backup of them, reads that back, and only then deletes the oldest backups whose ledger it
-extends. The backup directory also holds the temporary copies. With `--bucket`, the backup is then
-moved to S3. The job retries for some minutes, because the store may have just been installed, or
-may briefly lack a majority. If no backup was made, it deletes nothing, prints the reason as its
-last line, and exits with status 1.
+makes one backup of them, and verifies that backup. Only then does it delete the oldest backups,
+provided that their ledger is a prefix of the new backup's ledger. The backup directory also holds
+the temporary copies. With `--bucket`, the backup is then moved to S3. The job retries for some
+minutes, because the store may have just been installed, or may briefly lack a majority. If no
+backup was made, it deletes nothing, prints the reason as its last line, and exits with status 1.
 """
 
 from __future__ import annotations

@@ -310,8 +310,8 @@ class CatalogService:
     # --- orders, changes, registrations ---
 
     def _take(self, context: Context, attempt: _Attempt) -> HeldReply | None:
-        """Commit a plain purchase. A retry needs no linearizable read, because the response does
-        not include the order's current state."""
+        """Commit a plain purchase. A retry gets the stored outcome without a linearizable read.
+        That response cannot be stale, because it does not include the order's current state."""
         take: TakeStock = attempt.message.take
         if problem := limits.purchase_problem(take, self._sides):
             return HeldReply(problem)
@@ -640,9 +640,9 @@ class CatalogService:
         attempt: _Attempt,
         handler: Callable[[Context, _Attempt], HeldReply | None],
     ) -> None:
-        """Send the handler's reply; None means that it replies later. As in `PendingRequests`, an
-        unexpected exception fails only this attempt if the handler has not changed any state yet
-        (`changed`). Otherwise it stops the replica."""
+        """Send the handler's reply; None means that it replies later. If the handler raises before
+        it has changed any state (`PendingRequests.changed`), only this attempt fails. A later
+        exception stops the replica, as it does in `PendingRequests`."""
         self._pending.changed = False
         try:
             reply = handler(context, attempt)

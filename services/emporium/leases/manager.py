@@ -33,7 +33,8 @@ RIVAL_LEADERSHIP = 1.02
 """A new leader waits this multiple of the lease length for its predecessor's leases to expire. The
 extra 2% allows both the holder's clock and the leader's clock to drift by 1%."""
 UNKNOWN_HOLDERS = ""
-"""The key in a transfer's lease table that stands for the unknown holders of earlier leaders."""
+"""A placeholder holder name in the lease table of a leadership transfer. Its entry tells the new
+leader how long to wait for leases that earlier leaders may have granted to unknown holders."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -179,8 +180,9 @@ class LeaseManager:
     def applied(self, index: int, keys: tuple[str, ...]) -> None:
         """Invalidate the keys of an applied entry, unless that was done when it was proposed.
 
-        Raises InvariantError for keys that the proposal did not include. Acknowledgements carry
-        only the index, so a second invalidation could not be told from the first.
+        Raises InvariantError for keys that the proposal did not include. They cannot be invalidated
+        now: acknowledgements carry only the log index, so the leader could not tell which of the
+        entry's two invalidations a holder had acknowledged.
         """
         early = self._proposed.pop(index, None)
         if not keys or not self.replica.leading:

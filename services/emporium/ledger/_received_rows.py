@@ -1,4 +1,4 @@
-"""Converts the messages and commands of every feature level to ledger rows with their text."""
+"""Extracts ledger rows, decoded and as text, from messages and commands of any feature level."""
 
 from __future__ import annotations
 

@@ -151,8 +151,8 @@ def row_of(index: int, sale: LedgerRecord) -> str:
 
 
 def row_for_new_group(text: str) -> str:
-    """Set a row's log index to 0, because it means nothing in another group's log. Raises
-    Unsupported."""
+    """Reset a row's log index to 0, for restoring the row into a new group. The old index means
+    nothing in that group's log. Raises Unsupported."""
     decode_row(text)
     return with_index(text, 0)
 
@@ -351,8 +351,8 @@ class Ledger:
         return None if sale is None else sale.chain
 
     def holds(self, number: int, chain: str) -> bool:
-        """Whether this ledger has row `number` with the hash `chain`. A group without rows has no
-        hash yet, and matches any ledger."""
+        """Whether this ledger has row `number` with the hash `chain`. An order group without rows
+        has no hash yet, so row 0 with an empty `chain` matches any ledger."""
         if number == 0 and not chain:
             return True
         if number == self.length:

@@ -20,7 +20,8 @@ FIRST, LAST = 11_000, 29_000
 """The ports of temporary stores: above the default ports of a store, and below the ports that
 systems use for outgoing connections (from 32768 on Linux, 49152 on macOS)."""
 USES = 3_000
-"""The size of a span of ports: 1,000 public ports, then their internal and health ports."""
+"""The ports from `FIRST` to `LAST` are divided into spans of this size. Each span has 1,000 public
+ports, followed by the matching internal ports and health ports."""
 BLOCK, BLOCKS = 100, 5
 """A block is the `BLOCK` consecutive public ports for one store, and a range is `BLOCKS`
 consecutive blocks. A process locks a range by binding the last port of the range's first block."""

@@ -29,8 +29,8 @@ _log = logs.logger("streams")
 
 class Handshake:
     """One side of one handshake. The caller polls `connection` for `events`, then calls `advance`.
-    An acceptor must also be advanced at the time `plain_at`, when it concludes that a peer that has
-    sent nothing does not use TLS."""
+    On the accepting side, the caller must also call `advance` at the time `plain_at`. If the peer
+    has sent nothing by then, the handshake continues without TLS."""
 
     def __init__(
         self,

@@ -63,7 +63,8 @@ class Persist:
     compact_to: int | None = None
     entries: list[Entry] = field(default_factory=list)
     fence: int | None = None  # raise the journal's format to this feature level
-    # The number of secondary keys, by row number, of rows whose keys are written separately.
+    # For rows whose index keys are written separately: how many secondary keys, such as a customer
+    # id, each row has, by row number. The count is stored with the row's checksum.
     secondary_counts: dict[int, int] = field(default_factory=dict)
 
     @property

@@ -169,8 +169,9 @@ class Election:
         return self._count_pre_votes()
 
     def _repeats_pre_vote(self) -> bool:
-        """Whether to retry the pre-vote. It stops when a leader is observed, or when the other
-        replicas should campaign first and need their head start."""
+        """Whether to retry the pre-vote. Retries stop when a leader is observed. They also stop if
+        this replica should campaign last, for example because it is far behind, so that the other
+        replicas get a head start."""
         replica = self.replica
         if replica.state is not State.PRE_CANDIDATE or self._leader_alive(replica.id):
             return False

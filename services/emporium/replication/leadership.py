@@ -100,7 +100,8 @@ class Leadership:
             replica.commit = index
 
     def completes_majority(self) -> bool:
-        """Whether more could be committed if the local disk had the whole log."""
+        """Whether the commit index could advance if the leader synced the rest of its log to
+        disk."""
         last = self.replica.log.last_index
         return self.tracker.reached(MATCH, last) > self.replica.commit
 

@@ -323,8 +323,9 @@ class ChangeVoters(Record, frozen=True):
 
 
 class VotersChanging(Record, frozen=True):
-    """The change was appended at `index`, and is complete once that is committed. Index 0 means
-    that the committed voter set is already as requested. `voters` has the ids after the change."""
+    """The response to `ChangeVoters`. The change is complete once the log entry at `index` is
+    committed. Index 0 means that the committed voter set is already as requested. `voters` has the
+    ids after the change."""
 
     index: Int64
     voters: tuple[Int64, ...]

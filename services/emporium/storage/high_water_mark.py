@@ -138,8 +138,9 @@ class HighWaterMark:
 
 
 def leave_mark(path: Path, state: JournalState) -> None:
-    """Record the last state of a lost journal, so that the next start accepts neither an older copy
-    nor an empty directory. An existing marker is left unchanged if it belongs to another
+    """Write the marker for a journal that was deleted or overwritten while in use. `state` is that
+    journal's last state. At its next start, the replica then rejects both an older copy of the
+    journal and a missing journal. An existing marker is left unchanged if it belongs to another
     incarnation or is ahead of `state`. Raises OSError."""
     if not behind(read_slots(path), state):
         with closing(HighWaterMark(path)) as mark:

@@ -4,8 +4,9 @@
 durable. When it raises, the replica exits (PROTOCOL 1.7), and the file holds all of the transaction
 or none of it. Each transaction increments a counter, which is then written to a separate file, the
 durability marker (`high_water_mark`). A journal whose counter is behind the marker has lost its
-newest transactions. However, a write that contains only ledger rows that no snapshot includes yet
-changes neither counter nor marker, and is not synced.
+newest transactions. A write may also contain only ledger rows, before any snapshot depends on
+them. Such rows can be fetched or recreated after a crash, so the write is not synced, and changes
+neither counter nor marker.
 
 SQLite's automatic checkpoints are disabled because they hide errors. A failed fsync of the database
 followed by a successful fsync would discard the write-ahead log, although the pages never reached
@@ -134,8 +135,9 @@ class Journal:
         self._high_water = HighWaterMark(folder / HIGH_WATER_MARK)
         self._state = rows.JournalState(incarnation="")
         self._wal: WriteAheadLog | None = None
-        # WAL frames since the last checkpoint that rewrite the same pages, which a checkpoint
-        # copies only once.
+        # The number of WAL frames since the last checkpoint that rewrite the same few pages. A
+        # checkpoint copies each page only once, so these frames do not count toward
+        # `_CHECKPOINT_PAGES`.
         self._shared_pages = 0
         # Stored parts of the snapshot (sections) that the current snapshot no longer uses.
         self._unused: set[str] = set()
@@ -380,8 +382,9 @@ class Journal:
         connection.execute("PRAGMA synchronous = FULL")
 
     def _transact(self, connection: sqlite3.Connection, persist: Persist) -> rows.JournalState:
-        """Write and commit `persist`, continuing any transaction that a row read has begun. SQLite
-        does not wait for the write lock inside that transaction, so a retry begins a new one."""
+        """Write and commit `persist`, continuing any transaction that a row read has begun. Inside
+        such a transaction, SQLite fails at once if the write lock is taken. A retry therefore rolls
+        back and begins a new transaction, which can wait for the lock."""
         if self._attempted:
             connection.rollback()
         self._attempted = True

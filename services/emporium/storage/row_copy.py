@@ -160,8 +160,9 @@ class RowCopy:
 
     def ask(self, ahead: int = 0) -> CopyRows | None:
         """Build the request for the next part, skipping `ahead` parts that are in flight. Returns
-        None if nothing remains. Also returns None for a part of the index while other parts are in
-        flight, because its start is known only once they have arrived."""
+        None if nothing remains. While the lookup index is being copied, it also returns None if
+        `ahead` is nonzero, because each index part starts after the previous part's last key, which
+        is not known yet."""
         place = self._taken
         row = place.row + ahead * self._part_rows
         if place.end or (ahead and (place.key is not None or row >= self.last)):

@@ -64,9 +64,9 @@ def access_problem(path: Path, *, write: bool) -> str:
 def connect_read_only(path: Path) -> sqlite3.Connection:
     """Open a database that another process may be using. Raises sqlite3.Error and OSError.
 
-    A reader normally creates the `-wal` and `-shm` files, which fails in a read-only directory. If
-    either is missing, no process has the database open, so in such a directory it is then read
-    without locks.
+    A reader normally creates the `-wal` and `-shm` files, which fails in a read-only directory.
+    However, if either file is missing, no process has the database open. In a read-only directory,
+    such a database is therefore read without locks, which needs no new files.
     """
     # For a symbolic link, SQLite keeps the `-wal` and `-shm` files beside the link's target.
     path = path.resolve()

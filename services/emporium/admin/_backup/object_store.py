@@ -226,9 +226,9 @@ def _use_md5(params: dict[str, Any], **_: object) -> None:
 class _Bucket(Objects):
     """Stores objects in S3.
 
-    The client is created with the first request. It reads a credentials file only once, so it must
-    be replaced when the credentials change. Servers report bad credentials in many ways, so any
-    unexpected failure causes a replacement.
+    The boto3 client is created for the first request. It reads a credentials file only once, so
+    changed credentials require a new client. Servers report bad credentials in many ways, so the
+    client is replaced after any unexpected failure.
     """
 
     def __init__(self, url: str, *, patient: bool) -> None:

@@ -1,9 +1,9 @@
 """Decides which old backups a new backup replaces.
 
-A backup may be deleted only if the new backup's ledger extends its ledger, that is, has the same
-chain hash after the same number of rows. After a total loss or a restore, the backups that it does
-not extend may hold orders that exist nowhere else. They are kept, as are unreadable backups, and do
-not count towards the number of backups to retain (`keep`).
+A backup may be deleted only if its ledger is a prefix of the new backup's ledger, that is, both
+have the same chain hash after the same number of rows. After a total loss or a restore, some old
+backups may fail this test, and hold orders that exist nowhere else. They are kept, as are
+unreadable backups, and do not count towards the number of backups to retain (`keep`).
 """
 
 from __future__ import annotations

@@ -72,8 +72,9 @@ class Delivery:
         return {each.item: each for each in self._client.items()}
 
     def apply(self, plan: ImportPlan, progress: Callable[[int, int], None]) -> None:
-        """Restock the items that no earlier run has added. Raises StoreError, and LocalError if the
-        skipped items may in fact belong to a new delivery with the same name."""
+        """Restock the items that no earlier run has added. Raises StoreError, and LocalError if it
+        is unclear whether the file repeats an earlier delivery or describes a new delivery, for
+        example because the same name was used before."""
         if plan.writes and self._is_copy(plan) and not self._is_named:
             raise LocalError(
                 "a delivery with another name had the same items and quantities; nothing was added",
@@ -123,8 +124,9 @@ class Delivery:
         key = f"delivery-{_digest([self.name, write.item])}"
         [result] = self._client.change_items([write.request()], key)
         # The write is new if its commit index lies between the index at planning time and the
-        # current index. A repeated write returns its original index, which is either older or,
-        # after a restore, possibly higher than the current index.
+        # current index. A repeated write returns its original index, which normally is at most the
+        # index at planning time. A restore starts a new log, so the original index may then exceed
+        # the current index instead.
         index, planned = result.commit_index, write.before.commit_index if write.before else 0
         if is_new := planned < index <= self._client.lookup(write.item).commit_index:
             before = replace(result, stock=result.stock - self._units[write.item])

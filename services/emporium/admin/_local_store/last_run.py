@@ -1,7 +1,8 @@
 """Compares a run of `up` with the last run: its settings, and the location of its data directory.
 
-The last run is recorded in settings.json. Earlier releases drop that record when they rewrite that
-file, so after a downgrade the last run is unknown rather than outdated.
+The last run is recorded in settings.json. An earlier release does not record its runs, and deletes
+this record when it rewrites the file. If such a release ran last, this module therefore finds no
+record, and cannot mistake an older run for the last run.
 """
 
 from __future__ import annotations

@@ -8,9 +8,10 @@ A row has a 128-bit digest of the key, the log time, a 64-bit digest of the requ
 (the fields that a retry must repeat), and the reason. Collisions of either digest go undetected. A
 collision of keys is less likely than guessing another client's random key.
 
-From feature level 3 on, the rejection's `line` and `value` may follow. From level 5 on, the
-inventory position (`place`) of the used item that caused the rejection, such as a ticket's full
-hall, may follow them. Two flags in the reason byte tell which fields are present.
+From feature level 3 on, a row may continue with the fields `line` and `value` of its `Rejection`.
+From level 5 on, it may end with an item's position in the inventory (`place`). That position
+identifies the used item that caused the rejection, such as a ticket's full hall. Two flags in the
+reason byte tell which fields are present.
 """
 
 from __future__ import annotations

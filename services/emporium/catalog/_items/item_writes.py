@@ -146,9 +146,9 @@ class ItemWrites:
             self._add(index, stamp, ItemBatch(CHANGED, states))
 
     def record_baseline(self, index: int, stamp: int) -> None:
-        """Add the baseline events, which list all existing items. The event feed moves them in
-        front of the sales that are already in the ledger, so they state each item's stock without
-        those sales."""
+        """Add the baseline events, which list all existing items. The event feed presents these
+        events before the sales that are already in the ledger. The events therefore give each
+        item's stock as if those sales had not happened yet."""
         items = self._inventory.all()
         unsold = (replace(item.state(), stock=item.initial + item.restocked) for item in items)
         *rows, last = list(_rows(unsold)) or [()]

@@ -214,9 +214,9 @@ class Ordering:
         return self._ledger.shifts.moved(order_change_of(placed), placed.number)
 
     def expire(self, index: int, stamp: int, lines: int = 0) -> Outcome:
-        """Expire a bounded number of overdue holds, and return their count as the outcome. A
-        nonzero `lines` replaces both `MAX_EXPIRED_` limits, and makes small holds share one ledger
-        row."""
+        """Expire a bounded number of overdue holds, and return their count as the outcome. If
+        `lines` is nonzero, it limits both the holds and their order lines, instead of
+        `MAX_EXPIRED_HOLDS` and `MAX_EXPIRED_LINES`. Small holds then also share one ledger row."""
         due: list[LedgerRecord] = []
         room = lines or MAX_EXPIRED_LINES
         numbers = self._holds.due(stamp - self._ledger.shifts.current, lines or MAX_EXPIRED_HOLDS)

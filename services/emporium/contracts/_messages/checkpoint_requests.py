@@ -11,7 +11,7 @@ MESSAGE_VERSION: Final = 4
 
 
 class AskCheckpoints(Record, frozen=True):
-    """Ask any replica for a CheckpointReport. The cost is independent of the size of its state."""
+    """Ask any replica for a CheckpointReport. Responding is cheap, however large the state is."""
 
 
 class CheckpointReport(Record, frozen=True):

@@ -27,7 +27,7 @@ def first_problem(
     stored: Callable[[str], ItemAttributes | None] = lambda _: None,
     users: Mapping[str, int] | None = None,
 ) -> ItemProblem | None:
-    """The first validation error if the `written` items had these attributes, or None.
+    """Return a write's first error, or None. `written` maps item ids to their new attributes.
 
     The other arguments describe the state before the write: `stored` returns an existing item's
     attributes, and `users` counts how many items use each item."""

@@ -94,8 +94,8 @@ def _value(field: str, separator: str) -> str:
 
 
 def _check_commas(draft: Draft, raw: list[str], report: ItemFile) -> None:
-    """Detect a number that a comma has split. An unquoted comma in a number shifts the remaining
-    fields, which makes the topic a number."""
+    """Detect a number that a comma has split. For example, the unquoted price 9,50 is read as the
+    price 9 and the topic 50, and the real topic becomes part of the title."""
     _, stock, cost, topic, title = raw
     if could_be_one_number(cost, topic, 2):
         cell, joined = draft.price, f"{cost},{topic}"

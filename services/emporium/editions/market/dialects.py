@@ -75,8 +75,8 @@ class Dialect:
     """Formats a cache invalidation, given the item's name and whether it was cached."""
 
     def rejection(self, reason: str) -> Reply:
-        """The response to a rejected write. Course clients know no other reasons than those in
-        `refused`, so the rest are reported as insufficient stock."""
+        """The response to a rejected write. Course clients know only the reasons in `refused`, so
+        any other reason is reported as insufficient stock."""
         return self.refused.get(reason, self.refused[OUT_OF_STOCK])
 
 

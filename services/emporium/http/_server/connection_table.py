@@ -47,9 +47,10 @@ class Timeouts:
     # byte.
     request_ms: float = 10_000.0
     idle_ms: float = 75_000.0
-    response_ms: float = 15_000.0  # for a client to read any of its queued output
+    response_ms: float = 15_000.0  # how long a client may take to read any of its queued output
     closing_ms: float = 2_000.0
-    stopping_ms: float = 2_000.0  # at shutdown, for a request that may already be on its way
+    # How long an idle connection stays open at shutdown, since a request may be on its way.
+    stopping_ms: float = 2_000.0
 
 
 class Connection(Protocol):

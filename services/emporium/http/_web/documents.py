@@ -19,8 +19,8 @@ SCOPE: Final = "this request"
 """The `scope` member of every problem document. It tells clients that `definite` (no effect)
 describes only this attempt. An earlier attempt with the same idempotency key may still succeed."""
 ERROR_FORM: Final = "emporium.error_form"
-"""The key of the app extension that converts a request path and a problem document to the status
-and body of the edition's error format."""
+"""The key in Flask's `app.extensions` of the edition's error formatter. That function takes a
+request path and a problem document, and returns the response's status and body."""
 _SLUGS: Final = {
     400: "bad-request",
     403: "forbidden",

@@ -120,8 +120,9 @@ def _buy_among_readers(shopper: Shopper, item: Item) -> bool:
     except Failure as failure:
         stock, began, ended = failure.calls[-1].meaning, purchases[0].sent, purchases[-1].received
         during = [each for each in served if each.sent < ended and each.received > began]
-        # Sort the lookups that most likely cached the stale stock to the end, for the report. They
-        # returned that stock, and were slow because they missed the cache.
+        # The report shows only the last few lookups. Put the likeliest sources of the stale cache
+        # entry last: lookups that returned the stale stock, and were slow, which suggests a cache
+        # miss.
         during.sort(key=lambda each: (each.meaning == stock, each.seconds))
         message = f"{failure} During the purchases, {READERS} clients were looking up the item."
         raise Failure(failure.rule, message, *failure.calls, *during[-READERS:]) from None

@@ -44,8 +44,8 @@ class FaultChecks:
 
     def crash(self) -> str:
         """Kill and restart each replica in turn, and check that the store keeps serving. From the
-        second kill on, a restarted replica may become the leader. Failures that its restart caused
-        count against the `recovery` check instead of this check."""
+        second kill on, a restarted replica may become the leader, and expose that it has not caught
+        up. Such a failure counts against the `recovery` check instead of this check."""
         doubt = self._buy_concurrently() if self._lab.api.numbered else None
         for group in self._lab.groups():
             for name in group:
@@ -138,9 +138,9 @@ class FaultChecks:
         """Kill the replicas in turn again. `crash` has restarted each of them, so the replica that
         takes over must have fetched the orders that it missed."""
         groups = [group for group in self._lab.groups() if self._lab.shows_data_of(group[0])]
-        # For example, if `crash` killed replicas 3, 2 and 1, now kill 2, 3 and 1. Whichever two
-        # replicas the store prefers as leaders, one of them is at some point killed directly after
-        # the other has restarted.
+        # For example, if `crash` killed replicas 3, 2 and 1, now kill 2, 3 and 1. The store's two
+        # preferred leaders are unknown. But for every pair of these three, this sequence kills one
+        # directly after the other has restarted, so a restarted replica must take over.
         victims = [name for group in groups for name in (*reversed(group[:-1]), group[-1])]
         for name in victims:
             # Do not buy: replicating the purchase could bring the restarted replica up to date, and

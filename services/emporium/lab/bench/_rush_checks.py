@@ -37,7 +37,7 @@ def check(tickets: int, purchases: Sequence[Purchase], stored: Stored) -> list[F
 
 
 def check_sale(tickets: int, stored: Stored, wrong: Sequence[str], asked: str) -> list[Finding]:
-    """Run the checks that the rushes on the store's API and on the example shop's page share.
+    """Run the checks common to both rushes: through the API, and through the example shop.
 
     `wrong` describes the incorrect outcomes that buyers received, and `asked` summarizes the
     requests, for example "100 visitors".

@@ -4,8 +4,8 @@ successful order of one item, in which the customer either buys or sells.
 Linearizability is local (Herlihy and Wing 1990, theorem 1), so every item is checked alone. An
 item's state is its stock and its newest order number. A sale needs a higher number and, if it is a
 buy, enough stock. A rejection needs too little stock, a read returns the stock, and a restock adds
-to the stock. A purchase without a response is resolved by its idempotency key in the final order
-list first, so that every remaining outcome is known.
+to the stock. If a purchase got no response, its idempotency key is first looked up in the store's
+final list of orders, so the search knows every outcome.
 
 **Theory of operation.** The order numbers fix the sequence of all sales. So a search state consists
 of the number of sales that have happened, the restocks that have happened, and the open reads and

@@ -183,8 +183,8 @@ class LastingFault(Struct):
 class ClusterHealth(Struct):
     """Whether orders can succeed through this frontend. A store that sells despite `problems` is
     degraded. If this frontend reaches a leader only `via` a follower, that leader may appear as
-    unhealthy. If its orders contradict the catalog's ledger, the only problem reported is
-    `cannot_sell`."""
+    unhealthy. If the order group's orders contradict the catalog's ledger, the only problem
+    reported is `cannot_sell`."""
 
     selling: bool
     reason: Annotated[str, Meta(description="Why no order can succeed; empty while selling")]
@@ -225,7 +225,8 @@ class Change(Struct):
     `leader`, `silent`, `healthy`, `voter`, `learner`, `caught_up`, `behind`, `transferring`,
     `shutting_down`, `chosen`, `nominated`, `route`, `upgrade` or a fault action. `route` means that
     the leader is unchanged, but the frontend named in `detail` now sends the leader's requests to
-    replica `id`. `upgrade` reports a different `EMPORIUM_REVISION`."""
+    replica `id`. `upgrade` means that the replica's deployment revision (`EMPORIUM_REVISION`) has
+    changed."""
 
     number: int
     at: Timestamp

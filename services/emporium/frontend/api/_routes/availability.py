@@ -31,8 +31,9 @@ Reason: TypeAlias = Literal["out_of_stock", "not_on_sale", "sale_not_started", "
 
 class Availability(Struct):
     """The units that an order of only this item could get at some instant during the request,
-    ignoring purchase limits. Nothing is reserved. `reason` explains a 0. `may_return` is true if
-    the item is out of stock, but would not be if its holds or those of used items were released."""
+    ignoring purchase limits. Nothing is reserved. If `available` is 0, `reason` says why.
+    `may_return` is true if the item is out of stock, but would be available if the holds on it and
+    on the items that it uses were released."""
 
     item: str
     available: Annotated[int, Meta(ge=0)]
