@@ -111,8 +111,9 @@ class CatalogState:
     order_epoch: int  # the highest epoch in that group's accepted registrations and attempts
     former_groups: list[str]  # replaced order groups, which can never register again
     overflow: Overflow
-    # Ledger totals that `prepare_count` computes in advance for `SetLevel`. They are not
-    # replicated.
+    # Counts the units that existing orders took through the item attribute `uses`. Some feature
+    # levels need these counts, so `prepare_count` computes them before `SetLevel` is applied. They
+    # are not replicated.
     _used_units: UsedUnits
     _aged_at: int  # a log time at which nothing is left to expire in `refusals` and `outcomes`
     # Caches the last decoded command. A leader decodes a command twice: to validate it before
@@ -418,8 +419,9 @@ class CatalogState:
         if self.overflow.table_with_room(early=is_early(rejection)) is None:
             return Outcome(Overloaded())
         self._record_rejection(request, stored := ranked(rejection, cart))
-        # Several lines can have the same item. Report the line that a retry would derive from the
-        # stored rejection.
+        # The stored rejection identifies the item, but not the cart's line. If several lines have
+        # that item, a retry picks one of them with `located`, which may not be the line that was
+        # just rejected. Use `located` here too, so that both responses name the same line.
         if rejection.reason == shop.PRICE_CHANGED:
             rejection = located(stored, cart)
         return Outcome(rejection)

@@ -23,8 +23,9 @@ _price_cell: Final = lru_cache(1_024)(format_price)
 
 
 def for_spreadsheet(text: str) -> str:
-    """The text, with an apostrophe wherever a spreadsheet could see the start of a formula. Text
-    that already looks escaped gets another one, so that `from_spreadsheet` restores every text."""
+    """Insert an apostrophe wherever a spreadsheet could see the start of a formula. Text that
+    already looks escaped gets an additional apostrophe, so that `from_spreadsheet` always restores
+    the original text."""
     return without_formulas(text)
 
 

@@ -269,8 +269,8 @@ class StreamTransport:
         self.connections.call(role, replica, payload, timeout_ms, done)
 
     def push(self, role: str, replica: int, messages: tuple[object, ...]) -> None:
-        """Send to a replica of another group, over the incoming stream on which it has pushed, or
-        else over the outgoing stream."""
+        """Send to a replica of another group. If that replica has opened a stream to this replica
+        and sent a `Push` on it, use that stream. Otherwise use the outgoing stream."""
         stream = self._pushing.get((role, replica))
         for push in frames.split_push(messages):
             if stream is None:
@@ -369,7 +369,8 @@ class StreamTransport:
             self._deliver(Lost(replica))
 
     def _probe(self, replica: int) -> None:
-        # A real partition would drop the connection attempt too, so the probe is not refused.
+        # A refused connection proves that the peer is dead. A real partition would drop the attempt
+        # instead, so never report a refusal during an injected partition.
         cut = self.connections.faults.cuts(str(Peer(self._role, replica)))
         timeout_s = self.connections.connect_timeout_ms / 1000
         self._probed(replica, refused=not cut and probe(self._group[replica], timeout_s))

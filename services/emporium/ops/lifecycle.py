@@ -31,7 +31,8 @@ class Lifecycle:
         return self._shutting_down.is_set()
 
     def on_leave(self, action: Callable[[], object]) -> None:
-        """Register an action for SIGTERM; it must bound its own time."""
+        """Register an action for SIGTERM. `leave` sets no timeout, so the action must limit its own
+        duration."""
         self._on_leave.append(action)
 
     def on_stop(self, action: Callable[[], object]) -> None:

@@ -10,10 +10,11 @@ A leader can remove itself. It stops counting toward majorities when it appends 
 the entry with the other voters, and then transfers its leadership (`transfer`). Meanwhile it makes
 no other change, because `Follower.commit_replacement` assumes that the leader is a voter.
 
-An operator's change waits until a majority of the new set has echoed a confirmation round (a number
-that appends carry) that was sent after the request. For example, 1 dies and 2 is removed 100 ms
-later. The leader still believes that 1 is alive, but the new set {0, 1} could never commit the
-change or undo it.
+An operator's change waits until a majority of the new voter set has proved to be alive. After the
+request, the leader puts a new number (a confirmation round) in its append messages, and those
+voters must echo it. For example, replica 1 dies, and 100 ms later an operator asks to remove
+replica 2. The leader still believes that 1 is alive. Without the wait, it would append the change,
+and the new set {0, 1} could neither commit nor undo it.
 """
 
 from __future__ import annotations

@@ -22,7 +22,9 @@ class CampaignView:
     attempts: int  # failed campaigns since this replica last won an election or started
     timeout_ms: float
     heartbeat_interval_ms: float
-    leader_gone: bool  # the leader is dead or none was observed, so the timeout was skipped
+    # Whether the leader is known to be dead, or no leader was observed. The replica then does not
+    # wait for the failure timeout before its campaign delay begins.
+    leader_gone: bool
     peers: tuple[int, ...]  # ids of all other replicas of the group
     alive: tuple[int, ...]  # the peers that are live voters
     # The live voters that are at most one batch of log entries behind, and are not impaired.

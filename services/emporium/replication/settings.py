@@ -38,7 +38,9 @@ class CoreSettings:
     batch_bytes: int = 512 * 1024  # maximum size of the entries in one message
     apply_entries: int = 64  # a step stops applying at this many entries or rows: about 5 ms
     snapshot_entries: int = 1_000  # minimum number of applied entries that makes a snapshot due
-    snapshot_rows: int = 4_096  # likewise for new rows, which a restart would have to recreate
+    # This many new ledger rows also make a snapshot due, because a restart has to recreate the rows
+    # since the last snapshot by replaying the log.
+    snapshot_rows: int = 4_096
     keep_entries: int = 2_000  # entries kept before a snapshot, so lagging peers can catch up
     keep_characters: int = 16 * 1024 * 1024  # memory limit for those entries; each may be 16 KB
     batch_rows: int = BATCH_ROWS  # rows that a state transfer buffers before writing them
@@ -48,8 +50,8 @@ class CoreSettings:
     join_only: bool = False  # the replica has lost a journal, and must not form a group from `data`
     # The interval between appends to a follower that the majority does not need (PROTOCOL 1.16).
     spare_batch_ms: float = 0.0
-    # How much of the rows and snapshots one step writes. A unit is 2 KiB of text, or one key in the
-    # row table's index (`_pieces`).
+    # Limits how much ledger and snapshot data one step of the core writes to disk. A unit is 2 KiB
+    # of text, or one lookup key in the row table's database index (see `_pieces.py`).
     write_units: int = STEP_UNITS
 
     def __post_init__(self) -> None:

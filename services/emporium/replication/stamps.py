@@ -110,8 +110,9 @@ class StampedTime:
     def _advance(self, stamp: int) -> None:
         """Advance by the elapsed time, and at least to `stamp`, and update the ceiling.
 
-        If at most f of 2f + 1 clocks are wrong, a time that a majority has reached was also reached
-        by a correct clock, however many clocks are known here.
+        `_reached` is the latest time that the wall clocks of f + 1 of the 2f + 1 voters have
+        reached. If at most f clocks are wrong, one of those clocks is correct, so `_reached` is not
+        in the future. This holds even if the other voters' clocks are unknown.
         """
         replica = self.replica
         passed, self._at = replica.now - self._at, replica.now

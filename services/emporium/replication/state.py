@@ -90,8 +90,10 @@ class ReplicaState:
     stretch_ms: float = 0.0  # added to the failure timeout while every voter is slow
 
     # Feature levels: level ≤ fence.
-    level: int = 1  # of the applied state
-    # The highest level that was ever in the log. Releases that lack it cannot open the journal.
+    # The feature level of the applied state.
+    level: int = 1
+    # The highest feature level that was ever in the log. A release that does not support this level
+    # cannot open the journal.
     fence: int = 1
 
     def __post_init__(self) -> None:

@@ -10,7 +10,8 @@ from emporium.replication.rows import Rows
 
 Section = tuple[str, str]
 """The name and text of a part of a snapshot. Within a group, a name always identifies the same
-text, so a large table is not rewritten with every snapshot."""
+text. A section whose name is already on disk therefore need not be written again, which avoids
+rewriting a large table with every snapshot."""
 
 
 @dataclass(slots=True, unsafe_hash=True)  # a frozen dataclass takes four times as long to create

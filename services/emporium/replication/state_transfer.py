@@ -182,12 +182,14 @@ class StateTransfer:
         return part.offset == (self._arrived if same else 0)
 
     def _differs(self, length: int) -> None:
-        """Handle a source with `length` rows that lacks the row after which this replica resumed.
+        """Handle a source that lacks this replica's last row, or has a different row at that
+        position. `length` is the source's row count.
 
-        If the source has fewer rows, it is lagging, for example after a restart, so continue after
-        the last row that both have. Otherwise the rows beyond the local state are left over from
-        another group, so start again after the local state. Also start there if the source runs an
-        older release, which reports 0 rows.
+        An earlier, unfinished transfer may have left rows on disk beyond this replica's applied
+        state. If the source has fewer rows, it is lagging, for example after a restart, so continue
+        after the last row that both have. Otherwise the leftover rows came from another group, so
+        start again after the last applied row. Also start there if the source runs an older
+        release, which reports 0 rows.
 
         Raises Halt if the source lacks a row of the local state that it must have.
         """

@@ -5,9 +5,10 @@ syncs succeed without writing it. Each file is therefore replaced by a synced co
 copies are verified. A copy has the same bytes as its original, so an interruption at any point
 loses nothing.
 
-The failure leaves a file `poisoned`, which marks the journal as untrusted and names the last
-transaction that the replica can have acknowledged. A copy that reaches this transaction has every
-vote and entry, so the replica remains a voter.
+After a failed write or sync, the replica leaves a file `poisoned`, which marks the journal as
+untrusted and names the last transaction that the replica may have acknowledged. If the journal's
+copy contains this transaction, no acknowledged vote or log entry was lost, so the replica remains a
+voter.
 """
 
 from __future__ import annotations

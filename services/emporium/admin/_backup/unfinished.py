@@ -17,8 +17,9 @@ def mark_if_empty(folder: StoreFolder) -> bool:
     """Write the `restoring` marker file for `restore --if-exists`, unless the directory has a
     store. Returns False if it has a store.
 
-    The marker stays after any failure. Raises LocalError, also if an earlier restore without
-    `--if-exists` was interrupted before it wrote any replica's data.
+    If the restore later fails, for any reason, the marker stays. Raises LocalError if the directory
+    is unusable, or if an earlier restore without `--if-exists` was interrupted before it wrote any
+    replica's data.
     """
     folder.check()
     marker = read_json(folder.restoring_file) or {}

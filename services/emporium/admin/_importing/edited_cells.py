@@ -142,8 +142,8 @@ class Edits:
         now = _fields(version.item)
         different = _differing(row.edited, now)
         if row.record is None:
-            # The cell equals all units that the item has received, so an earlier import of this row
-            # has created the item.
+            # If the row's stock equals the item's supply, assume that an earlier import of this row
+            # created the item, and that orders have lowered its stock since. That is no conflict.
             if different.get("stock") == version.supply:
                 del different["stock"]
             if different:

@@ -103,7 +103,8 @@ class ItemImport:
                 item, entry["sold"] + item.held, entry["revision"], entry.get("occupied", 0)
             )
             self.on_compared(len(found), len(names))
-        if missing := {*names} - found.keys():  # below feature level 6
+        # Below feature level 6, the store reports no revisions, so read these items from its audit.
+        if missing := {*names} - found.keys():
             stored = self._stored()
             for each in filter(lambda each: each["item"] in missing, self._audited()):
                 item = replace(stored[each["item"]], stock=each["stock"], held=each.get("held", 0))
@@ -169,8 +170,9 @@ class ItemImport:
 def _corrections(
     batch: Sequence[ItemWrite], results: Sequence[ReadItem]
 ) -> Iterator[dict[str, Any]]:
-    """Yield follow-up requests that remove any stock above the file's count. Stock is sent as a
-    difference, so two concurrent imports can both add it."""
+    """Yield follow-up requests that remove any stock above the file's count. An import sends the
+    number of units to add instead of the new stock, so two concurrent imports can add the same
+    units twice."""
     for write, result in zip(batch, results, strict=True):
         if write.before and "stock" in write.values:
             stock = max(0, write.values["stock"] + write.before.held - result.held)

@@ -71,8 +71,10 @@ class Remains:
     electable: bool
     # The bootstrap state, if the group has not formed yet and all replicas have the same state.
     prepared: Survivor | None
-    transfers: tuple[LedgerCopy, ...]  # committed rows of state transfers and bootstrap states
-    placed: bool  # the survivors are bootstrap states, which have replaced the journals
+    # Committed ledger rows from unfinished state transfers, bootstrap states and `continued`.
+    transfers: tuple[LedgerCopy, ...]
+    # Whether `survivors` holds bootstrap states, because they have replaced the group's journals.
+    placed: bool
     # Replicas that were given a bootstrap state, even if it is corrupt or they have already started
     # from it.
     replaced: tuple[str, ...]
@@ -144,8 +146,9 @@ def read_remains(folder: StoreFolder, role: str, replicas: int, progress: Progre
     survivors.sort(key=lambda each: each.log.last_position, reverse=True)
     working = _members(logs, group)
     if failed := {each.log.name for each in survivors if each.state.failure}:
-        # An entry cannot be applied, but another replica may have a snapshot from after that entry.
-        # Prefer the state that has got furthest along the newest log.
+        # Some replicas cannot apply a log entry, but another replica may have a snapshot from after
+        # that entry. Among the states that agree with the most up-to-date log, prefer the state
+        # with the highest applied index.
         newest = survivors[0].log.chains.items()
         survivors.sort(key=lambda e: -e.state.index * ((e.state.index, e.state.chain) in newest))
         # If even the best state stops at that entry, no replica can lead, because log sync would

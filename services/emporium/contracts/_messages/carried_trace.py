@@ -6,8 +6,9 @@ from emporium.replication.wire import Record
 
 
 class CarriedTrace(Record, frozen=True):
-    """Assigns the receiver's work for this idempotency key to the trace `context`, a W3C
-    `traceparent`. It is pushed before the traced message, and the services ignore it."""
+    """Tells the receiver that its work on the purchase with the idempotency key `request_id`
+    belongs to the trace `context`, a W3C `traceparent`. This record is sent before the message that
+    it traces, and the catalog and order services ignore it."""
 
     request_id: str
     context: str

@@ -171,8 +171,9 @@ class StockColumns:
         if len(named) != 1 or not (self._options.capacities or is_ours(self._header)):
             return self._positions(synonyms)
         others: dict[str, int] = {}
-        # Look for a stock column while the capacity column is hidden. Errors can be ignored: the
-        # second call below raises them again, unless hiding the column caused them.
+        # A column named "Capacity" can itself be read as the stock, so hide it to see whether the
+        # table has a separate stock column. If this search fails, the table is searched again below
+        # with that column visible, which raises any error that hiding did not cause.
         with suppress(ValueError):
             others = self._positions(synonyms, named)
         if "stock" in others:

@@ -135,8 +135,9 @@ def _rejection(report: ItemFile, options: ReadOptions) -> str:
     if options.stock_use == "set" and (repeated := repeated_lines(report)):
         total += "; put each item's total in one row"
         if "price" not in report.columns or report.may_be_valuation:
-            # The first row of a duplicated id would not be loaded either: its stock may be partial,
-            # and it has no selling price to import.
+            # If an id is repeated, only its later rows are invalid, but `--skip-invalid` would not
+            # load its first row either. That row's stock may be only part of the total, and the
+            # file has no selling price to import.
             valid -= len(repeated - report.invalid.keys())
     if valid:
         total += f"; --skip-invalid loads the {valid:,} valid item{'s' * (valid > 1)}"

@@ -88,8 +88,10 @@ class Audit:
     items: tuple[ItemAudit, ...] = ()
     replicas: tuple[ReplicaAudit, ...] = ()
     books_agree: bool | None = None
-    item_count: int = 0  # of the whole catalog
-    next: str = ""  # the `after` of the next page of items
+    # The number of items in the whole catalog; `items` may hold only one page.
+    item_count: int = 0
+    # The cursor to pass to `Auditor.audit` as `after` for the next page; empty on the last page.
+    next: str = ""
 
     @property
     def replicas_equal(self) -> bool | None:

@@ -48,8 +48,10 @@ class Health:
     """The callbacks of the health port; each may be called from any thread."""
 
     status: Callable[[], Status]
-    unready: Callable[[], str]  # why it should get no requests; empty when ready
-    step_age_ms: Callable[[], float]  # since the driver's last step
+    # Returns why the process should get no requests, or an empty string if it is ready.
+    unready: Callable[[], str]
+    # Returns the time since the last iteration of the driver's loop.
+    step_age_ms: Callable[[], float]
     alive_within_ms: float = 10_000.0
 
 

@@ -103,8 +103,9 @@ def invalidation(shopper: Shopper, processes: Processes) -> str:
     while proofs < PROOFS and expiries < ATTEMPTS:
         time.sleep(expiries / 2)  # let the cache renew its lease after the previous pause
         item = shopper.pick_trusted(3)
-        # Cache the item first. The first `_replace_entry` then sees stale lookups until its
-        # invalidation has arrived, so that invalidation cannot remove the entry `old` later.
+        # The first purchase's invalidation must not arrive late and remove the entry that the
+        # lookup `old` creates. So cache the item before buying. `_replace_entry` then gets stale
+        # responses, and keeps polling, until that invalidation has arrived.
         shopper.lookup(item)
         *_, old = _replace_entry(shopper, item)
         purchase, *stale, new = _replace_entry(shopper, item)

@@ -1,7 +1,8 @@
 """A control group that limits disk I/O and memory, with cgroup v1 or v2.
 
 With v1, the group is a child of the caller's group, whose limits still apply. With v2, it is a
-child of the root: no other group may both contain processes and enable controllers for children.
+child of the root. The caller's group cannot be its parent, because v2 allows only the root to both
+contain processes and enable controllers for its children.
 """
 
 from __future__ import annotations
