@@ -34,8 +34,9 @@ class UsedUnits:
     `uses`, such as a hall's seats for a ticket.
 
     Rows can be counted in advance, while the ledger grows. Each replica does so at its own pace, so
-    `totals` must not depend on when a row was counted. The same applies to the iteration order of
-    the dict that it returns, which determines the sequence of the items in a ledger row."""
+    `totals` must not depend on when a row was counted. Nor may the order of the keys in its result,
+    because that order determines how the items are listed in a ledger row, which must be identical
+    on all replicas."""
 
     def __init__(self, ledger: Ledger, open_holds: Container[int]) -> None:
         self._ledger, self._open_holds = ledger, open_holds

@@ -7,9 +7,9 @@ sales and two baseline rows:
     position  1  2  3  4  5  6 ...
     row       4  5  1  2  3  6 ...
 
-A cursor has a position and a row's hash, which reveals a cursor from another history. In the
-reordered part (positions 1 to 5 above), it is the hash of the last baseline row. After that, it is
-the hash of the position's own row.
+A cursor consists of a position and a row's hash. If the hash does not match this ledger, the cursor
+comes from another history and is rejected. A cursor in the reordered part (positions 1 to 5 above)
+has the hash of the last baseline row. A later cursor has the hash of the row at its position.
 """
 
 from __future__ import annotations

@@ -130,11 +130,11 @@ class Connector:
     def _connect(self) -> Stream:
         """Connect and authenticate.
 
-        A rolling change to TLS goes from no TLS through the modes `accept` and `prefer` to
-        `require`. If it skips a stage, a process in `accept` may meet a peer that requires TLS, or
-        a process in `prefer` a peer without TLS. After such a failure, the next attempt uses the
-        other kind of connection (`fallback`). A certificate problem never leads to a plain
-        connection.
+        TLS is enabled by rolling restarts through four stages: no TLS, then the modes `accept`,
+        `prefer` and `require`. If the operator skips a stage, a process in `accept` may meet a peer
+        that requires TLS, or a process in `prefer` a peer without TLS. After such a failure, the
+        next attempt uses the other kind of connection (`fallback`). A certificate problem never
+        leads to a plain connection.
         """
         fallback, self._fallback = self._fallback, False
         connection: socket.socket = socket.create_connection(self._address, self._timeout_s)

@@ -34,7 +34,7 @@ from emporium.ops.permits import ConnectionPermits
 from emporium.ops.telemetry import logs
 
 HANDSHAKE_MS = 2_000.0
-CHECK_S = 0.25  # between two checks for expired handshakes
+CHECK_S = 0.25  # the interval between checks for expired handshakes
 BACKLOG = 128
 BIND_PATIENCE_MS = 2_000.0
 """How long to retry binding, because the previous process may still hold the port."""

@@ -1,8 +1,9 @@
 """Limits the share of a replica's time that reads and large writes can take from small orders.
 
-Reads are timed, and each request class (a "kind") has a time credit. A kind that has used up its
-credit waits for later steps, so no request needs a cost estimate. Most of a large write's cost
-arises later, when every replica applies it, so timing its handler would miss that cost. Large
+Each class of read request (a "kind") has a time credit, which refills steadily. The measured
+duration of each read is subtracted from it, so no read needs a cost estimate. When the credit is
+used up, further reads of that kind wait for later steps of the replica. Most of a large write's
+cost arises later, when every replica applies it, so timing its handler would miss that cost. Large
 writes are therefore admitted by size (order lines or items), and hold their slot (a "turn") until
 they commit.
 

@@ -326,8 +326,9 @@ class Driver:
         # This thread sets `_sleeps_until` before it checks for work, and the others add work before
         # they check `_sleeps_until`. So no wake-up is lost.
         while True:
-            # A reader thread may lower `_due` just after this thread has read it. With infinity
-            # here, that reader always sends a wake-up.
+            # A reader thread may lower `_due` just after this thread has read it. The reader wakes
+            # this thread only if the new `_due` is below `_sleeps_until`, so keep `_sleeps_until`
+            # infinite while reading `_due`.
             self._sleeps_until = math.inf
             self._sleeps_until = due = self._due
             wait_ms = due - self._clock.now_ms()
@@ -392,9 +393,10 @@ class Driver:
 
     def _run_once(self, transport: Transport) -> None:
         """Run one step: drain the queue, step the node, and perform the effects."""
-        # If the node waits for `Persisted`, that event gets a step without the queued events. They
-        # could cause another sync, which would delay the replies. If that step writes again, the
-        # following step does drain the queue, so that queued events are not starved.
+        # `Persisted` tells the node that the previous step's write has completed. If the node is
+        # waiting for it, leave the other events in the queue: they could cause another fsync, and
+        # this step's replies would have to wait for that fsync. If this step writes anyway, the
+        # next step does drain the queue, so that the queued events are not starved.
         events: list[Any] = [Persisted(self._sync_ms)] if self._persisted else []
         if self._persisted != 1 or not self._waits:
             self._drain(events)

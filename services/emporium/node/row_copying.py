@@ -123,9 +123,9 @@ def _find_sources(connections: ConnectionManager, replicas: list[int]) -> deque[
     groups = Counter(each.group for each in found)
     found = [each for each in found if each.group == groups.most_common(1)[0][0]]
     newest = max((each.rows for each in found), default=0)
-    # A peer reports only its rows on disk. Even an up-to-date peer may have up to `BACKLOG_KEYS`
-    # more rows in its write queue: the queue holds that many lookup keys, and each row has at least
-    # one. Only a larger gap counts as lag.
+    # A peer reports only its rows on disk. Even an up-to-date peer may have more rows in its write
+    # queue. That queue holds at most `BACKLOG_KEYS` lookup keys, and each row has at least one key.
+    # So a peer lags only if it is at least `BACKLOG_KEYS` rows behind.
     return deque(each for each in found if each.rows > newest - BACKLOG_KEYS)
 
 

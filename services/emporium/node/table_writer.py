@@ -35,8 +35,8 @@ from emporium.ops.ticker import Ticker
 
 INTERVAL_MS = 1_000.0
 SHARE = 50
-"""The thread sleeps for this multiple of its last update's CPU time. Using CPU time lets the
-replicas' files converge as quickly on a busy machine as on an idle machine."""
+"""The thread sleeps for this multiple of its last update's CPU time. Elapsed time would grow on a
+busy machine, so the thread would sleep longer, and the replicas' files would differ for longer."""
 ITEMS_SHARE = 250
 """Replaces `SHARE` for the item file, which must be rewritten completely after any sale."""
 PAGES = 64  # the maximum `ExportOrders` queries per update, enough for 16,384 orders
@@ -164,9 +164,10 @@ class OrdersFile:
 
 
 class TableWriter:
-    """The thread that updates a replica's CSV file. `folder` is the directory of the activity logs,
-    or with `direct` the directory of the file itself. `version` returns a value that changes with
-    the applied state."""
+    """The thread that updates a replica's CSV file. The file is in the replica's subdirectory of
+    `folder`, such as `order0`. If `direct` is true, it is in `folder` itself. `version` must return
+    a new value whenever the replica's applied state changes; until then, the last query's response
+    is reused."""
 
     def __init__(
         self,

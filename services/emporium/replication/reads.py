@@ -1,10 +1,11 @@
 """Serves linearizable reads by the leader's lease or by ReadIndex (PROTOCOL 1.9, 1.11; Raft, 6.4).
 
 While the leader's lease is valid, no other leader has made a write visible, so the leader reads its
-local state. Otherwise a read waits until a majority has echoed a confirmation round (`rounds`) that
-was sent after the read arrived, and until the commit index at its arrival is applied. Reads that
-arrive together share a round. A follower (`backup` in this module) requests one read index from the
-leader for all its waiting reads.
+local state. Without a lease, the leader sends a confirmation round after the read arrives: a number
+that the followers echo (`rounds.py`). The read waits until a majority has echoed it, and until
+every entry that was committed when the read arrived is applied. Reads that arrive together share a
+round. A follower (`backup` in this module) requests one read index from the leader for all its
+waiting reads.
 
 An example with replicas 0, 1 and 2 shows why the lease is safe. Leader 0 sends a round at 100 ms,
 and 2 echoes it. Then 0 is partitioned, and 2 votes for 1. That vote is later than 100 ms, because a
@@ -50,7 +51,7 @@ class PeerReads:
 
 @dataclass(slots=True)
 class BackupRead:
-    """A read at a follower, which waits for the leader's read index and until that is applied."""
+    """A read at a follower, which waits to receive a read index and to apply the log up to it."""
 
     correlation_id: object
     number: int

@@ -12,7 +12,8 @@ from emporium.ops.terminal import plural
 
 
 class Survey:
-    """The histories of an archive. `tips` has the newest header of each, oldest history first.
+    """The histories of an archive. Each archive object starts with a header that describes the
+    history so far. `tips` maps each history's name to its newest header, oldest history first.
     `doubts` maps a history's name to the reason why its newest objects may be lost, or why it has
     no header."""
 
@@ -71,8 +72,8 @@ class Survey:
         """List the histories, other than `name`, that have changes, and whose stores were still
         running after the time `began`.
 
-        A history that `name` continues is excluded if it ended before a clock reset, because times
-        before and after a reset are not comparable.
+        Another history is excluded if `name` has all its rows and a later clock reset, because
+        times before and after a reset are not comparable.
         """
         reset_row = self.tips[name].origin.reset_row if name in self.tips else 0
         return [

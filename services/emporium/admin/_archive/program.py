@@ -33,8 +33,9 @@ WAIT_S: Final = 4.0
 """How long `archiving` waits for the first upload at its start, and for the last upload and its
 verification at its end."""
 OUTAGE_MS: Final = 20_000
-"""After this long without any working archiver, even a failing archiver reports that it is ready,
-so that a rollout can replace the old archiver pods, which are failing too."""
+"""After this long without any working archiver, even a failing archiver reports that it is ready. A
+Kubernetes rollout waits for each new pod to be ready, so it could otherwise never replace the old
+archiver pods, which are failing too."""
 
 
 @contextlib.contextmanager

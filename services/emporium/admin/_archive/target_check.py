@@ -20,8 +20,8 @@ _T = TypeVar("_T")
 
 
 def check_target(objects: Objects) -> str:
-    """Test the target. Returns a description, safe to publish, of a problem that does not prevent
-    archiving, or "". Raises StorageError if the target is unusable."""
+    """Test the target. Raises StorageError if it is unusable. If it has a problem that does not
+    prevent archiving, returns a description that is safe to publish. Otherwise returns ""."""
     now = int(time())
     left = list(filter(_NAME.fullmatch, objects.names(PREFIX)))
     old = [name for name in left if name < f"{now - ABANDONED_S:012d}"] or left[:-MAX_LEFT]

@@ -1,8 +1,9 @@
 """Brings a catalog's state up to a longer copy of its ledger, without the commands that wrote it.
 
-From feature level 3 on, every change of an item or order is an event, so the result is exact. Below
-that level the ledger has only sales. An item then gets the price of its last sale, and a sale that
-exceeds the stock proves a lost restock of at least the difference.
+From feature level 3 on, the ledger records every change of an item or order, so the result is
+exact. Below that level it records only sales, and item changes must be inferred. An item gets the
+price of its last sale. If a sale exceeds the known stock, a restock must have been lost, so the
+missing units are added.
 
 The *baseline* is the list of all items that a catalog writes to its ledger when it reaches level 3.
 """
@@ -111,8 +112,9 @@ def catch_up(
 def _recount(catalog: CatalogState) -> None:
     capacity = Capacity(catalog.inventory, lambda: catalog.level)
     if items := capacity.recount(UsedUnits(catalog.ledger, catalog.holds)):
-        # The rows of an item batch are recognized by their common timestamp. Use a new timestamp,
-        # so that a client's retry of the last batch is not answered with these rows.
+        # The response to a retried batch of item writes is rebuilt from the ledger rows that share
+        # the batch's timestamp. Give the recount's rows a new timestamp, so that they are not
+        # mistaken for a part of the last batch.
         catalog.stamp += 1
         ItemWrites(catalog.inventory, catalog.ledger).record_changes(0, catalog.cluster_time, items)
 

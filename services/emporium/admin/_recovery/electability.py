@@ -36,9 +36,11 @@ def _wins(candidate: ReplicaLog, logs: Sequence[ReplicaLog]) -> bool:
 
 
 def _known_commit(log: ReplicaLog) -> int:
-    """The commit index that a replica knows after a restart, normally its snapshot's index. If two
-    disks are a majority, a voting follower also knows that its leader's entry that replaces an
-    incarnation is committed, because both have stored it (`Follower.commit_replacement`)."""
+    """The commit index that a replica knows after a restart, normally its snapshot's index. The
+    exception is a membership entry that replaces the incarnation of a replica that lost its disk.
+    The leader stores such an entry before sending it. So if two disks are a majority, a voting
+    follower that has stored the entry in the current epoch knows that it is committed
+    (`Follower.commit_replacement`)."""
     report, voters = log.report, voter_changes(log)
     commit = report.snapshot_index
     index = voters.replacing(commit)

@@ -50,8 +50,8 @@ class UnfinishedRun:
 
     folder: StoreFolder
     role: str
-    store: dict[str, Any]  # the store.json
-    digest: str  # of the bootstrap state
+    store: dict[str, Any]  # the contents of store.json
+    digest: str  # the hash that identifies the bootstrap state
     source: Path | None  # a replica directory that has the complete state
     with_orders: bool = False
 

@@ -40,10 +40,10 @@ from emporium.contracts._rules.used_items import uses_of
 from emporium.ledger._live_orders import UsedUnits
 
 MAX_BALANCES: Final = 4 * MAX_USES
-"""The maximum number of balances per item. Beyond it, balances for items that are no longer used
-are dropped. If such an item is used again, its shortfall may be too high, but never too low. From
-feature level 7, the used item keeps the sum of dropped balances as `forgotten_balance`, so
-`occupied` is exact."""
+"""The maximum number of balances per item. If a ticket has more, its balances for halls that it no
+longer uses are dropped. If it uses such a hall again, the hall's shortfall may be too high, but
+never too low. From feature level 7, the hall keeps the sum of the dropped balances as
+`forgotten_balance`, so its `occupied` count stays exact."""
 
 
 class Capacity:
@@ -89,8 +89,8 @@ class Capacity:
         sums the units that orders took through `uses`, and now reads all rows that it has not yet
         counted.
 
-        At feature level 6, if no item has `uses` or balances, it assumes that no item ever had
-        them."""
+        At feature level 6, the ledger is not read if no item currently has `uses` or balances. This
+        assumes that no item ever had them."""
         items = self._inventory.all()
         users = [item for item in items if item.attributes.uses or item.attributes.balances]
         for item in users:

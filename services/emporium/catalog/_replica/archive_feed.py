@@ -88,7 +88,8 @@ class ArchiveFeed:
         return HeldReply(replace(page, silent_ms=silent_ms), context.applied)
 
     def _record(self, report: ReadRows, now: float) -> None:
-        # A failing archiver must not lower the count, because another may be further ahead.
+        # A failing archiver must not lower the number of archived rows, because another archiver
+        # may have uploaded more.
         if report.problem and not report.uploading:
             self._archived = max(self._archived, report.after)
         else:
@@ -111,8 +112,9 @@ class ArchiveFeed:
         """The archive's metrics. The lag is the age of the oldest row that the archive lacks. While
         no archiver succeeds, it is at least the time since the last success.
 
-        A follower reports only the failure counter. Prometheus needs that earlier sample to detect
-        the counter's first increase after the follower has become leader."""
+        A follower reports only the failure counter. Prometheus detects an increase by comparing two
+        samples, so the counter must already exist before the follower becomes leader and counts its
+        first failure."""
         if (context := self._leader) is None:
             return {"archive_failures": self._failures}
         ledger, silent_ms = self._state.ledger, context.now - self._succeeded_at

@@ -28,7 +28,8 @@ _OUTCOMES, _COMMA, _END = ("outcomes", '","outcomes":['), (",", ","), ("end", "]
 _REFUSALS = ("refusals", ',"refusals":"')
 _BRIEF, _QUOTE = ("brief", ',"brief":"'), ("quote", '"')
 _HOLDS = ("holds", '],"holds":[')
-"""Constant sections with the JSON keys and punctuation between the tables' pages."""
+"""A snapshot's JSON is the concatenation of an opening text and (name, text) sections. These
+constant sections supply the JSON keys and punctuation between the sections that contain data."""
 
 
 class Contents(Protocol):

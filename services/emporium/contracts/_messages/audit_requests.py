@@ -35,8 +35,8 @@ class TotalsAt(Part, frozen=True):
 
 class StateSummary(Record, frozen=True):
     """The hashes by which a replica's state is compared with other replicas. `digests` pairs log
-    indexes with state digests. Both it and `totals` end with the current state. Only the catalog
-    sets its number of `items`."""
+    indexes with state digests. The last entries of `digests` and `totals` describe the current
+    state. `items` is the number of items at a catalog replica, and 0 at an order replica."""
 
     digests: tuple[tuple[Int64, str], ...]
     totals: tuple[TotalsAt, ...]
@@ -96,8 +96,9 @@ class ColumnCopy:
 
 @dataclass(frozen=True, slots=True)
 class CopyDigest:
-    """Read a replica's state digest and a copy of its item totals. Unlike with AskDigest and
-    AskOrderDigest, the caller's thread formats the totals. Response: DigestCopy."""
+    """Read a replica's state digest and a copy of its item totals. The caller's thread formats the
+    totals, whereas AskDigest and AskOrderDigest make the replica format them during a step.
+    Response: DigestCopy."""
 
 
 @dataclass(frozen=True, slots=True)

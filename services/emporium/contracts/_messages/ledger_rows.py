@@ -17,8 +17,8 @@ ROWS_LEVEL: Final = 5
 
 class LedgerRows(Record, frozen=True):
     """The ledger rows after number `after`, which the catalog streams to the order leader. `length`
-    counts all visible rows, and `stamp` is the catalog's log time. It is the text form of
-    LedgerPart."""
+    is the total number of rows that clients may already see, and `stamp` is the catalog's log time.
+    LedgerPart is the same message with decoded rows."""
 
     after: Int64
     rows: tuple[str, ...]
@@ -33,8 +33,8 @@ class RowTaken(StockTaken, frozen=True):
 
 
 class RecordRows(Record, frozen=True):
-    """The log command that appends catalog rows to the order group's ledger. It is the text form of
-    RecordSales."""
+    """The log command that appends catalog rows to the order group's ledger. RecordSales is the
+    same command with decoded rows."""
 
     min_level: ClassVar[int] = ROWS_LEVEL
     rows: tuple[str, ...]

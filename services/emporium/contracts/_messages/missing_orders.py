@@ -21,8 +21,8 @@ ORDERS_MISSING: Final = Unavailable(
 releases could not decode a new record type. Other processes recognize it by its text, which must
 therefore never change."""
 ARCHIVE: Final = "archive"
-"""The source that stands for the archive as a whole, if no single history is known to have all
-changes."""
+"""The source name that means the archive as a whole. It is used when no single archived history is
+known to have all changes."""
 PROCEDURE: Final = "see docs/operating/missing-orders.md"
 
 

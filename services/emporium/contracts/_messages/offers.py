@@ -21,14 +21,16 @@ class ReadOffers(Record, frozen=True):
 
 
 class Offers(ItemList, frozen=True):
-    """The requested and used items that exist. `stamp` is the cluster time, or 0 from a cache."""
+    """The requested items and the items that they use, omitting any that do not exist. `traded` has
+    each item's units bought or sold back so far. `stamp` is the cluster time, or 0 if a cache
+    responds."""
 
     traded: tuple[Int64, ...] = ()
     stamp: Int64 = 0
 
     def entries(self) -> Iterator[tuple[str, ItemFound]]:
-        """The cache entries to fill from this response. Each item is cached under its ordinary key,
-        so writes have no additional keys to invalidate."""
+        """The cache entries to fill from this response. Each item is cached under the same key as
+        for a single-item read, so writes have no additional cache keys to invalidate."""
         for view, traded in zip(self.items, self.traded, strict=False):
             yield item_key(view.item), ItemFound(view, traded)
 

@@ -11,9 +11,9 @@ from emporium.replication.wire import Int64, Record
 
 
 class ReadSales(Record, frozen=True):
-    """Read the order counts, units sold and revenue. Their time series covers the `last_s` seconds
-    before the wall clock time `now`, or all sales if `last_s` is 0. Response: SalesReport, with
-    sums for these `items` and for the items in its field `notable`."""
+    """Read the order counts, units sold and revenue. The report's time series covers the `last_s`
+    seconds before the wall clock time `now`, or all sales if `last_s` is 0. Response: SalesReport,
+    with per-item sums for the requested `items` and for those in `SalesReport.notable`."""
 
     min_level: ClassVar[int] = 5
     now: Int64
@@ -143,9 +143,10 @@ class FindCurrentSales(Record, frozen=True):
 
 
 class CurrentSales(Record, frozen=True):
-    """The items that need the staff's attention. `items` names a few items whose existing orders
-    need more units than they took (`uncounted_units`), the newest items on sale, and the items
-    whose sales start next. `open_items` counts all items that are on sale now."""
+    """The items that need the staff's attention. `items` names a few items of each of three kinds:
+    items of which existing orders need more units than were removed from the stock
+    (`uncounted_units`), the newest items on sale, and the items whose sales start next.
+    `open_items` counts all items that are on sale now."""
 
     items: tuple[str, ...]
     open_items: Int64

@@ -1,10 +1,13 @@
 """Separates an event's ordered units from the units taken through `uses` (PROTOCOL 6.8).
 
-An event has one line for each item whose stock it moves, so stock, totals and limits need not know
-about `uses`. The ordered items come first. Each entry of the attribute `used` has the position of
-an ordered line, the position of a line that it used, and the units. For example, an order of 2
-tickets that each use a seat of a hall has the lines (ticket, 2) and (hall, 2), and the `used` entry
-(0, 1, 2).
+An item's attribute `uses` lists other items whose units are taken with each of its units. An order
+event has one line for each item whose stock it moves, whether ordered or used. The code for stock,
+totals and limits therefore need not know about `uses`.
+
+The lines of the ordered items come first. Each entry of the event's attribute `used` has the
+position of an ordered line, the position of a line that it used, and the units. For example, an
+order of 2 tickets that each use a seat of a hall has the lines (ticket, 2) and (hall, 2), and the
+`used` entry (0, 1, 2).
 """
 
 from __future__ import annotations

@@ -278,8 +278,8 @@ class Sheet:
                 shortest if padded else min(shortest, width)
             )
             # If a comma splits a number such as 9,50, the later cells shift right, and a number
-            # lands in the column after the price and the stock. If the stock was empty, that column
-            # stays empty, and only the row's length shows the shift.
+            # lands in the column after the price and the stock. If the stock cell was empty, that
+            # empty cell lands there instead, and only the row's length shows the shift.
             suspect = is_long and (len(row.cells) > width or readings(row.cells[last + 1]))
             if suspect and (cell := self._split_number(row)):
                 self.report.invalid[row.line] = CellError(

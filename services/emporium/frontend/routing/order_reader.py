@@ -2,7 +2,8 @@
 
 A result is either an `Order`, which has a state such as held or cancelled, or its base class
 `Sale`, which records a plain purchase without a state. A `Sale` is returned when the state is
-unknown. All its fields are immutable, so it stays readable while the catalog has no majority.
+unknown. The fields of a `Sale` never change, so an order replica can serve it even while the
+catalog has no majority.
 """
 
 from __future__ import annotations

@@ -4,14 +4,15 @@ Some request threads must stay free for requests that need no other process (PRO
 request therefore acquires a *permit* before it calls another process, and is queued if none is
 free. A queued request holds no thread: it has had no effect yet, so its handler is aborted with
 `Queued`, and the worker restarts it once it has a permit. A request that cannot be restarted (in
-tests, or under another server) is rejected. On the event loop, a request simply awaits its permit,
-and an order does so before its handler runs (`admission.py`).
+tests, or under another server) is rejected. A request that runs on the event loop needs no restart,
+and simply awaits its permit. A request that places an order awaits the permit before its handler
+runs (`admission.py`).
 
 Each kind of request has its own FIFO queue (`Line`). Queues that share permits are served
 round-robin, so a read does not wait for all earlier purchases. A queue has a maximum length and a
 timeout. A request that needs a thread is rejected immediately if the queue's recent throughput
-predicts a timeout. On the event loop it waits anyway, which costs almost nothing and preserves the
-arrival order.
+predicts a timeout. A request on the event loop is queued despite that prediction, because waiting
+there costs almost nothing and preserves the arrival order.
 """
 
 from __future__ import annotations
@@ -48,7 +49,7 @@ class HeldPermit:
     __slots__ = ("since",)
 
     def __init__(self, since: float | None) -> None:
-        self.since = since  # when the wait for it began; None until it is taken
+        self.since = since  # when the request began to wait (ms); None until it has the permit
 
 
 class QueuedRequest(HeldPermit):

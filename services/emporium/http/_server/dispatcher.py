@@ -47,15 +47,16 @@ PROMPT_REJECTIONS: Final = 20
 """How many responses with `Retry-After` are sent immediately in each second. Further responses are
 delayed, so that clients that ignore the header cannot retry in a tight loop."""
 _REJECTION_COST: Final = 4
-"""The cost of a rejection in its `Lane`. Thousands of requests can time out together, and each may
-be retried immediately."""
+"""The cost of sending a rejection in its `Lane`, where a small request costs 1. The higher cost
+spreads rejections over more iterations of the loop, because thousands of requests can time out
+together, and each may be retried immediately."""
 _INVALID: Final = range(400, 406)
 _RETRYABLE: Final = 429  # the lowest status that may have `Retry-After`
 
 _EAGER: Final[dict[str, Any]] = {"eager_start": True} if sys.version_info >= (3, 12) else {}
 _log = logs.logger("worker")
 
-_Request = tuple[ClientConnection, float]  # with the time of its arrival
+_Request = tuple[ClientConnection, float]  # the request's connection and arrival time in ms
 
 
 class Responder:

@@ -28,8 +28,9 @@ def mark_public(environ: WSGIEnvironment, limits: Limits) -> None:
 
 def is_public(environ: WSGIEnvironment, status: int) -> bool:
     """Whether the key may be logged in plain text. `mark_public` alone is not enough, because the
-    request may reuse a cart's secret key. Only a status in `_SETTLING` rules that out, since the
-    store rejects a reused key with 422."""
+    request may reuse a cart's secret key. The store rejects a reused key with 422, but another
+    error may occur before that check. Only a status in `_SETTLING` shows that the key has passed
+    the check."""
     return status in _SETTLING and bool(environ.get(_PUBLIC))
 
 

@@ -32,7 +32,7 @@ class CustomerRequest:
 
     customer: int
     kind: str
-    began_s: float  # since the start of the run
+    began_s: float  # when it was first sent, in seconds since the start of the run
     latency_ms: float
     status: int  # HTTP status; 0 if no attempt had a definite outcome
     noticed: tuple[str, ...]
@@ -48,7 +48,7 @@ class CustomerReport:
     verified: int = 0
     mismatches: list[str] = field(default_factory=list)
     seconds: float = 0.0
-    began: float = 0.0  # by the monotonic clock
+    began: float = 0.0  # the start of the run, by the monotonic clock
 
     @classmethod
     def merged(cls, reports: Sequence[CustomerReport], seconds: float) -> CustomerReport:

@@ -34,12 +34,12 @@ class Options:
     purchases: int = 500  # the minimum number of acknowledged background purchases
     before: int = 60  # purchases to wait for before the fault
     during: int = 40  # purchases to wait for while the fault lasts
-    healthy_s: float = 60.0  # until all replicas are voters, caught up and serving
-    takeover_s: float = 30.0  # until a group has a new leader
-    load_s: float = 120.0  # until the load has made the required purchases
-    settle_s: float = 30.0  # until the replicas are equal
+    healthy_s: float = 60.0  # how long to wait until all replicas are voters, caught up and serving
+    takeover_s: float = 30.0  # how long to wait until a group has a new leader
+    load_s: float = 120.0  # how long to wait until the load has made the required purchases
+    settle_s: float = 30.0  # how long to wait until the replicas are equal
     longest_gap_s: float = 0.0  # the maximum allowed write downtime; 0 for no limit
-    repeats: int = 1  # injections of each fault whose write downtime is measured
+    repeats: int = 1  # how often to inject each fault whose write downtime is measured
     rolling_purchases: int = 5000  # purchases to make while each pod is deleted in turn
     next_tag: str = ""  # the tag of images with the next wire protocol version
     load: LoadSettings = field(default_factory=LoadSettings)
