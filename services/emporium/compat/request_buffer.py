@@ -103,7 +103,7 @@ class RequestBuffer:
         return b"".join(target).partition(b"?")[0].decode("latin-1")
 
     def next(self) -> None:
-        """Begin the next request, with the bytes that have arrived already."""
+        """Start on the connection's next request. Any bytes left in `data` belong to it."""
         self.head, self.body = None, bytearray()
         self._borrow(0)
         self._begin()

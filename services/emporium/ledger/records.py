@@ -42,8 +42,9 @@ def order_change_of(record: LedgerRecord) -> OrderChange:
 
 
 def expiry_of(placed: LedgerRecord) -> OrderChange:
-    """Build the `OrderChange` for a hold's expiry from the record that placed the hold. An expiry
-    batch stores no `OrderChange` for its holds."""
+    """Build the `OrderChange` for a hold's expiry from the record that placed the hold. This is
+    needed because holds that expire together share one ledger row, which lists their numbers but
+    has no `OrderChange` for them."""
     return msgspec.structs.replace(order_change_of(placed), state=EXPIRED, previous=HELD)
 
 
@@ -55,7 +56,8 @@ def places_order(record: LedgerRecord) -> bool:
 
 
 def continues(record: LedgerRecord) -> bool:
-    """Whether the record releases a replaced order, so that the next row places its replacement."""
+    """Whether the record is the first of a replacement's two ledger rows: this row cancels the old
+    order, and the next row places the new order."""
     return isinstance(record, LedgerEvent) and order_attributes(record.change).replaced_by > 0
 
 

@@ -17,8 +17,8 @@ _APPEND_MS: Final = 2_000  # the maximum delay between an event's timestamp and 
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """The location of a data directory. It stays recorded after the store stops, unlike the path
-    and inode in run.json, which is then deleted."""
+    """The location of a data directory. This record outlasts a run of the store. run.json also has
+    the path and inode, but is deleted when the store stops."""
 
     machine: str
     path: str

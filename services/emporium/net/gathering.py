@@ -40,8 +40,8 @@ def gather(send: Send, body: bytes) -> bool:
 
 
 class _Block:
-    """A context manager for batching. It is a class because most steps of a replica use it, and
-    `contextlib.contextmanager` would cost several times as much."""
+    """A context manager for batching. It is a class because it runs in most iterations of a
+    replica's main loop, and `contextlib.contextmanager` would cost several times as much."""
 
     def __init__(self, *, everything: bool) -> None:
         self._everything = everything

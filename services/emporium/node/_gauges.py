@@ -39,7 +39,8 @@ _DRIFTING = ("commit", "disk_free_bytes", "archive_lag_seconds", "archive_lag_ro
 def disk_space(directory: str) -> dict[str, int]:
     """Return status fields with the journal's size, and the total and free space of the directory's
     file system. The result is empty if the space cannot be measured. Blocks that are reserved for
-    root do not count as free. This may block, so no step or request calls it."""
+    root do not count as free. This may block, so neither the replica's main loop nor a request
+    handler calls it."""
     try:
         usage = shutil.disk_usage(directory)
     except OSError:

@@ -12,8 +12,9 @@ UNLINKED_TIMEOUTS: Final = 3
 
 
 class Stalls:
-    """Tracks how long each condition has held. It relies on the gauge reporter (`_gauges`), which
-    requests the replica's status at least once a second."""
+    """Tracks how long each condition has held. Conditions are sampled only when the replica's
+    status is read, so this class relies on the periodic reads of the gauge reporter (`_gauges`), at
+    least once a second."""
 
     def __init__(self) -> None:
         self._since: dict[object, float] = {}
@@ -22,8 +23,8 @@ class Stalls:
         """Return the status fields for conditions that have lasted several failure timeouts.
 
         `stalled` means that a follower lacks entries or a leader, and makes no progress. `unlinked`
-        is set on a catalog leader whose ledger no order leader follows, and on an order leader that
-        has not registered with the catalog.
+        is set on the catalog leader if no order leader has subscribed to its ledger, and on the
+        order leader if the catalog has not yet accepted it as the order leader.
         """
         position = (replica.applied, replica.log.last_index, replica.state_received)
         conditions = {

@@ -55,8 +55,9 @@ class CatalogWatch:
     def _change_group(self, group: str, now: float) -> bool:
         """Switch to catalog group `group`, or return False if the known group is still alive.
 
-        A restored catalog is a new group whose epochs restart, and a late heartbeat from the old
-        group must not replace it. A catalog whose disks were rolled back counts as another group.
+        A restored catalog is a new group whose epochs restart, so epochs cannot tell which group is
+        newer. Waiting for `SILENCE_MS` of silence keeps a late heartbeat from the old group from
+        displacing the new group. A catalog whose disks were rolled back counts as another group.
         """
         if now - self._observed_at < SILENCE_MS:
             return False

@@ -1,11 +1,11 @@
 """Serves reads of orders, and looks up the outcome of an idempotency key.
 
 Any replica that has an order may return it at once. Lists, counts and "not found" come from the
-leader, once it has every ledger row that a client may know of (PROTOCOL 3.2). For example,
-`order.acknowledge: sold` acknowledges a purchase as soon as the catalog has committed it. Suppose
-that order leader 0 acknowledges order 7 when its group has recorded 6 orders, and then dies. If a
-follower, or a new leader that has not read the ledger yet, reported order 7 as missing, an
-acknowledged order would seem to be lost.
+leader, once it has every ledger row that a client may know of (PROTOCOL 3.2). For example, with the
+setting `order.acknowledge: sold`, a purchase is acknowledged as soon as the catalog has committed
+it, even if the order group has not recorded it yet. Suppose that order leader 0 acknowledges order
+7 when its group has recorded 6 orders, and then dies. If a follower, or a new leader that has not
+read the ledger yet, reported order 7 as missing, an acknowledged order would seem to be lost.
 """
 
 from __future__ import annotations

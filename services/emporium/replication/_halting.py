@@ -8,8 +8,8 @@ from emporium.replication.states import InvariantError
 from emporium.replication.wire import Int64, Record
 
 UNTRUSTED_JOURNAL: Final = "untrusted_journal"
-"""The kind of halt in which the journal may lack a vote or an acknowledged entry. The replica can
-quarantine it and rejoin as a new incarnation, once it hears from a leader."""
+"""The kind of halt in which the journal may lack a vote or an acknowledged entry. Once the replica
+hears from a leader, it can quarantine the journal and rejoin with a new identity (incarnation)."""
 CONFLICTING_HISTORY: Final = "conflicting_history"
 """The kind of halt in which the journal has committed entries that the group lacks. It may be their
 only copy, so only an operator can decide to discard it."""
@@ -30,11 +30,12 @@ def conflict(what: str) -> Halt:
 
 
 class CheckMatch(Record, frozen=True):
-    """Asks a follower to check that both logs still have entry `index`, which it acknowledged.
+    """Asks a follower that acknowledged entry `index` to check that both its own log and the
+    leader's log still have that entry.
 
-    The leader of `epoch` sends it. `incarnation` identifies the follower's journal.
-    The leader's log ends at `last_index`. `chain`
-    is the leader's chain hash at `index`, or empty if it has no such entry.
+    The leader of `epoch` sends this message. `incarnation` identifies the follower's journal. The
+    leader's log ends at `last_index`. `chain` is the leader's chain hash at `index`, or empty if it
+    has no such entry.
     """
 
     min_version = 11

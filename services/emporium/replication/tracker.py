@@ -19,8 +19,8 @@ _ROUND: Final = attrgetter("round")
 
 @dataclass(slots=True)
 class Progress:
-    """The leader's view of one peer. It is discarded if the peer loses its journal, and returns
-    with a new `incarnation` (a random identity)."""
+    """The leader's view of one peer. A peer that loses its journal returns with a new `incarnation`
+    (a random identity), and its old `Progress` is then discarded."""
 
     incarnation: str
     next: int  # the next entry to send
@@ -88,7 +88,8 @@ class Tracker:
         return reached_by_majority(numbers, replica.voters.majority)
 
     def confirm_rounds(self) -> None:
-        """Confirm the rounds that a majority has echoed."""
+        """Confirm the rounds that a majority has echoed. A round is a number that appends carry and
+        responses echo, by which the leader verifies that it still leads."""
         if self.rounds.unconfirmed:
             self.rounds.confirm(self.reached(_ROUND, self.rounds.sent))
 

@@ -3,9 +3,9 @@
 A row is looked up by its number, its idempotency key, or a secondary key such as its customer. The
 index stores a 63-bit hash of each key (`key_hash`), which takes a quarter of the space of full
 keys. Hashes can collide, so after a match the caller compares the key in the row. Most lookups are
-for absent keys, and read no row. The index is a separate table, because bulk writes insert keys in
-a different order than rows (`replication/incoming_rows.py`). An index entry may therefore point to
-a row that is absent or has another key.
+for absent keys, and read no row. The index is a separate table, so that a bulk write can insert
+keys independently of their rows, and in a different order (`replication/incoming_rows.py`). An
+index entry may therefore point to a row that is absent or has another key.
 
 Startup checks only the last row that the snapshot includes, so other corruption is detected when
 the data is read. A corrupt key must not be mistaken for an absent key, or its request would be
@@ -66,8 +66,9 @@ CREATE TABLE IF NOT EXISTS row_keys (
 """
 _A_STATEMENT = 64
 """Rows per INSERT statement. One statement per row costs two to three times as much."""
-# These ratios estimate how many pages a bulk write of keys or rows changes. A key that is inserted
-# with its row usually changes a page of its own, and so counts as one page.
+# These ratios estimate how many SQLite pages a bulk write of keys or rows changes. Outside a bulk
+# write, a key is inserted with its row. Hashes are scattered over the index, so each such key
+# counts as one changed page.
 _KEYS_A_PAGE, _CHARACTERS_A_PAGE = 4, 4_000
 SHOWN_ROWS: Final = 400 * PAGE_ROWS  # rows between two progress reports
 _KEY = f"SELECT number, hash = :hash, checksum = {_KEY_CHECKSUM} FROM row_keys WHERE hash"  # noqa: S608

@@ -53,8 +53,8 @@ _OWN: Final = "init-container"
 """The group name that marks a restored state as written by this program, rather than by `emporium
 pods place`."""
 _PENDING: Final = "init-pending"
-"""A marker file. It is created in a volume that has no store, and removed by the first later run
-that finds a store there."""
+"""A marker file. The init container creates it in a volume that has no store, and removes it once a
+later run finds a store there. It shows that the volume's journal may never have joined a group."""
 _SHUTDOWN_S: Final = 17
 """How long to wait before asking the peers a second time whether they belong to a group. A peer
 that still responds then was not merely shutting down."""
@@ -214,7 +214,8 @@ def _restore(given: argparse.Namespace) -> str:
             shutil.rmtree(set_aside(data))
         table = found.table.replace(data / f"{RESTORED_ROWS}.new")
         record_decimals(data, given.price_decimals)
-        # The chart's value `private` decides whether the restored store is private.
+        # Do not mark the volume as private, so that the chart's value `private` alone decides
+        # whether the restored store requires tokens.
         record_private(data, private=False)
         place(data, replace(found.backup.catalog, group=_OWN), table)
     warnings = [*broken_rules(found.backup.catalog.head), _RECONCILE]

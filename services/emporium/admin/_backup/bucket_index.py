@@ -2,10 +2,11 @@
 
     PREFIX.ledger/NAME.backup/SIZE-ROWS-CHAIN    or    PREFIX.ledger/NAME.backup/SIZE-unreadable
 
-Rotation can then list these keys instead of downloading each backup. Object metadata would not do:
-reading it requires `s3:GetObject`, which the job's role does not need to have, and it cannot be
-added to the backups of earlier releases. Such a key is called a record, and is valid only while its
-backup has the size SIZE.
+ROWS is the ledger's length, and CHAIN its last hash. Rotation needs both to decide which old
+backups to delete, and can list these keys instead of downloading each backup. Object metadata would
+not do: reading it requires `s3:GetObject`, which the job's role does not need to have, and it
+cannot be added to the backups of earlier releases. Such a key is called a record, and is valid only
+while its backup has the size SIZE.
 """
 
 from __future__ import annotations

@@ -24,8 +24,8 @@ def scratch_in(folder: Path) -> Iterator[Path]:
 
 
 def remove_abandoned(folder: Path) -> None:
-    """Remove the directories of killed processes, which may fill most of the volume.
-    Raises OSError."""
+    """Remove the temporary directories that killed processes left in `folder`, because they may
+    fill most of the volume. Raises OSError."""
     for old in folder.glob(f"{SCRATCH_PREFIX}*"):
         with contextlib.suppress(DataFolderInUse), locked(old):  # skip directories that are in use
             shutil.rmtree(old, ignore_errors=True)

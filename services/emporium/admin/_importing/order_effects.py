@@ -23,8 +23,9 @@ Shortfall = Callable[[Mapping[str, Mapping[str, int]]], Counter[str] | Forecast]
 
 
 class OrderEffects:
-    """Completes a plan that already has the writes of all rows, by adding warnings and, on request,
-    writes that enable `deduct_earlier_sales`. `lines` maps each item to its line in the file."""
+    """Completes an import plan, which must already have the writes for all rows of the file. `warn`
+    adds warnings, and `deduct` adds writes that enable `deduct_earlier_sales`. `lines` maps each
+    item to its line in the file."""
 
     def __init__(
         self,

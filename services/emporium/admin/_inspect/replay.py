@@ -58,7 +58,8 @@ class DamagedState(LocalError):
 
 
 class UnsupportedState(LocalError):
-    """A journal or backup has data of a newer release. Unlike corruption, it is never skipped."""
+    """A journal or backup has data of a newer release. Callers may skip a corrupt journal and use
+    another, but must never skip this error."""
 
     def __init__(self, name: str, error: Unsupported) -> None:
         super().__init__(f"{name}: {unsupported.explain(error)}")

@@ -123,7 +123,8 @@ def _is_fenced(order: Remains, catalog: ReplayedState) -> bool:
 
 
 def _is_complete(catalog: Remains, order: Remains) -> bool:
-    """Whether the catalog would start, with every committed row."""
+    """Whether the catalog group can start without being replaced, and its ledger has every
+    committed row that was found on the disks of either group."""
     if not catalog.starts:
         return False
     state = catalog.states[0].state
@@ -237,7 +238,8 @@ def _next(folder: StoreFolder, catalog: Remains, order: Remains) -> str:
 
 
 def _sells_within_stock(store: dict[str, Any]) -> bool:
-    """Look up `sells_within_stock`, the only setting of a catalog's state that the ledger lacks."""
+    """Whether the store's edition rejects selling back more units than are in stock. This is the
+    only setting in a catalog's state that cannot be rebuilt from the ledger."""
     try:
         edition = find_edition(str(store["edition"]), dialect=str(store.get("dialect") or COURSE))
     except EditionError as error:

@@ -15,7 +15,7 @@ def revision_of(item: Item) -> str:
 
     Each replica compares it with an edit's `if_revision` when it applies the edit's log entry, so
     every release must compute the same hash. Attributes at their default are omitted, so that a
-    release can add an attribute."""
+    release can add an attribute without changing the hashes of existing items."""
     supply = item.initial + item.restocked + item.attributes.deducted_units
     # For an item with a capacity, hash the capacity instead of that sum. The store itself changes
     # such an item's `restocked` when an edit of another item's `uses` makes existing orders occupy

@@ -9,9 +9,10 @@ from emporium.contracts._rules.transitions import stock_effect
 
 
 def move_stock(inventory: Inventory, holds: Holds, change: OrderChange, shift: int = 0) -> int:
-    """Apply the event, and return the change in available stock per unit: -1, 0 or 1. `shift` is
-    cluster time minus log time at the event's row, and converts a hold's deadline to log time,
-    which clock resets do not affect. Raises BrokenInventory."""
+    """Apply the event, and return the change in available stock per unit: -1, 0 or 1. The event
+    gives a hold's deadline in cluster time, but `holds` uses log time: the clock that stamps log
+    entries, which clock resets do not affect. `shift` is cluster time minus log time at the event's
+    ledger row. Raises BrokenInventory."""
     bought, sold_back, held = stock_effect(change.previous, change.state, change.side)
     if held > 0:
         holds.add(change.number, change.expires_at - shift)

@@ -21,7 +21,8 @@ def token_of(release: Pods, pod: Pod, role: str) -> tuple[str, str]:
     tokens are tried too, because a user-supplied Secret may have only the operator token."""
     for key in (f"{each}-token" for each in ROLES[ROLES.index(role) :]):
         # During a token rotation, the pod mounts the Secret key `ROLE-token-accepted`, which has
-        # both tokens, at the path `ROLE-token`. Clients still read the Secret key `ROLE-token`.
+        # the old and the new token, at the path `ROLE-token`. `_mounted` therefore finds the Secret
+        # by that path, but still reads its key `ROLE-token`, which has the token that clients send.
         for source, content in _mounted(release, pod, "secrets", key):
             try:
                 if token := token_to_send(source, content):

@@ -34,8 +34,8 @@ HEAD = (
     *("role", "id", "address", "pid", "state", "replica", "mode", "epoch", "voter", "caught up"),
     *("commit", "applied", "lag", "disk free", "note"),
 )
-"""The header row. `replica` shows primary or backup (leader or follower in other modes), or
-learner."""
+"""The header row. For a voter, the column `replica` shows "primary" or "backup" in mode
+`primary-backup`, and "leader" or "follower" in other modes. For a non-voter, it shows "learner"."""
 SHORT = ("role", "id", "address", "pid", "replica")
 NOTE = "note"
 _LASTING_EXITS = (unsupported.TITLE, CANNOT_APPLY)
@@ -121,8 +121,8 @@ def _report(
     if endpoint.role not in GROUPS or not status:
         return report
     stopped = status.get("up") is False
-    # A replica that reports its event queue is running. If its `up` field is false, its event
-    # loop was too busy to answer the status query in time.
+    # Only a running replica reports `waiting_events`. If its `up` field is nevertheless false, its
+    # event loop was too busy to answer the status query in time.
     busy = "waiting_events" in status
     why = fetches(status) or ("busy" if busy else "shut down, not serving") * stopped
     if not why and status.get("reaches_majority") is False:

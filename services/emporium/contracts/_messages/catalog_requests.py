@@ -129,8 +129,9 @@ class TakeFenced(Record, frozen=True):
 
 
 class RequestTake(Record, frozen=True):
-    """A `TakeStock` that the order leader pushes. A new sale gets no separate response, because it
-    arrives in the ledger stream. Any other outcome returns as TakeDecided with this `number`."""
+    """A `TakeStock` that the order leader sends to the catalog as a one-way message. A new sale
+    gets no separate response, because it arrives in the ledger stream. Any other outcome returns as
+    TakeDecided with this `number`."""
 
     number: Int64
     take: TakeStock

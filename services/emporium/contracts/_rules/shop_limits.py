@@ -34,7 +34,8 @@ MAX_CREATED_ITEMS: Final = 2_000
 MAX_EDITED_ITEMS: Final = 1_000
 # The maximum number of a customer's order lines that the catalog reads to recount the customer's
 # units for `limit_per_customer`. A recount is needed after an edit of an item's `uses`, such as
-# moving sold tickets to another hall (PROTOCOL 6.14).
+# moving sold tickets to another hall, because the customer's stored totals are then outdated
+# (PROTOCOL 6.14).
 MAX_RECOUNTED_LINES: Final = 100
 
 _ITEM_RANGES: Final = (

@@ -32,8 +32,9 @@ SALE_RULES: Final[Synonyms] = {
     for each in ITEM_ATTRIBUTES
     if each.name != "capacity"  # `_stock_columns` finds the capacity column
 }
-"""The column names of the optional item attributes, in every table format. An attribute's field
-names have priority over its display labels."""
+"""The column names of the optional item attributes, in every table format. A column with an
+attribute's field name, such as `limit_per_customer`, has priority over a column with its display
+label, such as "limit"."""
 SYNONYMS: Final[Synonyms] = {
     "id": (
         "sku variantsku itemsku productsku sellersku skunumber",

@@ -81,9 +81,9 @@ class FeedWatcher:
         return 0.0 if any(ended) else started + MIN_ROUND_MS - SYSTEM.now_ms()
 
     def _deliver(self, cursor: Cursor, polls: list[LongPoll]) -> bool:
-        """Read the page after `cursor`, make it the response of all `polls`, and end them unless it
-        is empty. Returns whether they ended. They all arrived before this read, so even an empty
-        page is linearizable for them."""
+        """Read the page after `cursor`, make it the response of all `polls`, and end the polls if
+        the page has entries. Returns whether they ended. All polls arrived before this read, so an
+        empty page is a linearizable response for a poll that later times out."""
         try:
             page = run_blocking(self._source.read(cursor))
         except errors.ServiceError:

@@ -163,8 +163,8 @@ class Checks:
         raise NotServing("the ledger is still being read")
 
     def _is_gone(self) -> bool:
-        """Whether the last order that was read has been missing for over `LATE_MS`. A lagging
-        replica catches up sooner, so the ledger must have become shorter."""
+        """Whether the last order that was read has been missing for over `LATE_MS`. A replica that
+        merely lags would have caught up by then, so the ledger must have lost that order."""
         now = self._clock.now_ms()
         self._missed_at = min(self._missed_at, now)
         return now - self._missed_at > LATE_MS

@@ -64,8 +64,9 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
 
 def _others(peers: Peers) -> list[str]:
-    """The origins of the other frontends, under the host name that the browser used. A content
-    security policy cannot name an IPv6 address, so such a host becomes a wildcard."""
+    """The origins of the other frontends, under the host name that the browser used. They are
+    listed in the page's content security policy, which cannot name an IPv6 address, so such a host
+    becomes a wildcard."""
     host = request.host.partition(":")[0]
     if host.startswith("["):
         host = "*"

@@ -12,8 +12,8 @@ ROUTES: Final = frozenset({("POST", "/v1/orders"), ("POST", "/v1/items"), ("PATC
 
 def limit(max_body_bytes: int) -> int:
     """The body limit of `ROUTES`. It is at least `BATCH_BODY_BYTES`, unless the operator has
-    lowered `max_body_bytes` below its default. The mere presence of that setting means nothing,
-    because the Helm chart always sets it."""
+    lowered `max_body_bytes` below its default. Only a lower value shows that the operator wants a
+    smaller limit, because the Helm chart passes that setting even if it is unchanged."""
     if max_body_bytes < DEFAULT_BODY_BYTES:
         return max_body_bytes
     return max(max_body_bytes, BATCH_BODY_BYTES)

@@ -36,8 +36,9 @@ class InputBudget:
         self._unfinished: dict[Borrower, float] = {}  # when each began to borrow, oldest first
 
     def resize(self, borrower: Borrower, held: int, size: int, *, unfinished: bool) -> int | None:
-        """Change a loan of `held` bytes to cover `size`. Returns the new loan, or None if there is
-        no room."""
+        """Resize a connection's loan, currently `held` bytes, so that it can buffer `size` bytes in
+        total. `unfinished` means that its request is still arriving. Returns the new size of the
+        loan, or None if the budget is exhausted."""
         budget, needed, now = (
             batch_bodies.PROCESS,
             max(size - self.ALLOWANCE, 0),

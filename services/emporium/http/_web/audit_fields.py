@@ -27,8 +27,8 @@ SHOWN: Final = frozenset(
         *("loss", "delay_ms", "duplicate", "cut", "disk_delay_ms"),
     )
 )
-"""The fields that may be logged. Any other field, even a misspelled one, may hold a token, a key or
-a customer id."""
+"""The fields that may be logged. Any other field, even a misspelled one, may hold a token, an
+idempotency key or a customer id."""
 _MAX_VALUE: Final = 16_000
 _ADDRESSES: Final = re.compile(r"(([0-9a-fA-F]{0,5}[\[\].:, ])+[0-9a-fA-F]{0,5})")
 # An order number that is safe to log. A longer string could be a secret idempotency key, which has

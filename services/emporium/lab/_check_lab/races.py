@@ -196,8 +196,9 @@ def _race_for_last_units(shopper: Shopper, item: Item) -> int:
 def _restocks_otherwise(shopper: Shopper, item: Item) -> bool:
     """Whether the store restocks differently from what the lab file says.
 
-    A restock looks like overselling if other buyers take the new units. To tell them apart, a
-    single client orders more than the stock, then buys up the item and watches for a rise.
+    A restock looks like overselling if other buyers take the new units. To rule out other buyers, a
+    single client tries both triggers of a restock: it orders more than the stock, and then buys the
+    item until it sells out. After each order, it checks whether the stock has risen.
     """
     lab, before = shopper.lab, shopper.lookup(item)
     for number in rounds(1000 * shopper.restocks, 20):

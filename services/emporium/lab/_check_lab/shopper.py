@@ -95,8 +95,9 @@ class Shopper:
         self.notes: list[str] = []  # remarks to report with the current check
         self.faulty = False  # whether a fault has been injected
         self.scale = 1  # a factor for the repetitions in checks, which grows with the stock
-        # The units of each item that may be unsellable. The stock-trading assignment allows a
-        # purchase only if the stock is strictly greater than the quantity.
+        # How many units of each item may be unsellable. The stock-trading assignment allows a
+        # purchase only if the stock is strictly greater than the quantity, so the last unit may
+        # never sell.
         self.spare = int(lab.edition == "stocks")
         self.restocks = lab.edition != "stocks"
         self._working: set[str] = set()  # kinds of requests that have succeeded
@@ -211,8 +212,9 @@ class Shopper:
                 call = _served(placed, self.client.order(placed.meaning.number))
                 found = call.meaning
                 is_item = any(str(each).casefold() in found.names for each in self.accounts)
-                # If the first order names no known item, the wrong field may have been read, such
-                # as a title. Ask for `api.item_field` instead of failing the store.
+                # If the first order names no known item, this checker may have read the wrong
+                # field, such as a title. Ask the student to set `api.item_field` instead of failing
+                # the store.
                 if not is_item and ORDER not in self._working:
                     raise unusable(replace(call, meaning=Meaning(UNCLEAR)))
                 self._working.add(ORDER)

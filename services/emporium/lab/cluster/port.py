@@ -43,8 +43,9 @@ class FaultInjectionError(RuntimeError):
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """One process as the platform reports it. `pid` is 0 while it doesn't run, and on Kubernetes,
-    where `process` identifies a running process by the uids of its pod and container."""
+    """One process as the platform reports it. `pid` is 0 if the process is not running. On
+    Kubernetes, `pid` is always 0, and `process` instead identifies a running process by the uids of
+    its pod and container."""
 
     name: str
     role: str
@@ -103,7 +104,7 @@ class Cluster(Protocol):
 
     def injectable(self) -> frozenset[str]:
         """The faults that this cluster can inject: KILL, PAUSE, LOSE_DISK, CUT (which includes
-        delays), SLOW_DISK, and verbs of `inject`."""
+        delays), SLOW_DISK, and the names of the platform-specific faults that `inject` accepts."""
 
     def frontends(self) -> list[str]:
         """Base URLs of all frontends, in id order, running or not."""

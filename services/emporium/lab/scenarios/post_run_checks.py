@@ -77,7 +77,8 @@ class StoreAudit:
 
 
 def _same(read: Order | None, listed: Order) -> bool:
-    """Whether two reads of an order agree. A slow store may omit the state of a plain purchase."""
+    """Whether two reads of an order agree. The state "unknown" matches any state, because a
+    frontend omits a plain purchase's state if it cannot read that state in time."""
     return (
         read is not None
         and terms(read) == terms(listed)

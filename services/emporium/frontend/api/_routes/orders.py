@@ -124,9 +124,9 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         body = write_requests.batch_document(limits, "lines", *FIELDS)
         purchase = purchase_of(request_id, body, dependencies.edition.sides)
         has_secret_key = limits.keys_private or isinstance(purchase, PlaceOrder)
-        # A retry returns the existing order. If the idempotency key is secret, as a cart's key is,
-        # this request can therefore act as a read that the key authorizes. Reject an invalid token,
-        # as the routes that read an order by its key do.
+        # A retry returns the existing order. A caller who knows a secret idempotency key, such as a
+        # cart's key, can therefore use this route to read the order. The routes that read an order
+        # by its key reject an invalid token, so this route does too.
         if has_secret_key and not limits.ordering_needs_token:
             access.reject_invalid_token(limits)
         # A replacement requires the sell token. Otherwise a buyer could extend a hold by replacing
