@@ -33,8 +33,9 @@ class ClockShifts:
         return 0
 
     def moved(self, order: _Hold, placed: int, until: float = inf) -> _Hold:
-        """The `order` with its `expires_at` adjusted for the clock resets between row `placed`,
-        which placed it, and row `until`. A hold thus keeps its duration across a reset."""
+        """The `order` with its `expires_at` adjusted for the clock resets between the ledger row
+        that created the order (`placed`) and row `until`. A hold thus keeps its duration across a
+        reset."""
         if self._shifts and order.expires_at and (step := self.at(until) - self.at(placed)):
             return replace(order, expires_at=order.expires_at + step)
         return order

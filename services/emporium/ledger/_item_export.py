@@ -4,10 +4,10 @@
 
 STOCK and HELD are the available and held units. SUPPLY counts all units that the item has received.
 
-No spreadsheet reads that format as a number, a date or a formula. For each field that is not at its
-default, FIELDS has a hash of its name and a hash of its value. An import can therefore tell which
-fields were edited, even if columns were removed, cells were reformatted, or a later release has
-more attributes. Staff keep these files, so later releases must still read this format.
+No spreadsheet reads a `was-...` cell as a number, a date or a formula. For each field that is not
+at its default, FIELDS has a hash of its name and a hash of its value. An import can therefore tell
+which fields were edited, even if columns were removed, cells were reformatted, or a later release
+has more attributes. Staff keep these files, so later releases must still read this format.
 """
 
 from __future__ import annotations
@@ -74,8 +74,8 @@ def parse_record(cell: str) -> RowRecord | None:
 
 
 def supply_of(stock: int, ordered: int, deducted: int) -> int:
-    """All units that an item has received. Unlike the stock, orders do not change this number, so
-    it shows whether an edited stock has been imported already."""
+    """All units that an item has received. Orders change the stock but not this total, so an import
+    can tell from the total whether a stock edit has already been applied."""
     return stock + ordered + deducted
 
 

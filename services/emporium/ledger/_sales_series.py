@@ -13,8 +13,8 @@ _QUARTER_HOUR_S, _DAY_S = 900, 86_400
 _STEPS_S: Final = (1, 2, 5, 10, 30, 60, 120, _QUARTER_HOUR_S, 1_800, 3_600, 10_800, 21_600)
 EXACT_SECONDS: Final = 120 * (MAX_POINTS + 1)
 """The minimum number of recent one-second samples to keep, which is enough for every series whose
-intervals are shorter than a quarter hour. Older samples are merged into quarter hours, which align
-with every time zone."""
+intervals are shorter than a quarter hour. Older samples are merged into quarter hours, because
+every time zone's UTC offset is a multiple of a quarter hour."""
 
 
 class SalesSeries:

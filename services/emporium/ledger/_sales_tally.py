@@ -1,7 +1,7 @@
 """Revenue and order counts, summed from a ledger's rows on demand.
 
-The sums are not replicated state. They cost nothing until a report is read, and a replica that has
-restarted or has not been asked yet counts from the first row.
+The sums are not replicated state. They are computed only when a sales report is requested, so the
+first report after a replica's start counts from the first ledger row.
 """
 
 from __future__ import annotations

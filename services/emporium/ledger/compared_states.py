@@ -57,7 +57,8 @@ class ComparedStates(Generic[Inventory]):
             self.replicas[role][each] = max(most, (len(together), applied, digest))
         chains = self._chains[length]
         chains.setdefault(chain, name)
-        # Skip empty ledgers, for which only the catalog knows the initial hash.
+        # Skip empty ledgers, whose hashes may differ because only catalog replicas know the hash
+        # that precedes row 1.
         if length and len(chains) > 1:
             names = ", ".join(sorted(chains.values()))
             self.differences.add(f"{names} differ in the first {length} sales")

@@ -86,7 +86,8 @@ def _convert_state(
         **group,
         "mode": "primary-backup",  # the only mode and edition of format 1
         "edition": "bookstore",
-        # This digest matches no data set, so a joining replica fetches the state from a peer.
+        # The chain hash is only a placeholder, which matches the digest of no initial data set. A
+        # joining replica therefore fetches the state from a peer.
         "data_digest": genesis.chain,
     }
     bootstrap = Entry(0, 1, BOOTSTRAP, dump(contents), genesis.chain)

@@ -58,8 +58,8 @@ class KnownOrders:
         if sale is not None or not self.sold:
             return sale
         sale = self._sequencer.find(request_id)
-        # A former leader may still buffer a row although its successor has recorded a different row
-        # with that number. Trust the buffer only above the recorded rows.
+        # A former leader may still buffer a row although the new leader has recorded a different
+        # row with that number. Trust the buffer only above the recorded rows.
         return sale if sale is not None and sale.number > self._state.watermark else None
 
     @property

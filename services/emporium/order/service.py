@@ -295,8 +295,9 @@ class OrderService(Prefetching):
     def _in_turn(self, context: Context, key: str, lines: int, steps: Callable[[], Steps]) -> Steps:
         """Queue a write with many order lines, so that it does not starve small orders.
 
-        `Overloaded` tells the client that nothing was written. While another request with the same
-        idempotency key may still succeed, the reply is therefore `OutcomeUnknown` instead.
+        `Overloaded` tells the client that nothing was written. That could be untrue if another
+        request with the same idempotency key (`key`) is still in progress, so the reply is then
+        `OutcomeUnknown` instead.
         """
         self._large_keys[key] += 1
         try:

@@ -4,8 +4,8 @@ A state consists of a snapshot and append-only rows (`rows`). The large tables o
 stored as separate sections, which are rewritten only when they change.
 
 Rows are written in batches, each of which is spread over many steps (`_write_queue`). Some batches
-end with a snapshot of the moment at which they began. A restart loads the last complete snapshot,
-and applies the entries after it again.
+end by writing a snapshot, which captures the state at the start of that batch. A restart loads the
+last complete snapshot, and applies the entries after it again.
 """
 
 from __future__ import annotations
@@ -43,7 +43,8 @@ STAGE_CHARACTERS: Final = 1024 * 1024
 MAX_STAGING_STEPS: Final = 64
 """The maximum number of steps that encode sections ahead of a snapshot. The snapshot is then taken
 even if the tables change faster than they are encoded."""
-_SECTION_CHARACTERS: Final = 8 * 1024  # the cost of encoding a section, however short it is
+# The fixed cost of encoding a section, charged to `STAGE_CHARACTERS` on top of its length.
+_SECTION_CHARACTERS: Final = 8 * 1024
 
 
 class Applier:
@@ -54,7 +55,7 @@ class Applier:
         self.replica, self.outbox, self.machine = replica, outbox, machine
         self._leveled = machine if isinstance(machine, Leveled) else None
         self._changed = machine.changed_sections if isinstance(machine, Sectioned) else None
-        self._characters = 0  # applied since the last snapshot
+        self._characters = 0  # the characters applied since the last snapshot
         self._staged: dict[str, str] = {}  # sections encoded for the next snapshot
         self._staging_steps = 0
         # The commit index at startup. The durability marker, a file next to the journal, records
@@ -148,9 +149,9 @@ class Applier:
     def write_state(self, *, at_once: bool) -> None:
         """Write the chunks that are due, and start the next batch when the current batch is done.
 
-        `at_once` requests a snapshot without pauses, after a voter was replaced. A restarted
-        replica must know that the replacement is committed, because otherwise it counts the votes
-        of neither the old nor the new incarnation of that voter.
+        `at_once` requests a snapshot without pauses between its chunks, after a voter was replaced.
+        The snapshot tells a restarted replica that the replacement is committed. Otherwise that
+        replica would count the votes of neither the old nor the new incarnation of that voter.
         """
         replica, queue, rows = self.replica, self._queue, self.machine.rows
         if rows.waiting >= ROWS_A_WRITE or rows.waiting_characters >= WRITE_CHARACTERS:

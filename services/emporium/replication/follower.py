@@ -61,8 +61,9 @@ class Follower:
             match = append.previous_index + len(append.entries)
             commit = self.replica.commit
             if match < commit and append.epoch == self.replica.log.epoch_at(commit):
-                # Report the local commit index. The leader that wrote that entry has it. If the
-                # sender lacks it, the epoch has had two leaders, and this response reveals that.
+                # Report the local commit index. The entry at that index is from the sender's epoch,
+                # so the sender must have written it. If the sender lacks the entry, this response
+                # reveals that the epoch has had two leaders.
                 match = commit
             self._verified = max(self._verified, match)
             self._observe(append.commit, append.visible_index)
@@ -160,8 +161,8 @@ class Follower:
         For example, replica 2 of the voters 0, 1 and 2 has lost its disk. In entry 9, leader 0
         replaces "2, old" with "2, new". It sends the entry only after persisting it. Once replica 1
         has written the entry, two of three disks have it, so 1 knows without another message that
-        it is committed. Then 0 dies. Without that knowledge, 1 would count neither incarnation of
-        2, and there would be no leader although two voters are healthy.
+        it is committed. Then 0 dies. Without that knowledge, 1 would count the vote of neither
+        "2, old" nor "2, new", and there would be no leader although two voters are healthy.
 
         Entry 9 must be of this replica's current epoch, and come from that epoch's leader.
         Otherwise a later leader may already have overwritten it on other disks (Raft, figure 8).

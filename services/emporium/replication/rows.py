@@ -47,10 +47,10 @@ def key_hash(key: str) -> int:
     """The 63-bit value under which the index stores a key.
 
     If the key starts with ten hexadecimal digits, the value is their low 21 bits followed by 42
-    bits of a hash. Otherwise all 63 bits are a hash. Version 7 UUIDs created within the same 256 ms
-    are therefore adjacent in the index, so a new key is usually inserted into a page that is
-    already cached. A lookup reads all rows with the key's value, so a shorter hash would let an
-    attacker create many colliding keys.
+    bits of a hash. Otherwise all 63 bits are a hash. Version 7 UUIDs start with a timestamp, so
+    those created within the same 256 ms are adjacent in the index. A new key is thus usually
+    inserted into a page that is already cached. Fewer than 42 hash bits would let an attacker
+    create many keys with the same value, and a lookup must read all rows that share a value.
     """
     digest, data = _hash(), key.encode("utf-8", "surrogatepass")
     digest.update(data)
@@ -326,8 +326,8 @@ class Rows:
     def take_columns(self) -> tuple[Sequence[int], list[str], list[str]]:
         """Mark the waiting rows as batched, and return their numbers, keys and texts for writing.
 
-        Rows that the table already has are omitted. After a restart, those are nearly all rows that
-        the replay of the log recreates.
+        Rows that the table already has are omitted. After a restart, replaying the log recreates
+        many rows, and the table already has nearly all of them.
         """
         taken, start = self._taken, self._taken - self._on_disk
         numbers = range(taken + 1, self.length + 1)

@@ -7,9 +7,9 @@ replicas vote for it although they observe a live leader.
 `TimeoutNow` and its table of the remaining cache leases are valid only for the next epoch. For
 example, replica 0 leads epoch 4, and sends `TimeoutNow(4)` with a table in which one lease has 200
 ms left. Replica 1 campaigns for epoch 5 and gets no vote, so 0 wins epoch 6, and grants a new lease
-of 400 ms. Then 0 dies, and 1 wins epoch 7. If it used the table, it would make new writes visible
-after 200 ms, while the holder still serves stale cache entries. A replica that has seen a newer
-epoch therefore ignores the request.
+of 400 ms. Then 0 dies, and 1 wins epoch 7. If 1 used the old table, it would make new writes
+visible after 200 ms, while the cache with the 400 ms lease still serves stale entries. A replica
+that has seen a newer epoch therefore ignores the request.
 
 Failback does not apply to a leader that an operator has chosen. The choice ends with that
 leadership, so a group whose chosen leader has died returns to the replica that its mode prefers. An
@@ -263,7 +263,8 @@ class LeadershipTransfer:
 
     def table_for(self, won: ev.Won) -> m.TimeoutNow | None:
         """Return the previous leader's `TimeoutNow`, which has its lease table, and adopt its
-        `chosen` flag. Return None unless `won` is the election which that request started."""
+        `chosen` flag. Return None unless this replica won the election (`won`) that the
+        `TimeoutNow` started."""
         request, self._request = self._request, None
         if request is None or not won.transferring_epoch or request.epoch + 1 != won.epoch:
             return None

@@ -27,8 +27,8 @@
 An amnesiac replica may have forgotten votes, so it must not vote. Its old files are quarantined,
 and it becomes a learner with a new journal and a new incarnation, which is its random identity
 (PROTOCOL 1.6). A sole voter has no peer to recover from, so its files stay in place and every start
-fails until an operator acts. Other replicas keep their files until a leader can replace them
-(`node/_halted.py`).
+fails until an operator acts. In a larger group, the replica halts and postpones the quarantine
+until there is a leader to recover from (`node/_halted.py`).
 """
 
 from __future__ import annotations
@@ -327,9 +327,10 @@ class DataFolder:
                 return self._found(INTACT if has_journal else FRESH)
             except Corrupt as error:
                 reason = error.detail
-                # If no journal file exists, the corruption must be in the restored or copied rows.
-                # Otherwise those rows are kept, because the error may instead come from files that
-                # an interrupted quarantine has left behind.
+                # Drop the restored or copied rows only if no journal file exists, because the
+                # corruption must then be in those rows. If any journal file exists, keep the rows,
+                # because the error may instead come from files that an interrupted quarantine has
+                # left behind.
                 if not any(exists(self.folder / name) for name in _TRUSTED_FILES):
                     self._drop_rows(reason)
                     return self._found(FRESH)
@@ -422,8 +423,8 @@ def set_aside(folder: Path) -> Path:
 
 
 def _new_place(folder: Path) -> Path:
-    """Choose a quarantine directory. Its number is the highest, so the numbers are
-    chronological."""
+    """Choose a quarantine directory. It gets the highest number, even if a lower number is free, so
+    that the numbers stay in chronological order."""
     used = (each.name.removeprefix(_SET_ASIDE) for each in folder.glob(f"{_SET_ASIDE}*"))
     numbers = [int(each) for each in used if each.isdecimal() and int(each) < _MOST_SET_ASIDE]
     last = max(numbers, default=0)

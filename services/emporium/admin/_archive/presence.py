@@ -38,8 +38,8 @@ def has_lost_store(objects: Objects, say: Say) -> bool:
 
 def _expect_no_writer(survey: Survey) -> None:
     """Raise LocalError if a history changes while it is watched. Even an idle store regularly
-    renews the marker object that records the end of its history. Checking the marker's age instead
-    would depend on that store's clock."""
+    renews the marker object that records the end of its history. Reading the marker's timestamp
+    once would be quicker, but would rely on that store's clock being correct."""
     for _ in range(_WATCH_S // _POLL_S):
         sleep(_POLL_S)
         for name, tip in Survey(survey.objects).tips.items():

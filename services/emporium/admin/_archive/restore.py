@@ -156,9 +156,10 @@ def read_history(
         if (end := stored.text(tip.last)) and decode_row(end).chain != tip.chain:
             raise BadObject(f"row {tip.last} does not have the hash in the marker of {name}")
         states = _rebuild(stored, store, progress)
-        # An archive object normally ends with the last row of a Raft log entry. The rows of a
-        # group's initial state all have log index 0, which hides those boundaries, so a restore
-        # that ends among these rows may split an item batch.
+        # An archive object normally ends with the last row of a Raft log entry. However, the rows
+        # of a group's initial state all have log index 0, so the archiver cannot tell where their
+        # entries ended. A restore that ends among these rows may therefore contain only part of an
+        # item batch.
         read, length = stored.last, states[1].orders.length
         if length < tip.origin.rows and (text := cut_batch(states[1].orders, length)):
             warn(text)
@@ -222,9 +223,9 @@ def _pages(
     later: IO[str],
 ) -> Iterator[list[str]]:
     """Yield pages of verified rows, up to the last row whose time is at most `until`. `undone` gets
-    warnings about the omitted rows. Rows with a later time are buffered in the file `later`,
-    because a subsequent clock reset can move the time back before `until`, and they must then be
-    restored too."""
+    warnings about the omitted rows. Rows with a later time are buffered in the file `later`. If a
+    subsequent clock reset moves the time back before `until`, the buffered rows must be restored
+    too."""
     stamp = first_later = newest = 0
     try:
         for rows in pages:

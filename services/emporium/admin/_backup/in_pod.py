@@ -86,8 +86,9 @@ def _add_note(tar: tarfile.TarFile, name: str, text: str) -> None:
 
 
 def _is_readable(folder: Path) -> bool:
-    """Whether all files of the quarantined journal in `folder` can be read. A read error in the
-    middle of the tar would also lose the replica's current journal."""
+    """Whether all files of the quarantined journal in `folder` can be read. This is checked first,
+    because a read error would abort the whole tar, which also carries the replica's current
+    journal."""
     try:
         for name in COPIED:
             with contextlib.suppress(FileNotFoundError), (folder / name).open("rb") as file:

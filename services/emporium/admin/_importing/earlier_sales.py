@@ -95,8 +95,8 @@ def level_of(client: Client) -> int:
 
 def capacity_advice(name: str) -> str:
     """Return a hint that suggests giving a capacity to an item such as a hall. The advice is
-    conditional, because a used item may also be a product in a bundle. Such an item should keep a
-    plain stock, since its sold units leave the store."""
+    conditional, because a used item may instead be a product in a bundle. Such a product should
+    keep a plain stock, since its sold units leave the store."""
     command = f"emporium edit-item {name} --capacity N"
     return f"if {name} is a room, run `{command}`, where N counts all its seats, sold or not"
 

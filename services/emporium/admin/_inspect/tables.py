@@ -124,8 +124,8 @@ def _items(catalog: CatalogState, edition: Edition, like: str, decimals: int) ->
         table = replace(table, columns=(*table.columns, RECORD_COLUMN))
     if "title" in table.columns and any(is_converted(item.item) for item in items):
         # A spreadsheet would convert some of these ids to numbers or dates. Add the column `id`,
-        # which is escaped against that, and which the importer prefers. Other programs still find
-        # the unescaped id in `name`.
+        # whose values are escaped to prevent that conversion. The importer prefers this column.
+        # Other programs still find the unescaped id in `name`.
         table = replace(table, columns=(*table.columns, "id"))
     rows = (ItemFigures(x, catalog.inventory[x.item].bought - x.held, {}, "") for x in items)
     text = table.header + page_text(rows, decimals, header=False, columns=table.columns)

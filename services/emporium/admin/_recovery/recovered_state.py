@@ -78,8 +78,8 @@ def longest_orders(order: Remains) -> Survivor | None:
 
 def recover_orders(order: Remains, catalog: ReplayedState | None) -> Recovered:
     """Build a new order group's state from the newest order journal, and any later rows on the
-    other order disks. Those rows are not added if `catalog` has them, because the new group then
-    fetches them. Raises LocalError if no journal is usable."""
+    other order disks. The later rows are not added if `catalog` has them too, because the new group
+    then fetches them from the catalog. Raises LocalError if no journal is usable."""
     if not order.histories:
         raise _no_journal(order, "start the store; it rebuilds the orders from the catalog")
     newest = order.histories[0]

@@ -95,7 +95,7 @@ def current_facts(row: Mapping[str, Any], health: FrontendHealth | None) -> dict
 def _runs_out_of_reach(row: Mapping[str, Any], health: FrontendHealth) -> bool:
     """Whether a process is known to run although the frontend gets no heartbeats from it. That is
     so if it is a leader that the frontend reaches through a follower, or if a link or disk problem
-    names it, because those are reported only about running processes."""
+    names it, because such problems are reported only about running processes."""
     name = f"{row['role']}-{row['id']}"
     if row.get("leading") and health.via.get(row["role"]) is not None:
         return True

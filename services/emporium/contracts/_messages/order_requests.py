@@ -36,8 +36,9 @@ class PurchaseConflict(Record, frozen=True):
 
 
 class ReadOrder(Record, frozen=True):
-    """Read one order at the read level `read`. A follower that lacks it forwards the query to the
-    leader unless it is `forwarded` already. Responses: OrderFound, OrderMissing."""
+    """Read one order at the consistency level `read`, such as "linearizable". A follower that lacks
+    the order forwards the query to the leader, unless the query is already `forwarded`. Responses:
+    OrderFound, OrderMissing."""
 
     number: Int64
     read: str

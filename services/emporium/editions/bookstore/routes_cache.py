@@ -7,8 +7,9 @@
 | `invalidate_cache?item_number=` | operator | invalidate the entries with the item |
 
 A miss returns the id of the cache's current lease session, which the caller passes back to fill
-the entry. A fill with another session, or from an old commit index, isn't stored. Frontends fill
-the cache over its internal port; these routes are for people and for the course designs' programs.
+the entry. The value is not stored if the session has changed or the value was read at an old commit
+index, because it may be stale. Frontends fill the cache over its internal port; these routes are
+for people and for the course designs' programs.
 """
 
 from __future__ import annotations

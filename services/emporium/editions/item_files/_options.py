@@ -15,10 +15,11 @@ class ReadOptions:
     columns: Mapping[str, str] = field(default_factory=dict)  # field -> column name
     stock: int | None = None  # replaces the stock of every item
     decimal_mark: str = ""  # "." or ","; empty: inferred from the file's other numbers
-    encoding: str = ""  # empty: detected
+    encoding: str = ""  # if empty, the encoding is detected
     is_import: bool = False  # an import into a running store, which needs no price column
     skip_invalid: bool = False  # load the valid rows of a file that has invalid ones
-    # Apply discounts even if they have dates, or the user chose the price column.
+    # Apply the file's discounts even if they are valid only on certain dates, and even if the user
+    # has chosen the price column in `columns`.
     apply_discounts: bool = False
     ignored_columns: tuple[str, ...] = ()
     price_decimals: int = 2  # the decimal places of the store's prices

@@ -38,7 +38,8 @@ class ItemSource(NamedTuple):
 
 @dataclass(slots=True)
 class ItemFile:
-    """The items of a file, and how it was read. `skipped` and `warnings` map causes to lines."""
+    """The items of a file, and how it was read. `skipped` and `warnings` map each cause to the line
+    numbers of the affected rows."""
 
     name: str
     kind: str = "init lines"
@@ -47,7 +48,8 @@ class ItemFile:
     skipped: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
     warnings: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
     sources: list[ItemSource] = field(default_factory=list)  # one for each item of an import
-    inactive: dict[str, int] = field(default_factory=dict)  # id -> line, of rows not for sale
+    # The line number of each row that is not for sale, by item id.
+    inactive: dict[str, int] = field(default_factory=dict)
     invalid: dict[int, CellError] = field(default_factory=dict)  # by line
     exported: dict[int, ExportCells] = field(default_factory=dict)  # by line
     may_be_valuation: bool = False  # the prices may be inventory costs instead of selling prices

@@ -1,6 +1,7 @@
 """Tracks the store's other frontends from their reports. This module does no I/O.
 
-The *historian* is the longest-running frontend, which maintains the history (`history.py`).
+The *historian* is the longest-running frontend, which maintains the history of cluster changes
+(`history.py`).
 """
 
 from __future__ import annotations

@@ -67,7 +67,7 @@ class PurchaseTimer:
         self._end = end
         self.started, self.arrived = started, arrived
         self.refused = ""
-        self.repeated = False  # the order existed before, and was counted then
+        self.repeated = False  # an earlier attempt placed the order, and was counted
 
     def __enter__(self) -> Self:
         return self

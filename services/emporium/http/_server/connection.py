@@ -75,7 +75,7 @@ class Dispatching(Protocol):
 class ClientConnection(asyncio.Protocol):
     """One client connection. `environ` is its current request, once the headers are complete."""
 
-    # Without slots, CPython's fast attribute access works only for objects with up to 30
+    # Without `__slots__`, CPython's fast attribute access works only for objects with up to 30
     # attributes, and this class has more.
     __slots__ = (
         *("client", "environ", "interrupted", "retry_at", "stalls", "status", "url"),
@@ -91,10 +91,11 @@ class ClientConnection(asyncio.Protocol):
         self.client: tuple[str, int] | None = None
         self.url = b""
         self.interrupted = False  # the client has left, or has sent another request
-        self.status = 0  # of the last response
+        self.status = 0  # the HTTP status of the last response
         self.retry_at = -math.inf  # a request before this time has ignored `Retry-After`
-        # The number of event loop stalls, as after SIGSTOP, before this connection was accepted.
-        # After another stall, the dispatcher rejects the connection's request as too late.
+        # How often the event loop had stalled (for example, because of SIGSTOP) when this
+        # connection was accepted. After another stall, the dispatcher rejects the connection's
+        # request as too late.
         self.stalls = dispatcher.stalls
         self._dispatcher, self._table = dispatcher, dispatcher.table
         self._output = self._table.output

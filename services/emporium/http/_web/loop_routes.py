@@ -171,7 +171,8 @@ class LoopRoutes:
         None, the fast path (`KnownReads`) serves the request instead of a route."""
         trace_id, context = self._traced.identify(environ)
         started = arrival_ms(SYSTEM)
-        # No reset is needed afterwards, because each request is a task with its own context.
+        # The trace id need not be unbound afterwards, because each request is a task with its own
+        # context.
         logs.bind_trace(context)
         try:
             if match is not None:

@@ -1,8 +1,8 @@
 """The requests that wrk sends, as Lua scripts, and the items that they order.
 
 `wrk.run` defines three names for the scripts: `next_key()` returns a new idempotency key, `bearer`
-is the Authorization header, and `follow_ups` counts the pending confirmations, which are exempt
-from pacing. All benchmarked systems receive the same requests.
+is the Authorization header, and `follow_ups` counts the pending confirmations, which are sent
+without waiting for the rate limit. All benchmarked systems receive the same requests.
 """
 
 from __future__ import annotations

@@ -5,10 +5,10 @@ of searching for one. Position n is the state after the first n events.
 
 1. The model replays the feed, and every event must be legal.
 2. Each write is matched with its events. They must do all that it asked for, exactly once.
-3. Each response must be correct at some position of the feed. The position is at least that of
-   every call that returned before this call began, and below every event whose request began after
-   this call returned. The lowest such position leaves later calls the most choice, so there is no
-   backtracking.
+3. Each call's response must be correct at some position of the feed. Real-time order bounds that
+   position. It cannot precede the position of a call that returned before this call began, and it
+   must precede every event whose request began after this call returned. The checker picks the
+   lowest valid position, which leaves later calls the most choice, so it never backtracks.
 """
 
 from __future__ import annotations

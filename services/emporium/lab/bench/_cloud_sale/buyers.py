@@ -41,7 +41,8 @@ class Checkouts:
 
 
 def random_key() -> str:
-    """A random key or customer id. Like UUIDv4 values, these scatter across an index."""
+    """A random idempotency key or customer id. Like UUIDv4 values, such keys are scattered across a
+    database index."""
     return secrets.token_hex(16)
 
 
