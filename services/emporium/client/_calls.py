@@ -192,8 +192,9 @@ class Call:
         Returns that result, or None and a description of the last failure.
 
         A frontend whose `Retry-After` exceeds the remaining time is not tried again. Queues and
-        rate limits are per frontend, so the others are still tried. From then on, however, a
-        frontend is retried only if it sends a `Retry-After` within the remaining time.
+        rate limits are per frontend, so the others are still tried. Once one frontend has been
+        dropped for this reason, any other frontend that fails is dropped too, unless its response
+        has a `Retry-After` that fits in the remaining time.
 
         A frontend that fails TLS verification is not tried again either. With a CA file, raises
         CertificateError if no other frontend has responded, unless an attempt may have taken
@@ -219,8 +220,9 @@ class Call:
             elif given_up and _retry_after_s(answer) is None:
                 given_up.add(self.current)
             elif answer is not None or self._left_s() or not failure:
-                # The condition keeps the earlier failure if the deadline cut this attempt short,
-                # because that timeout says nothing about the cause.
+                # If the deadline cut this attempt short, this branch is skipped and any earlier
+                # failure is reported instead, because the timeout does not explain why the call
+                # failed.
                 failure = reason
             await self.fail_over(answer)
             if self._single_attempt:

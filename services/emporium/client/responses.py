@@ -192,7 +192,7 @@ def settles(answer: HttpAnswer, path: str, request_id: str, purchase: Mapping[st
 
 def is_about(answer: HttpAnswer, path: str, *, any_route: bool = False) -> bool:
     """Whether the response is the store's document at this path, or its 4xx error about it.
-    With `any_route`, the store's error that it has no such route counts, too."""
+    The store's "no such path" error is accepted only if `any_route` is set."""
     no_route = not any_route and detail_of(answer).startswith(NO_ROUTE)
     if answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR or no_route:
         return False

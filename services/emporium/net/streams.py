@@ -39,8 +39,8 @@ _log = logs.logger("streams")
 
 @dataclass(frozen=True, slots=True)
 class Credentials:
-    """The secrets, certificates and message versions of one process. `secrets`: newest first, one
-    or two."""
+    """The secrets, certificates and message versions of one process. `secrets` has one secret, or
+    two during a rotation, with the newest first."""
 
     secrets: tuple[bytes, ...]
     certificates: Certificates | None = None
@@ -193,7 +193,8 @@ class Stream:
         if body is None or self._fenced():
             return False
         if self._faults.active and not past_faults:
-            # A frame dropped by an injected fault counts as sent, as a real sender could not tell.
+            # A frame dropped by an injected fault counts as sent, because a sender cannot detect a
+            # loss on a real network either.
             self._faults.send(self._name, lambda: self._send(body))
             return not self.closed
         # Do not batch while the queue is full, so that `_send` can tell the caller at once that the
@@ -357,7 +358,9 @@ def tune(connection: socket.socket) -> None:
     """Send small frames without delay, and notice a machine that fails silently."""
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-    options = {  # these add up to SILENT_DEATH_S; not every platform has all of them
+    # The idle time of 2 s and 3 probes at intervals of 1 s add up to SILENT_DEATH_S. Not every
+    # platform has all of these options.
+    options = {
         "TCP_KEEPIDLE": 2,
         "TCP_KEEPALIVE": 2,  # macOS's name for TCP_KEEPIDLE
         "TCP_KEEPINTVL": 1,

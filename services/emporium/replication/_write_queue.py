@@ -19,14 +19,16 @@ from emporium.replication.rows import Rows
 from emporium.replication.state import ReplicaState
 
 SPREAD_MS: Final = 12_000.0
-"""The time over which a batch is spread. A longer time would give larger batches, in which more
-keys share an index page, but would lengthen the replay after a restart."""
+"""The time over which a batch is spread. A longer time would save disk writes, because in a larger
+batch more lookup keys fall on the same page of the row table's index. But it would also leave more
+log entries to replay after a restart."""
 _MAX_UNIT_MS: Final = 8.0  # caps the pause per unit of work, so a small batch ends sooner
 _STAGGER: Final = 0.07  # slowdown per replica id, so that a group does not write in lockstep
 BACKLOG_KEYS: Final = 65_536
 """The number of unwritten index keys at which the replica pauses applying log entries. The limit
 scales with the setting `write_units`."""
-# This many unwritten characters count as one key of the backlog, which limits them to 32 MiB.
+# Unwritten row text also counts toward `BACKLOG_KEYS`, at this many characters per key. By default,
+# that limits the text to 32 MiB.
 _KEY_CHARACTERS: Final = 512
 
 

@@ -267,7 +267,8 @@ class Core:
         return self.outbox.effects
 
     def step(self, events: Sequence[object], now: float, clock: int) -> fx.Effects:
-        """Run a whole step without a service. Results for the service stay in the outbox."""
+        """Run a whole step of the core alone, without the catalog or order service that normally
+        reacts to its results. Those results stay in the outbox."""
         self.begin(now, clock)
         for event in events:
             self.handle(event)
@@ -365,8 +366,9 @@ class Core:
     def _schedule(self) -> None:
         """Compute when each kind of work is next due.
 
-        From its `idle_until` on, a component runs in any step that happens anyway. At its
-        `wake_at`, which is never earlier, a step is started for it.
+        A component reports two times. Once `idle_until` has passed, it runs in any step that
+        happens for another reason. At `wake_at`, which is never before `idle_until`, a timer starts
+        a step even if no event arrives.
         """
         replica, write_timer = self.replica, self.applier.wake_at()
         if replica.now >= self._supervision_due:

@@ -38,7 +38,8 @@ class Replicator:
         replica = self.replica
         new_round = self.rounds.send(replica.now, replica.settings.heartbeat_interval_ms)
         if new_round:
-            self.tracker.confirm_rounds()  # a sole voter is its own majority, and needs no echo
+            # A sole voter is its own majority, so its round is confirmed without any response.
+            self.tracker.confirm_rounds()
         self._batch_due = self._retry_due = math.inf
         for peer in replica.peers:
             progress = self.tracker.progress(peer)
@@ -94,12 +95,14 @@ class Replicator:
         """The index of the last entry that may be sent to a peer.
 
         A REPLACE entry, which restores the vote of a replica that lost its journal, is sent only
-        once it is on the leader's disk, so a follower that stores it knows that two disks have it
+        once it is on the leader's disk. A follower that stores it then knows that two disks have
+        it, and with three voters can commit it without another message
         (`Follower.commit_replacement`).
 
-        A replica outside the new voter set receives a change only once it is committed. Otherwise,
-        with voters 0, 1 and 2, the removal of 2 could be on only 0 and 2 when 0 dies. Replica 1
-        would sync that log, and then need the vote of 0 for a majority of {0, 1}.
+        A replica outside the new voter set receives a membership change only once the change is
+        committed. Otherwise, with voters 0, 1 and 2, the entry that removes 2 could be stored only
+        by 0 and 2 when leader 0 dies. During its campaign, replica 1 would adopt the longer log of
+        2. The voters would then be {0, 1}, so 1 could not win without the dead replica 0.
         """
         replica = self.replica
         pending = replica.voters.pending(replica.commit)
@@ -178,7 +181,9 @@ class Replicator:
         """
         replica = self.replica
         if isinstance(event, fx.Reported):
-            return False  # vitals record their arrival time, so a delay distorts no measurement
+            # A report on link and disk health carries its arrival time, so handling it later
+            # distorts no measurement.
+            return False
         if isinstance(event, fx.Seen):
             return event.heartbeat.leading
         if replica.state is not State.LEADER:

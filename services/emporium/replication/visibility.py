@@ -50,5 +50,5 @@ class Visibility(Protocol):
 
 
 MakeVisibility = Callable[[ReplicaState, Outbox, Rounds], Visibility]
-"""Creates a replica's lease manager, which sends through the outbox and waits for the leader's
-confirmation rounds."""
+"""Creates a replica's lease manager. The manager sends its messages through the `Outbox`. Before it
+grants a lease, it uses `Rounds` to have a majority confirm that this replica still leads."""

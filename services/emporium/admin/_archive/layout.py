@@ -65,8 +65,8 @@ class Origin(msgspec.Struct, frozen=True):
 
     @property
     def rank(self) -> tuple[int, int]:
-        """The sort key. A history sorts after the histories that it was restored from, even if the
-        clock was ahead in those and has since been reset."""
+        """The sort key. `reset_row` comes first because a clock reset can move time backward: by
+        time alone, a restored history could sort before the history that it was restored from."""
         return self.reset_row, self.time
 
 
@@ -77,7 +77,9 @@ class Header(msgspec.Struct, frozen=True):
     origin: Origin
     store: StoreInfo
     chain: str
-    last: int = 0  # the last ledger row; `chain`, `orders` and `stamp` are as of that row
+    # The number of the last ledger row. `chain` is that row's hash, `stamp` is its timestamp, and
+    # `orders` is the number of orders up to it.
+    last: int = 0
     orders: int = 0
     stamp: int = 0
     written: int = 0  # when it was written, in log time (cluster time without clock resets)
@@ -237,7 +239,8 @@ def newest(*headers: Header | None) -> Header | None:
 
 
 def read_header(objects: Objects, key: str, first: int = 0) -> Header:
-    """The header of an object that begins with row `first` (0: no rows). Raises BadObject."""
+    """Read the header of the object `key`, whose rows must begin with row `first`. Pass 0 for an
+    object that has only a header, such as a marker. Raises BadObject."""
     return _decode(objects, key, objects.get(key), first)[0]
 
 

@@ -3,8 +3,8 @@
 A marker is an archive object that has only a header, which names the last archived row. Object
 stores limit the writes and versions of one key, so each marker has a new key, and replaces the
 earlier ones by deleting them. Deleted keys slow the listings of a versioned bucket, so each hour
-has its own prefix, and the object `ledger/latest.jsonl.gz` holds a recent header, whose time gives
-the current hour.
+has its own prefix. To find the hour at which to start listing, a reader takes the time of the
+recent header in the object `ledger/latest.jsonl.gz`.
 """
 
 from __future__ import annotations

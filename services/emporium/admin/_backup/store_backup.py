@@ -556,7 +556,8 @@ def dropped_by(folder: StoreFolder, backup: StoreBackup) -> str:
 
 def _extends_every_disk(backup: StoreBackup, folder: StoreFolder, store: dict[str, Any]) -> bool:
     """Whether the backup was built from an archive, and has the committed rows of every journal in
-    `folder`. That is the case when the disks were rolled back."""
+    `folder`. This happens when the disks were rolled back to an older state than the archive has. A
+    restore then discards no committed rows."""
     if backup.table is None:
         return False
     rows = RowsOfFile(backup.table)

@@ -32,9 +32,11 @@ def steps_of(writes: Sequence[ItemWrite], rooms: Collection[str]) -> list[Step]:
 
 
 def _moves(updates: Sequence[ItemWrite], rooms: Collection[str]) -> Iterator[Step]:
-    """Group the updates that are connected to a room through changes of `uses`. Each group must be
-    atomic. For example, if two ticket types swap rooms, moving only the first would put seats on
-    sale that the orders of the second need."""
+    """Group the updates that are connected to a room through changes of `uses`, the attribute that
+    names the items (such as a room) whose units each sale also takes. Each group must be atomic.
+    For example, if two ticket types swap rooms, their sold tickets move too. Moving only the first
+    type would put its old seats on sale, although the second type's sold tickets are about to need
+    them."""
     by_item, neighbors = {each.item: each for each in updates}, defaultdict(list)
     for each in updates:
         if "uses" in each.values:

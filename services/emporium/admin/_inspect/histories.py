@@ -56,9 +56,9 @@ class History:
         DamagedState."""
         ledger, commit, rows = state.sales, state.index, state.sales.length
         with reading(log.name):
-            # All rows of an order replica are committed, because it receives no others. A catalog
-            # replica writes a row to its table only after applying the entry, so the last stored
-            # row proves that its entry is committed.
+            # All rows of an order replica are committed, because the catalog sends it only
+            # committed rows. A catalog replica writes a row to its table only after applying the
+            # entry, so the last stored row proves that its entry is committed.
             if not whole and not isinstance(state.machine, OrderState):
                 commit, stored = _commit_index(log), min(log.table.last, rows)
                 if stored and log.table.text(stored) == ledger.rows.text(stored):

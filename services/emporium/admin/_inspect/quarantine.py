@@ -6,8 +6,9 @@ the journal may still be needed for recovery. It also happens when an operator d
 
 The reason is not recorded, so this module infers it. Both commands write the initial state of a new
 group to the file `restore`, which becomes `restore.used` once it has been used. The new group's
-bootstrap entry has the digest of that state. That group supersedes every other group in the
-directory, except an order group that later formed without an operator.
+bootstrap entry (its first log entry) has the digest of that state, which identifies the new group's
+journals. The new group supersedes every other group in the directory, except an order group that
+later formed without an operator.
 
 This module's source also runs in the pods of older releases (`in_pod`), so it imports nothing from
 Emporium.
@@ -40,7 +41,9 @@ class Outline(NamedTuple):
     group: str = ""  # empty if the journal is missing, unreadable or in no group
     last_index: int = 0
     rows: int = 0
-    digest: str = ""  # of the initial state; empty if the bootstrap entry embeds that state
+    # The digest of the group's initial state. It is empty if the bootstrap entry contains the state
+    # itself instead of a digest.
+    digest: str = ""
 
 
 def outline(directory: Path, connect: Connect) -> Outline:

@@ -1,8 +1,8 @@
 """Implements `emporium verify`: checks that the journals are intact and the replicas agree.
 
 Journals are checked entry by entry, whether the store runs or not; all ledger rows are checked only
-on request. The replicas are compared by the state that their processes report while the whole group
-runs, otherwise by replaying the journals.
+on request. If the whole group is running, the replicas are compared by the states that their
+processes report. Otherwise they are compared by replaying their journals.
 """
 
 from __future__ import annotations
@@ -262,8 +262,8 @@ def check_files(
 
 def compare_journals(role: str, logs: list[ReplicaLog]) -> list[Finding]:
     """Check that the intact journals, replayed up to their last common entry, give the same state.
-    A journal whose snapshot is after that entry cannot be replayed to it, and must only have the
-    same ledger rows up to there."""
+    A journal whose snapshot is after that entry cannot reproduce the state at that entry. For such
+    a journal, the check is only that its ledger begins with the rows of the common state."""
     whole = [log for log in logs if log.contents is not None and log.report.group]
     name = f"{role} journals agree"
     if not whole:

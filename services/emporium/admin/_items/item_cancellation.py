@@ -39,8 +39,9 @@ class Removal(NamedTuple):
 
 
 class Refund(NamedTuple):
-    """The amount to refund for a paid order. `earlier` is false only if this run is known to have
-    caused the refund."""
+    """The amount to refund for a paid order. `earlier` is false if this run is known to have
+    cancelled or replaced the order. Otherwise it is true, and an earlier run may already have
+    listed the refund."""
 
     order: int
     customer: str

@@ -23,9 +23,9 @@ def pages(
     text_of: Callable[[Sequence[Record]], str],
     stored: Container[str],
 ) -> list[Section]:
-    """Split `records` into pages, where `deleted` records have already left the table. A page is
-    named by its range of records, and its text is omitted if that name is in `stored`, the pages
-    already on disk."""
+    """Split `records` into pages. `deleted` is the number of older records that have already left
+    the table, so numbering starts there. A page is named by its range of records, and its text is
+    omitted if that name is in `stored`, the pages already on disk."""
     found, first, end = [], deleted, deleted + len(records)
     while first < end:
         last = min(first - first % PAGE_RECORDS + PAGE_RECORDS, end)

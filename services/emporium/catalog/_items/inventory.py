@@ -45,8 +45,8 @@ _COLUMNS = (
     *("held", "on_sale", "limit_per_customer"),
 )
 _ATTRIBUTES = "attributes"  # an extra column, present while any item has extended attributes
-# An item's size in a page, without its strings. `_page_of` counts those twice, to allow for
-# escaping.
+# The bytes that an item takes in a list page, excluding its strings. `_page_of` adds twice the
+# length of the strings, to allow for escaping.
 _BYTES_AROUND = 120
 _ITEM_FIELDS = 9  # see `Item.row`
 _DIGEST_BYTES = 16
@@ -74,9 +74,10 @@ def add_hash(total: int, number: int) -> int:
 class MovedUnits:
     """The ordered units that changes of `uses` have moved between items (PROTOCOL 6.14).
 
-    After such a change, the units that occupy an item H differ from the units that orders took of
-    it. `moved[name]` is `occupied` minus `bought`, and `T.balances[H]` is the units of H that the
-    orders of item T need now, minus the units that they took (see `capacity.py`).
+    When a ticket T gets another hall H in its `uses`, its existing orders occupy seats of H that
+    they never took from H's stock. `moved[name]` is `occupied` minus `bought`, and `T.balances[H]`
+    is the units of H that the orders of item T need now, minus the units that they took (see
+    `capacity.py`).
 
         net[H]      = H.forgotten_balance + the sum of T.balances[H] over all items T
         occupied[H] = H.bought + net[H] - the sum of T.uses[H] * max(0, -net[T])
@@ -136,7 +137,9 @@ class Inventory:
         self._column_names = list(_COLUMNS)
         self._extended_items = 0
         self.use_counts: Counter[str] = Counter()  # how many items use an item; never 0
-        self.overfull: set[str] = set()  # the items with more uncounted units than stock
+        # The items whose stock cannot cover their `uncounted_units`: the units that existing orders
+        # need but have not taken from the stock.
+        self.overfull: set[str] = set()
         self.moved = MovedUnits(self.attributes_of)
         self.current_sales = CurrentSalesIndex(self._all, self.overfull)
         self.columns = Columns(self._all, self._column_names)

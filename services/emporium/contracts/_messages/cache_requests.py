@@ -60,8 +60,8 @@ class CacheMiss(Record, frozen=True):
 
 
 class PutCache(Record, frozen=True):
-    """Store `value`: the ItemFound or ItemList of a linearizable read that began after `session`
-    was returned. Response: Stored."""
+    """Store `value`: the ItemFound or ItemList of a linearizable read that began after the cache
+    returned `session` in a CacheMiss. Response: Stored."""
 
     key: str
     value: object

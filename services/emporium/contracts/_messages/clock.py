@@ -8,8 +8,9 @@ from emporium.replication.wire import Int64, Record
 
 CLOCK_LEVEL: Final = 7
 MIN_RESET_MS: Final = 1_000
-"""The smallest offset between cluster time and the wall clocks that a reset corrects, so that
-repeating a reset changes nothing. Cluster time closes a smaller offset gradually by itself."""
+"""The smallest offset between cluster time and the wall clocks that a reset corrects. Smaller
+offsets are ignored, so that a second reset right after the first changes nothing. Cluster time
+closes a smaller offset gradually by itself."""
 
 
 class ResetClock(Record, frozen=True):

@@ -65,7 +65,8 @@ def one_of(given: Mapping[str, Any], names: tuple[str, ...]) -> tuple[str, Any]:
 
 
 def item_name(given: Mapping[str, Any], usual: str) -> str:
-    """Parse an item's name. Raises BadRequest, which names the field `usual` if it is missing."""
+    """Parse an item's name. The request may use any field in `NAMES`. Raises BadRequest. If the
+    name is missing, the error asks for `usual`, the field that this dialect normally uses."""
     field, value = one_of(given, NAMES)
     if value is None:
         raise errors.BadRequest(usual, f"{usual} is required")

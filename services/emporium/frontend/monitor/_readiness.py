@@ -71,8 +71,8 @@ class Readiness:
         if silent and 2 * len(silent) >= len(permanent) and not any(map(cluster.leader, GROUPS)):
             return "this frontend may be on the minority side of a partition"
         # Stay ready if this frontend has worked before. A new frontend is also ready if it reaches
-        # a replica of each group and a leader confirms the outage: it can sell once the outage
-        # ends.
+        # a replica of each group and one group's leader confirms that the other group is
+        # unavailable. The fault is then not this frontend's, so it can sell once the outage ends.
         if self._has_served or (all(reached) and cluster.leader_reports_outage()):
             return ""
         return "this frontend has never known both leaders"

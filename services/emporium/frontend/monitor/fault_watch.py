@@ -59,9 +59,9 @@ class FaultWatch:
         failure_timeout_ms: float,
         clock: Clock = SYSTEM,
     ) -> None:
-        """`report` is called with the cluster history changes when faults start or end. Faults that
-        are not reported again within the failure timeout are assumed to have ended with their
-        process."""
+        """`report` is called with the cluster history changes when faults start or end. A replica
+        repeats its active faults with its heartbeats. If no report arrives within the failure
+        timeout, its process is assumed to have exited, which ends its faults."""
         self._report, self._timeout_ms, self._clock = report, failure_timeout_ms, clock
         self._lock = threading.Lock()
         self._reports: dict[tuple[str, int], _Report] = {}

@@ -2,8 +2,8 @@
 
 uvloop's TLS transport wraps the same object, but takes several times the memory: its buffers grow
 with the largest request, and another 256 KiB become resident as clients reconnect.
-In an echo server, it kept 688 KiB per connection after a body of 1 MB, and over 168 KiB when fed in
-small slices, compared with a steady 56 KiB for `SSLObject` alone.
+In an echo server, uvloop's transport kept 688 KiB per connection after a body of 1 MB, and over 168
+KiB when it received the data in small slices. `SSLObject` alone kept a steady 56 KiB.
 """
 
 from __future__ import annotations
@@ -80,9 +80,9 @@ class HttpsConnection(ClientConnection):
                 self._handshakes.add(self, 0)
 
     def shake_hands(self, _expected_cost: int) -> int:
-        """Process the queued handshake input, and return its CPU time in units of `REST_MS`, by
-        which the handshake queue throttles itself. The time is measured rather than assumed,
-        because it depends on the certificate's key."""
+        """Process the queued handshake input, and return its CPU time in units of `REST_MS`. The
+        handshake queue uses this cost to decide how long to pause. The time is measured rather than
+        assumed, because it depends on the certificate's key."""
         started, data, self._waiting = time.thread_time(), self._waiting, b""
         if not self.closed:
             self._decrypt(data)

@@ -75,9 +75,10 @@ def _names(context: ScenarioContext) -> list[str]:
 
 
 def _marked(context: ScenarioContext) -> tuple[str, ...]:
-    """Return the roles whose activity logs `mark` synchronizes with, by sending a unique search and
-    waiting for its log line. Order replicas serve no searches, but the previous `compare` has
-    already waited for all their lines."""
+    """Return the roles to which `mark` sends a unique search. Activity log lines can be delayed, so
+    `mark` waits for the line of that search to know that all earlier lines have arrived. Order
+    replicas serve no searches, and need none, because the previous `compare` has already waited for
+    all their lines."""
     return ("cache", "catalog") if context.cluster.cache_mode() == "server" else ("catalog",)
 
 

@@ -22,9 +22,10 @@ def read_tokens(path: str | Path) -> list[str]:
 
 
 def token_to_send(path: str | Path, content: bytes = b"") -> str:
-    """Read the token that a client should send, which during a rotation is the old token. It is
-    empty for an empty file. A user may have added notes to a copy of the file, so if any lines look
-    like generated tokens, the other lines are ignored. Raises OSError and UnicodeError."""
+    """Read the token that a client should send, which during a rotation is the old token. If
+    `content` is given, it is parsed instead of the file. The result is empty for an empty file. A
+    user may have added notes to a copy of the file, so if any lines look like generated tokens, the
+    other lines are ignored. Raises OSError and UnicodeError."""
     lines = uncommented_lines(path, content)
     generated = [line for line in lines if is_long_word(line) and line[0] != "#"]
     return "".join(_tokens_in(generated or lines)[-1:])

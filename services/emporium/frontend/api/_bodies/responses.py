@@ -37,7 +37,7 @@ class Item(Struct):
 
 
 class WrittenItems(Struct):
-    """The items of a batch, as the request left them."""
+    """The items that a batch request created or edited, with their values after the write."""
 
     items: list[Item]
 
@@ -107,9 +107,11 @@ class PurchaseState(Struct):
 
 class AuditedItem(Struct, gc=False):
     """An item's stock movements. `good` means that first + restocked + sold - bought = stock.
-    `bought` includes the `held` units. With a capacity, it also means that stock = max(0, capacity
-    - occupied), and `restocked` includes the stock corrections made when a change of `uses` moved
-    existing orders to or from this item."""
+    `first` is the initial stock. `bought` counts the units that customers bought, including the
+    `held` units, and `sold` counts the units that customers sold to the store. If the item has a
+    capacity, `good` also requires that stock = max(0, capacity - occupied). For such an item,
+    `restocked` includes the stock corrections made when a change of `uses` moved existing orders to
+    or from this item."""
 
     item: str
     first: int
@@ -136,7 +138,8 @@ class AuditedReplica(Struct):
 
 class Audit(Struct):
     """The result of comparing the replicas with each other, and the stock with the orders. It
-    covers all `item_count` items, also if `items` is one page. `next` is null on the last page."""
+    covers all `item_count` items, even if `items` lists only one page of them. `next` is null on
+    the last page."""
 
     items: list[AuditedItem]
     replicas: list[AuditedReplica]
