@@ -172,7 +172,8 @@ class Follower:
         majority = replica.voters.majority
         if not index or index > replica.durable or not replica.voter or majority > TWO_DISKS:
             return
-        # Another replica leads the epoch if this replica has followed it or voted for it.
+        # A replica that has followed or voted for another one cannot have led this epoch, so the
+        # entry came from another replica's disk.
         led = replica.verified_epoch == replica.epoch or replica.voted_for.candidate != replica.id
         if replica.log.epoch_at(index) == replica.epoch and led:
             replica.commit = index

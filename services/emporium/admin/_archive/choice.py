@@ -118,9 +118,9 @@ class Survey:
             return name, f"history {name} is incomplete"
         if set(earlier) & set(self.rivals(name, tip.origin.time)):
             return name, f"another store still ran after history {name} began"
-        # Require that the history includes all earlier histories, with one exception: in an archive
-        # of release 0.3.0 (`complete` is None), a restored store supersedes its source as soon as
-        # it has made a change of its own.
+        # The chosen history must contain every change of the earlier histories. The exception is a
+        # history of release 0.3.0, which has no `complete` timestamp: it is accepted if it began
+        # with restored rows (`inherited`), and has added rows since.
         if tip.complete is not None or not tip.last > tip.origin.inherited > 0:
             for other in sorted(earlier, key=lambda each: -tips[each].orders):
                 if not self._includes(name, other):

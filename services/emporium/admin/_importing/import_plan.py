@@ -61,8 +61,9 @@ def plan_import(
     skip_invalid: bool = False,
 ) -> ImportPlan:
     """Plan the writes of an import. `has_sales` is called only for items whose stock, title or
-    rules would change. `shortfall` predicts the effect on earlier orders, as
-    `earlier_sales.forecast` does. `versions` reads the current state of items; without it, the plan
+    rules would change. Given the items' new `uses`, `shortfall` predicts how many more units the
+    existing orders would need of each used item (see `earlier_sales.forecast`).
+    `versions` reads the current state of items; without it, the plan
     assumes that no item has confirmed orders. `supply` returns the total units that an item has
     ever received, if known. Raises LocalError if the file cannot be imported completely."""
     if set_stock and not any({"stock", "capacity"} & {*source.given} for source in file.sources):

@@ -135,9 +135,9 @@ def _rejection(report: ItemFile, options: ReadOptions) -> str:
     if options.stock_use == "set" and (repeated := repeated_lines(report)):
         total += "; put each item's total in one row"
         if "price" not in report.columns or report.may_be_valuation:
-            # If an id is repeated, only its later rows are invalid, but `--skip-invalid` would not
-            # load its first row either. That row's stock may be only part of the total, and the
-            # file has no selling price to import.
+            # The first row of a repeated id is valid, but `--skip-invalid` would not load it, so do
+            # not count it. Its stock is ignored, because it may be only part of the total. Without
+            # a selling price, the row then has nothing to import.
             valid -= len(repeated - report.invalid.keys())
     if valid:
         total += f"; --skip-invalid loads the {valid:,} valid item{'s' * (valid > 1)}"
