@@ -158,6 +158,7 @@ def check_examples(markers: str = "not slow") -> None:
         "-m",
         "pytest",
         "-q",
+        "--timeout=0",  # CHECK_S applies instead, because CI runs these tests at idle priority
         "-n",
         "2",
         "-m",
