@@ -121,10 +121,12 @@ bench-rivals: $(READY) build/rivals/installed ## Compare throughput with Postgre
 bench-sale: $(READY) build/rivals/installed ## Compare only a ticket sale on simulated cloud disks (needs postgresql, cc, root)
 	@PYTHONPATH=build/rivals $(RUN) -m emporium bench sale $(ARGS)
 
+apt_install = { echo "Installing $(1) ..."; apt-get -qq update && DEBIAN_FRONTEND=noninteractive \
+  apt-get -qq install -y --no-install-recommends $(1) >/dev/null; }
+
 .PHONY: bench-packages
 bench-packages: ## Install Debian's wrk if it is missing; needs root
-	@command -v wrk >/dev/null || { echo "Installing wrk ..."; apt-get -qq update && \
-	  DEBIAN_FRONTEND=noninteractive apt-get -qq install -y --no-install-recommends wrk >/dev/null; }
+	@command -v wrk >/dev/null || $(call apt_install,wrk)
 
 build/rivals/installed: requirements/rivals.txt $(READY)
 	@rm -rf build/rivals
@@ -294,12 +296,10 @@ page-pictures: $(READY) build/page/installed ## Regenerate the screenshots in th
 
 .PHONY: page-packages
 page-packages: ## Install Debian's Chromium and nginx if they are missing; needs root
-	@command -v chromium >/dev/null || command -v chromium-browser >/dev/null || { \
-	  echo "Installing chromium ..."; apt-get -qq update && DEBIAN_FRONTEND=noninteractive \
-	  apt-get -qq install -y --no-install-recommends chromium fonts-dejavu-core >/dev/null; }
-	@command -v nginx >/dev/null || [ "$$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null || { \
-	  echo "Installing nginx ..."; apt-get -qq update && DEBIAN_FRONTEND=noninteractive \
-	  apt-get -qq install -y --no-install-recommends nginx-light >/dev/null; }
+	@command -v chromium >/dev/null || command -v chromium-browser >/dev/null || \
+	  $(call apt_install,chromium fonts-dejavu-core)
+	@command -v nginx >/dev/null || [ "$$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null || \
+	  $(call apt_install,nginx-light)
 
 build/page/installed: requirements/page.txt $(READY)
 	@rm -rf build/page
