@@ -184,3 +184,26 @@ def test_ctrl_c_stops_every_step_and_prints_the_summary(checkout, hanging):
     assert ("test-acceptance" in checkout.targets()) == ("e2e" not in hanging)
     if "simulate" in hanging:
         assert (checkout.root / "simulate.started").read_text() == "19"
+
+
+def test_the_full_suite_tests_the_cluster_that_the_user_names(checkout):
+    """One step replaces the e2e parts, which require the local cluster."""
+    status, output = checkout.run("--full", E2E_CONTEXT="staging")
+    assert status == 0, output
+    assert [call for call in checkout.calls() if call.startswith("e2e-full")] == [
+        "e2e-full\t--old-file=e2e-check"
+    ]
+
+
+@pytest.mark.parametrize("context", ["", "staging"])
+@pytest.mark.parametrize("name", ["e2e-full", "test-long", "test-tools"])
+def test_the_step_names_of_earlier_releases_resume_the_full_suite(checkout, name, context):
+    """None of the tests that followed such a step is left out."""
+    checkout.run("--full", E2E_CONTEXT=context)
+    following = {"test", "test-long", name}
+    if name != "test-long":
+        following |= {"e2e-full", "terraform-check-full", "compose-test", "test-lowest", "simulate"}
+    expected = {call for call in checkout.calls() if call.split()[0] in following}
+    assert checkout.run("--full", "--from", name, E2E_CONTEXT=context)[0] == 0
+    assert expected <= set(checkout.calls())
+    assert "site" not in checkout.targets()
