@@ -48,9 +48,8 @@ class AsyncClient(BaseClient["AsyncTransport"]):
         self, after: str = "", *, follow: bool = False, deadline_s: float | None = None
     ) -> AsyncEventIterator:
         """Like `Client.events`, for `async for`."""
-        return AsyncEventIterator(
-            partial(self.read_events, deadline_s=deadline_s), after, follow=follow
-        )
+        read = partial(self.read_events, deadline_s=deadline_s)
+        return AsyncEventIterator(read, after, follow=follow, retry=follow and deadline_s is None)
 
     async def __aenter__(self) -> Self:
         return self

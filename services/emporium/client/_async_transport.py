@@ -8,30 +8,57 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import functools
 import io
 import math
 import os
 import ssl
-from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Sequence
-from pathlib import Path
+import weakref
+from collections import Counter
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Coroutine
 from typing import Any, Final, NamedTuple
+from urllib.parse import urlsplit
 
 import aiohttp
 import requests
 from requests import utils
 
 from emporium.client import _tls
-from emporium.client._calls import Pending
+from emporium.client._transport import CONNECT_TIMEOUT_S, POLL_S, TimeLeft
 from emporium.client.connection_errors import NotConnected
-from emporium.client.http_session import new_session
 
 MAX_CONNECTIONS: Final = 100
 """The maximum number of concurrent attempts per event loop. Further attempts queue, because a
 process can often open only 1,024 files."""
 
 
+class _Connector(aiohttp.TCPConnector):
+    """A connection pool that can discard one server's connections without aborting requests."""
+
+    def __init__(self) -> None:
+        super().__init__(limit=0)
+        self._drops: Counter[object] = Counter()  # by server
+        self._drops_at_opening: weakref.WeakKeyDictionary[Any, int] = weakref.WeakKeyDictionary()
+
+    def drop_open(self, url: str) -> None:
+        """Never reuse the connections that are now open to the server of `url`."""
+        self._drops[_server_of(url)] += 1
+
+    async def connect(self, req: Any, traces: Any, timeout: Any) -> Any:  # noqa: ASYNC109
+        while True:
+            connection = await super().connect(req, traces, timeout)
+            drops = self._drops[_server_of(str(req.url))]
+            if self._drops_at_opening.setdefault(connection.protocol, drops) == drops:
+                return connection
+            connection.close()
+
+
+def _server_of(url: str) -> tuple[str | None, int]:
+    parts = urlsplit(url)
+    return parts.hostname, parts.port or utils.DEFAULT_PORTS.get(parts.scheme, 0)
+
+
 class _LoopState(NamedTuple):
+    connector: _Connector
     session: aiohttp.ClientSession
     owner: AsyncGenerator[object]
     slots: asyncio.Semaphore
@@ -48,15 +75,18 @@ class _Pool:
             for other in list(self._open):
                 if other.is_closed():  # the loop ended without finalizing its generators
                     self._open.pop(other, None)
-            owner, slots = self._own(loop), asyncio.Semaphore(MAX_CONNECTIONS)
-            self._open[loop] = _LoopState(await anext(owner), owner, slots)
+            connector = _Connector()
+            owner, slots = self._own(loop, connector), asyncio.Semaphore(MAX_CONNECTIONS)
+            self._open[loop] = _LoopState(connector, await anext(owner), owner, slots)
         return self._open[loop]
 
-    async def _own(self, loop: object) -> AsyncGenerator[aiohttp.ClientSession]:
+    async def _own(
+        self, loop: object, connector: _Connector
+    ) -> AsyncGenerator[aiohttp.ClientSession]:
         """Create and own the loop's session. This is an async generator because `asyncio.run`
         finalizes those when its loop ends, which closes the session."""
         async with aiohttp.ClientSession(
-            connector=aiohttp.TCPConnector(limit=0),
+            connector=connector,
             # `unsafe` accepts cookies from IP addresses too, as `requests` does.
             cookie_jar=aiohttp.CookieJar(unsafe=True),
             middlewares=[_send_once],
@@ -76,12 +106,9 @@ class AsyncTransport:
 
     def __init__(self, ca_file: str) -> None:
         self._ca_file, self._pool = ca_file, _Pool()
-        self._preparer = new_session("")
-        # Let aiohttp set its own default headers, such as the encodings that it can decode.
-        self._preparer.headers.clear()
 
-    async def wait(self, pending: Sequence[Any], seconds: float) -> None:
-        await asyncio.wait(pending, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
+    def start(self, job: Coroutine[Any, Any, None]) -> Callable[[], object]:
+        return asyncio.create_task(job).cancel
 
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
@@ -101,34 +128,41 @@ class AsyncTransport:
             if admitted:
                 slots.release()
 
-    @contextlib.contextmanager
-    def request(self, method: str, url: str, **options: Any) -> Iterator[Pending]:
-        task = asyncio.create_task(self._send(method, url, options))
+    async def send(
+        self, request: requests.PreparedRequest, proxy: str, time_left: TimeLeft
+    ) -> requests.Response:
+        state = await self._pool.current()
+        task = asyncio.create_task(self._send(request, proxy))
         # Retrieve the task's exception, so that asyncio does not log it if the request is
         # abandoned.
         task.add_done_callback(lambda done: done.cancelled() or done.exception())
         try:
-            yield task
+            while not task.done() and (seconds := time_left()):
+                await asyncio.wait([task], timeout=min(seconds, POLL_S))
+            if not task.done():
+                raise requests.Timeout(request=request)
+            if task.cancelled():  # the transport was closed
+                raise requests.ConnectionError(request=request)
+            return task.result()
         finally:
-            task.cancel()
+            if task.cancel() or task.cancelled() or task.exception():
+                state.session.cookie_jar.clear()  # as in the blocking transport
+                state.connector.drop_open(str(request.url))
 
-    async def _send(self, method: str, url: str, options: dict[str, Any]) -> requests.Response:
-        parts = {name: options.get(name) for name in ("headers", "json", "auth")}
-        request = self._preparer.prepare_request(requests.Request(method, url, **parts))
+    async def _send(self, request: requests.PreparedRequest, proxy: str) -> requests.Response:
         response = requests.Response()
         response.request, response.url = request, str(request.url)
         url = utils.urldefragauth(response.url)  # the URL's credentials are now in the headers
-        proxy = utils.select_proxy(url, options.get("proxies") or utils.get_environ_proxies(url))
         try:
             async with (await self._pool.current()).session.request(
-                method,
+                str(request.method),
                 url,
                 data=request.body,
                 headers=dict(request.headers),
                 allow_redirects=False,
                 proxy=utils.prepend_scheme_if_needed(proxy, "http") if proxy else None,  # type: ignore[no-untyped-call]
                 ssl=self._context() if url.startswith("https:") else True,
-                timeout=aiohttp.ClientTimeout(sock_connect=options["timeout"][0]),
+                timeout=aiohttp.ClientTimeout(sock_connect=CONNECT_TIMEOUT_S),
             ) as received:
                 response.status_code, response.raw = (
                     received.status,
@@ -141,23 +175,8 @@ class AsyncTransport:
         return response
 
     def _context(self) -> ssl.SSLContext:
-        path = Path(self._ca_file or _tls.environment_bundle() or utils.DEFAULT_CA_BUNDLE_PATH)
-        version = None
-        with contextlib.suppress(OSError):  # `_load_context` reports an unreadable file
-            status = path.stat()
-            version = status.st_ino, status.st_size, status.st_ctime_ns
-        return _load_context(path, version, is_bundle=not self._ca_file)
-
-
-@functools.lru_cache(maxsize=16)
-def _load_context(path: Path, _version: object, *, is_bundle: bool) -> ssl.SSLContext:
-    """The TLS context for a CA file. It is cached, because aiohttp reuses a connection only for the
-    same context object. `_version` is part of the cache key, so a changed file is read again."""
-    if not is_bundle:
-        return _tls.connection_context(path)
-    if path.is_dir():
-        return ssl.create_default_context(capath=path)
-    return ssl.create_default_context(cafile=path)
+        bundle = _tls.environment_bundle() or utils.DEFAULT_CA_BUNDLE_PATH
+        return _tls.shared_context(self._ca_file, bundle, common_name=True)
 
 
 async def _send_once(

@@ -9,7 +9,8 @@ from pathlib import Path
 from typing import Generic, TypeVar
 
 from emporium.client import _start_frontend, _tls, addresses
-from emporium.client._calls import DEADLINE_S, Shared, Transport
+from emporium.client._calls import DEADLINE_S, Shared
+from emporium.client._transport import Transport
 
 T = TypeVar("T", bound=Transport)
 
@@ -46,8 +47,8 @@ class BaseClient(Generic[T]):
         - `direct` ignores proxy variables and `.netrc`. They are always ignored for loopback,
           `localhost`, `*.localhost`, the machine's host name, `*.svc`, `*.cluster.local` and, in a
           pod, `*.svc.*`. Other addresses use the proxy, subject to `no_proxy`, and use `.netrc` if
-          there is no token.
-        - `ca_file` is a PEM file with the only CAs to trust, and is read for each new connection.
+          there is no token. The client reads the proxy variables once for each address.
+        - `ca_file` is a PEM file with the only CAs to trust, and is read again if it changes.
           With it, `HOST:PORT` means HTTPS, and an `http://` URL is an error. Without it, the client
           trusts the public CAs, or `REQUESTS_CA_BUNDLE` or `CURL_CA_BUNDLE`."""
         if trusted := _tls.chosen(ca_file):

@@ -1,23 +1,20 @@
-"""The transport of `Client`: a pool of sessions, each of which serves one request at a time.
-
-The pool uses no lock, because a process forked while the lock was held would deadlock. It relies on
-the atomic operations of a deque, and a session replaces its thread and connections after a fork.
-"""
+"""The transport of `Client`, which sends in the caller's thread."""
 
 from __future__ import annotations
 
 import contextlib
+import os
 import time
-from collections import deque
-from collections.abc import Iterator, Sequence
-from concurrent import futures
-from typing import Any, Final
+from collections.abc import Callable, Coroutine
+from typing import Any
 
-from emporium.client._calls import Pending
-from emporium.client.http_session import AbortableSession
+import requests
 
-MAX_IDLE: Final = 40
-"""The maximum number of idle sessions. It equals FastAPI's default number of handler threads."""
+from emporium.client import _tls, connection_errors
+from emporium.client._connections import TIME_LEFT, Adapter
+from emporium.client._operations import run
+from emporium.client._transport import CONNECT_TIMEOUT_S, TimeLeft, in_thread
+from emporium.client.http_session import new_session
 
 
 class BlockingTransport:
@@ -25,42 +22,52 @@ class BlockingTransport:
 
     def __init__(self, ca_file: str) -> None:
         self._ca_file = ca_file
-        self._idle: deque[AbortableSession] = deque()
+        # One session per process id. uWSGI forks without running Python's fork hooks.
+        self._sessions: dict[int, requests.Session] = {}
 
-    @contextlib.contextmanager
-    def request(self, method: str, url: str, **options: Any) -> Iterator[Pending]:
-        idle = self._idle
+    async def send(
+        self, request: requests.PreparedRequest, proxy: str, time_left: TimeLeft
+    ) -> requests.Response:
+        if (session := self._sessions.get(pid := os.getpid())) is None:
+            session = new_session(self._ca_file)
+            vars(session)["resolve_redirects"] = lambda *_, **__: iter(())  # the call does that
+            session = self._sessions.setdefault(pid, session)
+        request.headers.update(session.headers)  # type: ignore[arg-type]
+        if session.cookies:
+            request.prepare_cookies(session.cookies)
+        if not (seconds := time_left()):
+            raise requests.ConnectTimeout(request=request)
+        token = TIME_LEFT.set(time_left)
         try:
-            session = idle.pop()
-        except IndexError:
-            session = AbortableSession(self._ca_file)
-        pending = session.start(method, url, **options)
-        try:
-            yield pending
+            return session.send(
+                request,
+                allow_redirects=False,
+                proxies={"all": proxy} if proxy else {},
+                timeout=(min(CONNECT_TIMEOUT_S, seconds), None),
+                verify=_tls.environment_bundle() or True,
+            )
+        except BaseException as error:  # includes a caller's `gevent.Timeout`
+            session.cookies.clear()  # a load balancer's cookie may lead to the same dead machine
+            if isinstance(adapter := session.adapters["http://"], Adapter):
+                adapter.drop_idle(str(request.url))
+            # `requests` reports a timeout within a body as a broken connection.
+            is_late = isinstance(error, requests.ConnectionError) and not time_left()
+            if is_late and not connection_errors.never_sent(error):  # type: ignore[arg-type]
+                raise requests.Timeout(request=request) from error
+            raise
         finally:
-            if pending.done():
-                idle.append(session)
-                _trim(idle, MAX_IDLE if idle is self._idle else 0)
-            else:
-                session.close()
+            TIME_LEFT.reset(token)
+
+    def start(self, job: Coroutine[Any, Any, None]) -> Callable[[], object]:
+        return in_thread(run, job).cancel
 
     def slot(self, _seconds: float) -> contextlib.nullcontext[bool]:
         """Always grants a slot, because the caller's threads already limit concurrency."""
         return contextlib.nullcontext(enter_result=True)
 
-    async def wait(self, pending: Sequence[Any], seconds: float) -> None:
-        futures.wait(pending, seconds, futures.FIRST_COMPLETED)
-
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)  # noqa: ASYNC251 (there is no event loop)
 
     def close(self) -> None:
-        """Close the idle sessions. A session that is in use is closed when its request ends."""
-        idle, self._idle = self._idle, deque()
-        _trim(idle, 0)
-
-
-def _trim(idle: deque[AbortableSession], size: int) -> None:
-    with contextlib.suppress(IndexError):  # another thread took the last session
-        while len(idle) > size:
-            idle.popleft().close()
+        if session := self._sessions.pop(os.getpid(), None):
+            session.close()

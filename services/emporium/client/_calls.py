@@ -7,26 +7,28 @@ transport of `Client` blocks instead, so they run to their end without an event 
 from __future__ import annotations
 
 import contextlib
+import logging
 import math
 import time
 from collections.abc import Awaitable, Callable, Container, Mapping, Sequence
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from datetime import UTC
-from email.utils import parsedate_to_datetime
 from http import HTTPStatus
-from typing import Any, Protocol, TypeVar
+from typing import Any, TypeVar
 from urllib.parse import urljoin, urlsplit
+from uuid import UUID
 
 import requests
 from requests.sessions import SessionRedirectMixin
+from requests.utils import get_environ_proxies, get_netrc_auth, select_proxy
 
 from emporium.client import _start_frontend, addresses, connection_errors, responses
+from emporium.client._backoff import MAX_RETRY_AFTER_S, PAUSE_S, pauses, retry_after_s
+from emporium.client._keys import key_text
+from emporium.client._transport import Transport, origin_of
 from emporium.client.errors import CertificateError
 from emporium.client.responses import KEY_HEADER, HttpAnswer
-from emporium.ops.clock import SYSTEM
 
-CONNECT_TIMEOUT_S = 1.0
 ANSWER_TIMEOUT_S = 6.0
 """The default timeout of one attempt. It exceeds the frontends' default timeout of 5 s, so that
 their "outcome unknown" response still arrives."""
@@ -34,44 +36,18 @@ MARGIN_S = 1.0
 """Added to the request timeout that a frontend reports, so that the frontend times out first."""
 MAX_ANSWER_TIMEOUT_S = 600.0
 DEADLINE_S = 30.0
-PAUSE_S = 0.02
-"""The pause between two rounds over all frontends, which limits the load on a store that is
-down."""
-MAX_RETRY_AFTER_S = 1.0
+RESTART_S = 5.0
+"""Refused connections cause no backoff for this long. They put no load on the store, and a longer
+pause would delay an order beyond the restart of a killed frontend."""
 PROBE_INTERVAL_S = 0.5
 MAX_REDIRECTS = 5
 KEEP_METHOD = (HTTPStatus.TEMPORARY_REDIRECT, HTTPStatus.PERMANENT_REDIRECT)
 
+LOGGER = logging.getLogger("emporium.client")
 Taken = TypeVar("Taken")
 _FAILING: ContextVar[Call] = ContextVar("failing")
 """The call that is failing over. The public `next_frontend`, which a subclass may override, has no
 argument for the call, and finds it here."""
-
-
-class Pending(Protocol):
-    """The future of a request."""
-
-    def done(self) -> bool: ...
-    def cancelled(self) -> bool: ...
-    def result(self) -> requests.Response: ...
-
-
-class Transport(Protocol):
-    """Sends single requests, with the options, responses and errors of `requests`."""
-
-    def request(
-        self, method: str, url: str, **options: Any
-    ) -> contextlib.AbstractContextManager[Pending]:
-        """Start a request. Leaving the block abandons it, and affects no other request."""
-
-    def slot(self, seconds: float, /) -> contextlib.AbstractAsyncContextManager[bool]:
-        """Hold one of the slots that limit concurrent attempts, or give False after `seconds`. Long
-        polls and queries for a frontend's request timeout need no slot."""
-
-    async def wait(self, pending: Sequence[Any], seconds: float) -> None:
-        """Wait until one of this transport's futures is done, or the time is over."""
-
-    async def sleep(self, seconds: float) -> None: ...
 
 
 @dataclass(slots=True, repr=False)
@@ -91,6 +67,9 @@ class Shared:
     extra_s: float = 0.0  # added to the time limits if the store reports a long request timeout
     # The earliest time at which to ask each frontend for its request timeout again.
     next_probe: dict[int, float] = field(default_factory=dict)
+    # Each origin's proxy, because reading the environment is slow. It is empty if there is none,
+    # and None if `.netrc` does not apply either.
+    proxies: dict[str, str | None] = field(default_factory=dict)
 
 
 class Call:
@@ -115,6 +94,9 @@ class Call:
         self._call_ends = math.inf  # set from `deadline_s`
         self._request_ends = math.inf  # set from `retry_s`, without `Shared.extra_s`
         self._has_deadline = self._single_attempt = False
+        self._pauses, self._backs_off_at = pauses(), math.inf
+        self._has_sent = False  # whether a server may have seen a request since the last pause
+        self._logged: set[tuple[str, str]] = set()
 
     def limit(self, deadline_s: float | None) -> None:
         """Start the deadline that all requests of the call share. None uses the client's
@@ -126,13 +108,18 @@ class Call:
         self._has_deadline = limit_s is not None
 
     async def attempt(
-        self, method: str, path: str, request_id: str = "", body: Mapping[str, Any] | None = None
+        self,
+        method: str,
+        path: str,
+        request_id: str | UUID = "",
+        body: Mapping[str, Any] | None = None,
     ) -> tuple[HttpAnswer | None, str]:
         """Send one request to the current frontend and never repeat it. Returns the response (None
         if there was none) and a description that begins with the status or the kind of failure. The
         response may come from a proxy instead of the store."""
         self.limit(None)
-        return await self._queue(method, path, request_id, body)
+        answer, reason = await self._queue(method, path, key_text(request_id), body)
+        return answer, responses.describe(answer) if answer else reason
 
     async def next_frontend(self, answer: HttpAnswer | None) -> None:
         """Switch to the next frontend after a failed `attempt`. It pauses after trying all
@@ -163,7 +150,24 @@ class Call:
             return
         asked = answer is not None and "Retry-After" in answer.headers
         if (self.current == 0 or asked) and not self._single_attempt:
-            await self._transport.sleep(min(_pause_s(answer), self._left_s()))
+            await self._transport.sleep(min(self._pause_s(answer), self._left_s()))
+
+    def _pause_s(self, answer: HttpAnswer | None) -> float:
+        now = time.monotonic()
+        self._backs_off_at = min(self._backs_off_at, now + RESTART_S)
+        backs_off, self._has_sent = self._has_sent or now >= self._backs_off_at, False
+        pause_s = next(self._pauses if backs_off else pauses())
+        if pause_s > PAUSE_S:  # leave time for an attempt before the deadline
+            pause_s = min(pause_s, max(PAUSE_S, self._left_s() / 2))
+        return max(pause_s, min(retry_after_s(answer) or 0.0, MAX_RETRY_AFTER_S))
+
+    def log_failure(self, reason: str, request_id: str = "") -> None:
+        """Log a failed attempt at the current frontend. A repeated failure has the level DEBUG."""
+        place = urlsplit(self._shared.urls[self.current]).netloc.rpartition("@")[2]
+        failure = place, reason.replace(request_id, "...") if request_id else reason
+        level = logging.DEBUG if failure in self._logged else logging.INFO
+        self._logged.add(failure)
+        LOGGER.log(level, "an attempt at %s failed: %s", *failure)
 
     def _advance(self) -> None:
         """Select the next frontend. If concurrent calls fail at the same frontend, only the first
@@ -178,7 +182,7 @@ class Call:
 
     def _asks_too_much(self, answer: HttpAnswer | None) -> bool:
         """Whether the response's `Retry-After` exceeds the remaining time."""
-        return (_retry_after_s(answer) or 0.0) > self._left_s()
+        return (retry_after_s(answer) or 0.0) > self._left_s()
 
     async def repeat(
         self,
@@ -204,20 +208,24 @@ class Call:
         failure = ""
         given_up: set[int] = set()
         unverified: dict[int, str] = {}
-        reached = False
+        reached = self._has_sent = False
         while self._left_s() and len(skipped := {*given_up, *unverified}) < self.frontend_count:
             while self.current in skipped:
                 self._advance()
             answer, reason = await self._queue(method, path, request_id, body, skipped)
             if (taken := take(answer)) is not None:
-                return taken, reason
-            reached = reached or answer is not None or not self.had_no_effect
+                self._pauses, self._backs_off_at = pauses(), math.inf  # for the call's next page
+                return taken, ""
+            reason = responses.describe(answer) if answer else reason
+            self.log_failure(reason, request_id)
+            self._has_sent |= answer is not None or not self.had_no_effect
+            reached |= self._has_sent
             if reason.startswith(connection_errors.TLS_FAILED):
                 unverified[self.current] = reason
             elif self._asks_too_much(answer):
                 given_up.add(self.current)
                 failure = f"{reason} (Retry-After exceeds the remaining time)"
-            elif given_up and _retry_after_s(answer) is None:
+            elif given_up and retry_after_s(answer) is None:
                 given_up.add(self.current)
             elif answer is not None or self._left_s() or not failure:
                 # If the deadline cut this attempt short, this branch is skipped and any earlier
@@ -232,13 +240,13 @@ class Call:
             raise CertificateError(failure)
         return None, failure or connection_errors.TIME_OUT
 
-    async def long_poll(self, path: str, wait_s: float) -> HttpAnswer | None:
+    async def long_poll(self, path: str, wait_s: float) -> tuple[HttpAnswer | None, str]:
         """Send one GET that the frontend may hold for `wait_s`, and extend the time limits by that
-        long. Returns None if there is no response."""
+        long. Returns the response, or None and the reason."""
         self._poll_s = max(0.0, wait_s)
         self._call_ends += self._poll_s
         try:
-            return (await self._attempt("GET", path, "", None))[0]
+            return await self._attempt("GET", path, "", None)
         finally:
             self._poll_s = 0.0
 
@@ -278,7 +286,7 @@ class Call:
             return None, connection_errors.describe(error)
         _start_frontend.PROCESS.record(frontend, responded=True)
         self.had_no_effect = responses.did_nothing(answer)
-        return answer, responses.describe(answer)
+        return answer, ""  # describing a response is slow, and a success needs no description
 
     async def fetch(
         self,
@@ -293,7 +301,7 @@ class Call:
         for _ in range(1 + MAX_REDIRECTS):
             try:
                 response = await self._send(
-                    method, url, body, self._options(url, authorization, headers)
+                    *self._prepare(method, url, authorization, headers, body)
                 )
                 if not response.is_redirect or (
                     method != "GET" and response.status_code not in KEEP_METHOD
@@ -318,83 +326,60 @@ class Call:
             content = {}
         return HttpAnswer(response.status_code, content, response.headers)
 
-    async def _send(
-        self, method: str, url: str, body: object, options: Mapping[str, Any]
-    ) -> requests.Response:
-        with self._transport.request(method, url, json=body, **options) as pending:
-            if not await self._await(pending):
-                raise requests.Timeout(request=requests.Request(method, url))
-            if pending.cancelled():  # the transport was closed
-                raise requests.ConnectionError(request=requests.Request(method, url))
-            return pending.result()
-
-    def _options(
-        self, url: str, authorization: str, headers: Mapping[str, str] | None = None
-    ) -> dict[str, Any]:
+    def _prepare(
+        self,
+        method: str,
+        url: str,
+        authorization: str,
+        headers: Mapping[str, str] | None = None,
+        body: object = None,
+    ) -> tuple[requests.PreparedRequest, str]:
+        """Build a request, and return it with its proxy, which may be empty."""
+        proxies, origin = self._shared.proxies, origin_of(url)
+        if origin not in proxies:
+            direct = self._shared.direct or addresses.is_local(url)
+            proxies[origin] = None if direct else select_proxy(url, get_environ_proxies(url)) or ""
         token = {"Authorization": authorization} if authorization else {}
-        direct = self._shared.direct or addresses.is_local(url)
-        return addresses.request_options(direct=direct, has_token=bool(token)) | {
-            "headers": {**(headers or {}), **token},
-            "timeout": (CONNECT_TIMEOUT_S, None),  # `_await` limits the wait for the response
-        }
+        request = requests.PreparedRequest()
+        request.prepare_method(method)
+        request.prepare_url(url, None)
+        request.prepare_headers({**(headers or {}), **token})
+        request.prepare_body(None, None, body)
+        request.prepare_auth(None if token or proxies[origin] is None else get_netrc_auth(url))
+        return request, proxies[origin] or ""
 
-    async def _await(self, pending: Pending) -> bool:
-        """Wait until the request is done or its time is over. Returns whether it is done."""
-        began = time.monotonic()
+    async def _send(self, request: requests.PreparedRequest, proxy: str) -> requests.Response:
+        """Send one request within the time limits of the attempt and the call."""
+        shared, began = self._shared, time.monotonic() + self._poll_s
+        cancel_probe = None
 
-        async def done_within(seconds: float) -> bool:
-            left_s = min(began + self._poll_s + seconds - time.monotonic(), self._left_s())
-            await self._transport.wait([pending], max(0.0, left_s))
-            return pending.done()
+        def time_left() -> float:
+            nonlocal cancel_probe
+            waited_s, limit_s = time.monotonic() - began, shared.answer_timeout_s
+            if limit_s is None:
+                limit_s = ANSWER_TIMEOUT_S + shared.extra_s
+                if waited_s >= ANSWER_TIMEOUT_S / 2 and not cancel_probe:
+                    cancel_probe = self._transport.start(self._read_request_timeout(self.current))
+            return max(0.0, min(limit_s - waited_s, self._left_s(), MAX_ANSWER_TIMEOUT_S))
 
-        if self._shared.answer_timeout_s is not None:
-            return await done_within(self._shared.answer_timeout_s)
-        if await done_within(ANSWER_TIMEOUT_S / 2):
-            return True
-        await self._read_request_timeout(pending, min(ANSWER_TIMEOUT_S / 2, self._left_s()))
-        # Read `extra_s` only after the default timeout has passed. Until then, another call's query
-        # for the frontend's request timeout may still raise it.
-        return await done_within(ANSWER_TIMEOUT_S) or await done_within(
-            ANSWER_TIMEOUT_S + self._shared.extra_s
-        )
+        try:
+            return await self._transport.send(request, proxy, time_left)
+        finally:
+            if cancel_probe:
+                cancel_probe()
 
-    async def _read_request_timeout(self, pending: Pending, seconds: float) -> None:
+    async def _read_request_timeout(self, frontend: int) -> None:
         """While a slow request is pending, ask the frontend for its request timeout, and set
         `extra_s` from it. A store that is slow because of a simulated delay responds at once, and
         gets more time. A frozen frontend does not respond, so the attempt times out as usual.
         Concurrent calls share one query, so that they do not double the load of a slow store."""
         shared, now = self._shared, time.monotonic()
-        if not seconds or now < shared.next_probe.get(self.current, now):
+        if not self._left_s() or now < shared.next_probe.get(frontend, now):
             return
-        shared.next_probe[self.current] = now + PROBE_INTERVAL_S
-        url = f"{shared.urls[self.current]}/v1/cluster"
-        options = self._options(url, shared.authorization)
-        with (
-            self._transport.request("GET", url, **options) as query,
-            contextlib.suppress(OSError, ValueError, LookupError, TypeError),
-        ):
-            await self._transport.wait([query, pending], seconds)
-            if query.done() and not query.cancelled():
-                limit_s = query.result().json()["request_timeout_ms"] / 1000 + MARGIN_S
-                shared.extra_s = max(0.0, min(limit_s, MAX_ANSWER_TIMEOUT_S) - ANSWER_TIMEOUT_S)
-
-
-def _retry_after_s(answer: HttpAnswer | None) -> float | None:
-    """`Retry-After` in seconds, or None if it is missing or invalid. A proxy may send a date."""
-    text = "" if answer is None else answer.headers.get("Retry-After", "")
-    with contextlib.suppress(ValueError):
-        return seconds if math.isfinite(seconds := float(text)) else None
-    with contextlib.suppress(ValueError, OverflowError):
-        # Count from the server's time, because the local clock may be wrong.
-        sent = answer and answer.headers.get("Date")
-        return _seconds_of(text) - (_seconds_of(sent) if sent else SYSTEM.stamp_ms() / 1000)
-    return None
-
-
-def _seconds_of(http_date: str) -> float:
-    date = parsedate_to_datetime(http_date)
-    return date.replace(tzinfo=date.tzinfo or UTC).timestamp()
-
-
-def _pause_s(answer: HttpAnswer | None) -> float:
-    return max(PAUSE_S, min(_retry_after_s(answer) or 0.0, MAX_RETRY_AFTER_S))
+        shared.next_probe[frontend] = now + PROBE_INTERVAL_S
+        ends = now + min(ANSWER_TIMEOUT_S / 2, self._left_s())
+        query = self._prepare("GET", f"{shared.urls[frontend]}/v1/cluster", shared.authorization)
+        with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
+            response = await self._transport.send(*query, lambda: max(0.0, ends - time.monotonic()))
+            limit_s = response.json()["request_timeout_ms"] / 1000 + MARGIN_S
+            shared.extra_s = max(0.0, min(limit_s, MAX_ANSWER_TIMEOUT_S) - ANSWER_TIMEOUT_S)

@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 import inspect
-import logging
 from collections.abc import Callable, Coroutine, Iterable, Mapping
 from functools import partial, update_wrapper
 from http import HTTPStatus
 from typing import Any, Concatenate, Literal, ParamSpec, TypeVar, Unpack, cast
+from uuid import UUID
 
 import msgspec
 
 from emporium.client import outcomes, responses
 from emporium.client._attribute_fields import keywords, sent
-from emporium.client._calls import Call
+from emporium.client._calls import LOGGER, Call
+from emporium.client._keys import key_text, rejection
 from emporium.client._paths import path_to
 from emporium.client._redaction import without_keys
 from emporium.client._types import CartKeywords, EditKeywords, ItemKeywords, Reason
@@ -64,9 +65,9 @@ class Operations(Call):
 
     generated_key = ""
 
-    def _key(self, request_id: str) -> str:
+    def _key(self, request_id: str | UUID) -> str:
         self.generated_key = "" if request_id else new_request_id()
-        return request_id or self.generated_key
+        return key_text(request_id) or self.generated_key
 
     # --- purchases ---
 
@@ -75,7 +76,7 @@ class Operations(Call):
         item: str,
         quantity: int = 1,
         side: str = BUY,
-        request_id: str = "",
+        request_id: str | UUID = "",
         deadline_s: float | None = None,
     ) -> PurchaseOutcome:
         """Buy one item, or sell it with `side="sell"`. Keys and retries work as in
@@ -89,15 +90,16 @@ class Operations(Call):
         lines: Cart,
         customer: str = "",
         hold_seconds: int | None = None,
-        request_id: str = "",
+        request_id: str | UUID = "",
         deadline_s: float | None = None,
         **attributes: Unpack[CartKeywords],
     ) -> OrderOutcome:
         """Buy all lines or none, or hold them for `hold_seconds`. `lines` is a dict of quantities,
         such as `{"ticket": 2}`, or a list of `Line`.
 
-        `request_id` is the idempotency key of all attempts. By default the client generates it, and
-        the outcome contains it. A retry returns the order in its current state, which may be
+        `request_id` is the idempotency key of all attempts: a `UUID`, or 16 to 128 characters from
+        `A-Z a-z 0-9 . _ : -`. Any other key gives `malformed`. By default the client generates it,
+        and the outcome contains it. A retry returns the order in its current state, which may be
         `expired` or `cancelled`.
 
         `replaces=NUMBER` cancels that order in the same step, and needs the sell token. A
@@ -110,6 +112,8 @@ class Operations(Call):
         # rejects it instead of placing an anonymous order.
         named = None if customer == "" else customer
         body = _given(lines=request_lines(lines), customer=named, hold_seconds=hold_seconds)
+        if replaced := attributes.get("replaces_request_id"):
+            attributes["replaces_request_id"] = key_text(replaced)
         body |= sent(keywords(attributes, CART_ATTRIBUTES), CART_ATTRIBUTES)
         judge, key = partial(outcomes.of_cart, body), self._key(request_id)
         return await self._decide(
@@ -117,7 +121,7 @@ class Operations(Call):
         )
 
     async def confirm(
-        self, number: int, request_id: str = "", deadline_s: float | None = None
+        self, number: int, request_id: str | UUID = "", deadline_s: float | None = None
     ) -> OrderOutcome:
         """Confirm a held order. The call is safe to repeat. Pass the order's own key as
         `request_id`, because after a restore the number alone may name another order. A wrong key
@@ -128,7 +132,7 @@ class Operations(Call):
     async def cancel(
         self,
         number: int,
-        request_id: str = "",
+        request_id: str | UUID = "",
         deadline_s: float | None = None,
         *,
         if_state: Literal["held", "confirmed"] | None = None,
@@ -145,13 +149,15 @@ class Operations(Call):
         number: int,
         action: str,
         state: str,
-        request_id: str,
+        request_id: str | UUID,
         deadline_s: float | None,
         **body: object,
     ) -> OrderOutcome:
         path = path_to("/v1/orders/{}/{}", number, action, **_naming(request_id))
         judge = partial(outcomes.of_transition, number, state)
-        return await self._decide("POST", path, _given(**body), judge, request_id, deadline_s)
+        return await self._decide(
+            "POST", path, _given(**body), judge, key_text(request_id), deadline_s
+        )
 
     async def buy_at(
         self,
@@ -159,7 +165,7 @@ class Operations(Call):
         path: str,
         body: Mapping[str, Any] | None,
         judge: Judge,
-        request_id: str,
+        request_id: str | UUID,
         deadline_s: float | None,
     ) -> PurchaseOutcome:
         """Send a purchase to `path`, and retry until `judge` finds its outcome in a response."""
@@ -182,6 +188,8 @@ class Operations(Call):
         """Retry an order write until the store decides it. `is_open` means that an earlier attempt
         may have taken effect, so the outcome stays unknown if this attempt is rejected as
         invalid."""
+        if refused := rejection(request_id):
+            return refused
 
         def settle(answer: HttpAnswer | None) -> Decision | Refused | Unknown | None:
             nonlocal is_open
@@ -189,8 +197,8 @@ class Operations(Call):
             if answer is None:
                 return None
             if not responses.is_invalid(answer):
-                return judge(answer, request_id.strip())
-            if is_open and answer.body.get("request_id") != request_id.strip():
+                return judge(answer, request_id)
+            if is_open and answer.body.get("request_id") != request_id:
                 return Unknown(request_id, responses.describe(answer), status=answer.status)
             return outcomes.refused(answer, request_id)
 
@@ -199,10 +207,15 @@ class Operations(Call):
         outcome, reason = await self.repeat(settle, method, path, request_id, body)
         return Unknown(request_id, reason) if outcome is None else outcome
 
-    async def purchase(self, request_id: str, deadline_s: float | None = None) -> PurchaseOutcome:
+    async def purchase(
+        self, request_id: str | UUID, deadline_s: float | None = None
+    ) -> PurchaseOutcome:
         """Look up the outcome of an earlier `buy` or `place_order` by its key. `Unknown` means that
         the store knows no decision yet, so a request in flight may still succeed. Raises
         StoreError."""
+        request_id = key_text(request_id)
+        if refused := rejection(request_id):
+            return refused
         self.limit(deadline_s)
         found = (await self._answer_to(path_to("/v1/purchases/{}", request_id))).body
         if found.get("state") == "refused":
@@ -298,7 +311,7 @@ class Operations(Call):
         return found[:limit]
 
     async def order(
-        self, number: int, deadline_s: float | None = None, request_id: str = ""
+        self, number: int, deadline_s: float | None = None, request_id: str | UUID = ""
     ) -> Order | None:
         """Read an order, or return None if it does not exist. A private order needs its
         `request_id` or a token. Raises StoreError."""
@@ -347,8 +360,9 @@ class Operations(Call):
         self.limit(deadline_s)
         if wait_s:
             path = path_to("/v1/events", **query, wait=wait_s)
-            answer = await self.long_poll(path, wait_s)
+            answer, reason = await self.long_poll(path, wait_s)
             if answer is None or _is_transient(answer) or not responses.is_about(answer, path):
+                self.log_failure(responses.describe(answer) if answer else reason)
                 await self.fail_over(answer)
                 answer = None
         # After a failed long poll, retry without `wait`. A second long poll could exceed the
@@ -415,7 +429,7 @@ class Operations(Call):
         topic: str | None = None,
         on_sale: bool | None = None,
         limit_per_customer: int | None = None,
-        request_id: str = "",
+        request_id: str | UUID = "",
         deadline_s: float | None = None,
         **attributes: Unpack[ItemKeywords],
     ) -> ReadItem:
@@ -432,7 +446,7 @@ class Operations(Call):
     async def create_items(
         self,
         items: Iterable[Mapping[str, Any]],
-        request_id: str = "",
+        request_id: str | UUID = "",
         deadline_s: float | None = None,
     ) -> list[ReadItem]:
         """Add all items or none. Each is a dict of the item fields of `create_item`."""
@@ -441,7 +455,7 @@ class Operations(Call):
     async def change_items(
         self,
         items: Iterable[Mapping[str, Any]],
-        request_id: str = "",
+        request_id: str | UUID = "",
         deadline_s: float | None = None,
     ) -> list[ReadItem]:
         """Change all items or none. Each is a dict with `item` and the fields of `change` to
@@ -453,7 +467,7 @@ class Operations(Call):
         item: str,
         price: int | None = None,
         restock: int | None = None,
-        request_id: str = "",
+        request_id: str | UUID = "",
         deadline_s: float | None = None,
         *,
         stock: int | None = None,
@@ -484,7 +498,7 @@ class Operations(Call):
         self,
         method: str,
         items: Iterable[Mapping[str, Any]],
-        request_id: str,
+        request_id: str | UUID,
         deadline_s: float | None,
     ) -> list[ReadItem]:
         body = {"items": [request_item(each) for each in items]}
@@ -499,11 +513,13 @@ class Operations(Call):
         path: str,
         body: Mapping[str, Any],
         subject: str,
-        request_id: str,
+        request_id: str | UUID,
         deadline_s: float | None,
     ) -> dict[str, Any]:
         key, is_open = self._key(request_id), bool(request_id)
         verb = "created" if method == "POST" else "changed"
+        if refused := rejection(key):
+            raise RejectedError(f"{subject} was not {verb}: {refused.detail}", refused.reason)
 
         def take(answer: HttpAnswer | None) -> HttpAnswer | None:
             nonlocal is_open
@@ -526,6 +542,7 @@ class Operations(Call):
             raise NoAnswerError(f"{subject} was not {verb}: {reason}")
         is_open = is_open and not (answer and answer.body.get("request_id") == key)
         if answer is None or (is_open and responses.is_invalid(answer)):
+            reason = responses.describe(answer) if answer else reason
             error = NoAnswerError(
                 f"{subject} may or may not have been {verb} (idempotency key {key}): {reason}",
                 status=answer.status if answer else 0,
@@ -574,7 +591,7 @@ def awaitable(
             # CancelledError would not work, because `gather` and `TaskGroup` discard that
             # exception.
             if not isinstance(error, Exception) and call.generated_key and call.has_started:
-                logging.getLogger("emporium.client").warning(
+                LOGGER.warning(
                     "a cancelled %s may have taken effect; repeat it only with request_id=%r",
                     operation.__name__,
                     call.generated_key,
@@ -599,10 +616,9 @@ def _is_transient(answer: HttpAnswer) -> bool:
     return answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR or answer.status in busy
 
 
-def _naming(request_id: str) -> dict[str, str]:
-    """The query parameter with an order's key. Surrounding whitespace is removed to match the
-    stored key, which lost that whitespace when it was sent in an HTTP header."""
-    return {"request_id": request_id.strip()} if request_id else {}
+def _naming(request_id: str | UUID) -> dict[str, str]:
+    """The query parameter with an order's key."""
+    return {"request_id": key_text(request_id)} if request_id else {}
 
 
 def _given(**fields: object) -> dict[str, Any]:

@@ -18,16 +18,17 @@ _ROUTING: Final = re.compile(r"^\.*$|[/\\?#%;\x00-\x1f\ud800-\udfff]")
 def path_to(route: str, /, *segments: object, **query: object) -> str:
     """Build a path by filling each `{}` of the constant `route` with an escaped segment, and
     appending the `query` parameters that are not None."""
-    path = route.format(*(quote(_ROUTING.sub("\ufffd", _text(each))) for each in segments))
+    path = route.format(*(quote(_ROUTING.sub("\ufffd", text_of(each))) for each in segments))
     pairs = [
-        f"{name}={quote(_text(value), safe=',')}"
+        f"{name}={quote(text_of(value), safe=',')}"
         for name, value in query.items()
         if value is not None
     ]
     return f"{path}?{'&'.join(pairs)}" if pairs else path
 
 
-def _text(value: object) -> str:
+def text_of(value: object) -> str:
+    """An argument as the text to send."""
     # Return a string as it is, because formatting a string enum would give the member's name.
     if isinstance(value, str):
         return value

@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import ssl
+import threading
 from collections.abc import Iterator
+from pathlib import Path
 
 _NAME_MISMATCH = (62, 64)  # OpenSSL's X509_V_ERR_HOSTNAME_MISMATCH and _IP_ADDRESS_MISMATCH
 _OUT_OF_DATE = (9, 10)  # _CERT_NOT_YET_VALID and _CERT_HAS_EXPIRED
 _defaults = [""]
+_loading: dict[int, threading.Lock] = {}  # by process id, because a fork can leave a lock held
 
 
 class Unverified(ssl.SSLError):
@@ -31,13 +35,34 @@ def verifying_context(ca_file: str | os.PathLike[str]) -> ssl.SSLContext:
     return context
 
 
-def connection_context(ca_file: str | os.PathLike[str]) -> ssl.SSLContext:
-    """Like `verifying_context`, for a new connection. Raises Unverified instead of ValueError, so
-    that an unusable CA file counts as a TLS failure of the request."""
-    try:
-        return verifying_context(ca_file)
-    except ValueError as error:
-        raise Unverified(1, str(error)) from None
+def shared_context(ca_file: str, bundle: str, *, common_name: bool = False) -> ssl.SSLContext:
+    """This process's context for `ca_file`, or else for the file or directory `bundle`, which is
+    slow to parse. A changed file is read again. With a bundle, `common_name` accepts certificates
+    without alternative names. Raises Unverified for an unusable CA file."""
+    version = None
+    with contextlib.suppress(OSError):  # `_load_context` reports an unreadable file
+        status = Path(ca_file or bundle).stat()
+        version = status.st_ino, status.st_size, status.st_ctime_ns
+    with _loading.setdefault(os.getpid(), threading.Lock()):
+        # gevent replaces the class, and a context of the original one would block its worker.
+        return _load_context(ca_file, bundle, (version, ssl.SSLContext), common_name=common_name)
+
+
+@functools.lru_cache(maxsize=16)
+def _load_context(
+    ca_file: str, bundle: str, _version: object, *, common_name: bool
+) -> ssl.SSLContext:
+    if ca_file:
+        try:
+            return verifying_context(ca_file)
+        except ValueError as error:
+            raise Unverified(1, str(error)) from None
+    if Path(bundle).is_dir():
+        context = ssl.create_default_context(capath=bundle)
+    else:
+        context = ssl.create_default_context(cafile=bundle)
+    context.hostname_checks_common_name = common_name
+    return context
 
 
 @contextlib.contextmanager

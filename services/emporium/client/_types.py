@@ -2,6 +2,7 @@
 
 from datetime import datetime
 from typing import TYPE_CHECKING, Literal, TypedDict
+from uuid import UUID
 
 if TYPE_CHECKING:
     OrderState = Literal["held", "confirmed", "cancelled", "expired", "unknown"]
@@ -40,7 +41,7 @@ class CartKeywords(TypedDict, total=False):
     """The attributes that `place_order` takes."""
 
     replaces: int | None
-    replaces_request_id: str | None
+    replaces_request_id: str | UUID | None
     require_on_sale: bool | None
     keep_deadline: bool | None
 

@@ -24,6 +24,7 @@ def describe(error: requests.RequestException) -> str:
     if isinstance(cause := _cause(error), Unverified):
         kind = TLS_FAILED
     place = urlsplit(str(error.request.url)).netloc if error.request is not None else ""
+    place = place.rpartition("@")[2]  # without a login
     return ": ".join(filter(None, (kind, place, cause.strerror if cause else "")))
 
 

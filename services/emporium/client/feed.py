@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import time
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Generic, NamedTuple, TypeVar
 
+from emporium.client._backoff import pauses
+from emporium.client._calls import LOGGER
 from emporium.client._pickling import loads_old_pickles
 from emporium.client._types import EventType, OrderState
 from emporium.client.catalog import ReadItem, item_from
+from emporium.client.errors import NoAnswerError, StoreError
 from emporium.client.orders import Order, order_from
 
 FOLLOW_WAIT_S = 10
@@ -53,16 +57,38 @@ def event_from(fields: Mapping[str, Any]) -> Event:
 class _Position(Generic[_Page]):
     """An iterator's place in the feed."""
 
-    def __init__(self, read: Callable[[str, int], _Page], after: str, *, follow: bool) -> None:
+    def __init__(
+        self, read: Callable[[str, int], _Page], after: str, *, follow: bool, retry: bool = False
+    ) -> None:
         self.cursor = self._page_end = after
         self._read, self._follow = read, follow
         self._pending: deque[Event] = deque()
+        self._retry, self._has_read = retry, False
+        self._pauses: Iterator[float] | None = None  # set during an outage
+
+    @property
+    def at_page_end(self) -> bool:
+        """Whether `cursor` follows the latest event, so that resuming there repeats nothing."""
+        return not self._pending
+
+    def _pause_after(self, error: StoreError) -> float:
+        """Log an outage and return the pause before the next read, or raise `error`."""
+        # A response that is not the store's means a wrong address, unless the address has worked.
+        is_outage = isinstance(error, NoAnswerError) or (self._has_read and not error.status)
+        if not (self._retry and is_outage):
+            raise error
+        LOGGER.warning("%s; retrying", error)
+        self._pauses = self._pauses or pauses()
+        return next(self._pauses)
 
     def _next_page(self) -> _Page:
         return self._read(self.cursor, FOLLOW_WAIT_S if self._follow else 0)
 
     def _add(self, page: EventPage) -> bool:
         """Queue a page's events. Returns whether the iteration continues."""
+        if self._pauses:
+            LOGGER.warning("the event feed is available again")
+        self._has_read, self._pauses = True, None
         events, self._page_end = page
         self._pending.extend(events)
         if not events:
@@ -81,12 +107,15 @@ class EventIterator(_Position[EventPage], Iterator[Event]):
 
     Save its `cursor` after handling an event, and pass that as `after` to resume. The cursor
     advances only with the last event of each page, so events can repeat after you resume.
-    Deduplicate them by `Event.id`."""
+    Deduplicate them by `Event.id`, or commit only when `at_page_end` is true."""
 
     def __next__(self) -> Event:
         while not self._pending:
-            if not self._add(self._next_page()):
-                raise StopIteration
+            try:
+                if not self._add(self._next_page()):
+                    raise StopIteration
+            except StoreError as error:
+                time.sleep(self._pause_after(error))
         return self._pop()
 
 
@@ -94,7 +123,12 @@ class AsyncEventIterator(_Position[Awaitable[EventPage]], AsyncIterator[Event]):
     """Like `EventIterator`. It can also continue after a cancellation."""
 
     async def __anext__(self) -> Event:
+        import asyncio  # noqa: PLC0415 (slow to import, and `Client` does not need it)
+
         while not self._pending:
-            if not self._add(await self._next_page()):
-                raise StopAsyncIteration
+            try:
+                if not self._add(await self._next_page()):
+                    raise StopAsyncIteration
+            except StoreError as error:
+                await asyncio.sleep(self._pause_after(error))
         return self._pop()

@@ -4,21 +4,20 @@ from __future__ import annotations
 
 from typing import Self
 
+from emporium.client._backoff import MAX_RETRY_AFTER_S, PAUSE_S
 from emporium.client._base_client import BaseClient
 from emporium.client._blocking_transport import BlockingTransport
 from emporium.client._calls import (
     ANSWER_TIMEOUT_S,
-    CONNECT_TIMEOUT_S,
     DEADLINE_S,
     KEEP_METHOD,
     MARGIN_S,
     MAX_ANSWER_TIMEOUT_S,
     MAX_REDIRECTS,
-    MAX_RETRY_AFTER_S,
-    PAUSE_S,
     Taken,
 )
 from emporium.client._operations import Operations, blocking
+from emporium.client._transport import CONNECT_TIMEOUT_S
 
 __all__ = [
     "ANSWER_TIMEOUT_S",

@@ -88,8 +88,7 @@ __all__ = [
 
 class Client(FrontendPool):
     """A client of the store, which threads and forked processes can share. It is also a context
-    manager. Each request in flight has a connection and a thread, and up to 40 idle threads keep
-    their connections.
+    manager. It sends in the caller's thread, and keeps up to 40 idle connections to each frontend.
 
     The client fails over after a timeout, a 5xx, or a response that is not the store's. If
     `Retry-After` exceeds the remaining time, it tries the other frontends and gives up without
@@ -119,5 +118,7 @@ class Client(FrontendPool):
         self, after: str = "", *, follow: bool = False, deadline_s: float | None = None
     ) -> EventIterator:
         """Iterate from the cursor `after` to the end of the feed, or indefinitely with `follow`.
-        The deadline and the errors are those of `read_events`, for each page."""
-        return EventIterator(partial(self.read_events, deadline_s=deadline_s), after, follow=follow)
+        The deadline and the errors are those of `read_events`, for each page. A follower logs an
+        outage as a warning and continues, unless you pass `deadline_s` here."""
+        read = partial(self.read_events, deadline_s=deadline_s)
+        return EventIterator(read, after, follow=follow, retry=follow and deadline_s is None)

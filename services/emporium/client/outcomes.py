@@ -57,7 +57,7 @@ class Refused:
 
     The other reasons are `customer_required`, `line_limit`, `unknown_item`, `unknown_order`,
     `conflict`, `stock_limit` (only from `purchase`), `malformed`, `unauthorized` and
-    `feature_not_enabled`. If you passed a key to `buy` or `place_order`, the last three give
+    `feature_not_enabled`. If you passed a valid key to `buy` or `place_order`, the last three give
     `Unknown` instead, because an earlier call with that key may have bought."""
 
     request_id: str = field(repr=False)

@@ -27,6 +27,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "main": "compat.commands:bench_main",
         "build_parser": "compat.commands:bench_parser",
     },
+    "client.http_session": {"AbortableSession": "compat._abortable_session:AbortableSession"},
     "cli._selection.store_client": {"token_hint": "compat.commands:_token_hint"},
     "cli._shared.console": {"Screen": "Console", "plural": "ops.terminal:plural"},
     "cli._commands.lab.demo": {"HAND_BACK_S": "FAILBACK_S", "COUNTS": "DEFAULT_COUNTS"},

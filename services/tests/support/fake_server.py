@@ -48,9 +48,12 @@ class _Handler(WSGIRequestHandler):
 
 
 @contextmanager
-def serve(handle: Callable[[Request], Response | None]) -> Iterator[str]:
-    """Serve on loopback and yield HOST:PORT. If `handle` returns None, the connection closes."""
-    server = make_server("127.0.0.1", 0, handle, threaded=True, request_handler=_Handler)
+def serve(handle: Callable[[Request], Response | None], tls=None) -> Iterator[str]:
+    """Serve on loopback and yield HOST:PORT. If `handle` returns None, the connection closes.
+    `tls` is a certificate file and its key file."""
+    server = make_server(
+        "127.0.0.1", 0, handle, threaded=True, request_handler=_Handler, ssl_context=tls
+    )
     thread = threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True)
     thread.start()
     try:

@@ -21,6 +21,9 @@ PATTERN: Final = f"^[^{NO_TEXT}]*$"
 """The pattern of a valid string, for JSON Schema."""
 RULE: Final = "without control characters or line breaks"
 ITEM_ID_PATTERN: Final = "[A-Za-z0-9][A-Za-z0-9._-]{0,63}"
+KEY_FORM: Final = re.compile(r"[A-Za-z0-9._:-]{16,128}")
+"""The form of an idempotency key."""
+KEY_RULE: Final = "must be 16 to 128 characters from A-Z a-z 0-9 . _ : -"
 _FORBIDDEN: Final = re.compile(f"[{NO_TEXT}\ud800-\udfff]")
 _ESCAPED: Final = re.compile(f"[{NO_TEXT}\ud800-\udfff\u202a-\u202e\u2066-\u2069]")
 _NAMED: Final = {"\n": "\\n", "\t": "\\t", "\r": "\\r"}

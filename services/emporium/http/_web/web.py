@@ -26,7 +26,7 @@ from werkzeug.exceptions import (
 )
 from werkzeug.wrappers import Request
 
-from emporium.contracts._rules.text import RULE, is_text
+from emporium.contracts._rules.text import KEY_FORM, KEY_RULE, RULE, is_text
 from emporium.contracts.edition import SHOP
 from emporium.http._overload import request_queue
 from emporium.http._overload.rates import ADDRESS, PurchaseRate
@@ -50,8 +50,8 @@ JSON: Final = "application/json"
 CHANGES: Final = "emporium.changes"
 """The WSGI environment key that marks a GET request as a write."""
 INTEGER: Final = re.compile(r"-?[0-9]{1,16}")
-ID_FORM: Final = re.compile(r"[A-Za-z0-9._:-]{16,128}")
-ID_RULE: Final = "must be 16 to 128 characters from A-Z a-z 0-9 . _ : -"
+ID_FORM: Final = KEY_FORM
+ID_RULE: Final = KEY_RULE
 
 
 class Counted(Protocol):

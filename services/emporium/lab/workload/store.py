@@ -11,6 +11,7 @@ import threading
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
+from uuid import UUID
 
 import msgspec
 import requests
@@ -82,7 +83,7 @@ class Store(Client):
         item: str,
         quantity: int = 1,
         side: str = BUY,
-        request_id: str = "",
+        request_id: str | UUID = "",
         deadline_s: float | None = None,
     ) -> PurchaseOutcome:
         """Buy or sell an item, and record all attempts as one operation of the history."""

@@ -4,6 +4,8 @@ import asyncio
 import gc
 import socket
 import threading
+import time
+import types
 import weakref
 
 import pytest
@@ -54,22 +56,18 @@ async def start_all(*calls):
     return tasks
 
 
-def skip_time(seconds):
-    """Advance the running loop's clock."""
-    loop = asyncio.get_running_loop()
-    before = loop.time
-    loop.time = lambda: before() + seconds
-
-
 @pytest.mark.parametrize("frontends", [1, 2])
-def test_a_queued_order_gets_a_whole_attempt_at_the_current_frontend(stalled, shop, frontends):
+def test_a_queued_order_gets_a_whole_attempt_at_the_current_frontend(
+    stalled, shop, frontends, monkeypatch
+):
     """It waits until the order before it has timed out, and does not follow it to a frontend that
     the client has left."""
 
     async def buy(urls):
         client = AsyncClient(urls, first=0, deadline_s=0, answer_timeout_s=HOUR_S)
         calls = [await stalled.start(client.buy("1")), *await start_all(client.buy("1"))]
-        skip_time(HOUR_S)
+        later = types.SimpleNamespace(monotonic=lambda: time.monotonic() + HOUR_S)
+        monkeypatch.setattr("emporium.client._calls.time", later)
         return [type(await each) for each in calls]
 
     with serve(lambda request: forward(shop, request)) as other:

@@ -107,7 +107,8 @@ def test_no_module_sends_requests_with_the_default_environment() -> None:
     names = {"urllib.request.urlopen", *(f"requests.{verb}" for verb in verbs)}
     importers = [each for each in package_modules() if IMPORT.search(each.path.read_text("utf-8"))]
     users = {each.name for each in importers for call in each.calls() if call.name in names}
-    assert users == {"emporium.client.addresses", "emporium.client.http_session"}
+    allowed = ("addresses", "http_session", "_blocking_transport")
+    assert users == {f"emporium.client.{name}" for name in allowed}
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1", "[::1]"])

@@ -39,14 +39,13 @@ def address(sent):
 
 def test_text_in_a_path_is_rejected_by_its_own_route(address, sent):
     """Each method reports it like any other invalid id."""
-    routes = [["orders", "cancel"], ["orders", "confirm"], ["orders"], ["purchases"]]
+    routes = [["orders", "cancel"], ["orders", "confirm"], ["orders"]]
     with Client(address, token=TOKEN, deadline_s=0) as client:
         for text in TEXTS:
             sent.clear()
             assert client.cancel(text, KEY).reason == "malformed"
             assert client.confirm(text, KEY).reason == "malformed"
             assert client.order(text) is None
-            assert client.purchase(text).request_id == text
             with pytest.raises(StoreError):
                 client.lookup(text)
             with pytest.raises(RejectedError):
@@ -54,6 +53,9 @@ def test_text_in_a_path_is_rejected_by_its_own_route(address, sent):
             paths = [each.path.split("/") for each in sent]
             assert [[each[2], *each[4:]] for each in paths] == [*routes, ["items"], ["items"]]
             assert all(each[3].strip(".") and not set(each[3]) & set("%\\?#;") for each in paths)
+            sent.clear()
+            assert client.purchase(text).request_id == (text.strip() or text)
+            assert all(each.path.startswith("/v1/purchases/") for each in sent)
         assert (client.order(1).state, client.lookup("vip").price) == ("held", 100)
 
 

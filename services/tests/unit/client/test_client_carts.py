@@ -63,8 +63,9 @@ def test_the_cursor_never_passes_an_undelivered_event():
     down, gone = respond(502), respond(*problem(410, "cursor-invalid"))
     steps = (page("ab", "2"), page("", "2"), down, down, down, page("c", "3"), gone)
     with gateway(*steps) as address, Client(address, deadline_s=0) as client:
-        feed = client.events("0", follow=True)
-        assert [(next(feed).id, feed.cursor) for _ in "ab"] == [("a", "0"), ("b", "2")]
+        feed = client.events("0", follow=True, deadline_s=0)
+        assert (next(feed).id, feed.cursor, feed.at_page_end) == ("a", "0", False)
+        assert (next(feed).id, feed.cursor, feed.at_page_end) == ("b", "2", True)
         with pytest.raises(NoAnswerError):
             next(feed)
         assert (next(feed).id, feed.cursor) == ("c", "3")

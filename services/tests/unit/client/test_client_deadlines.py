@@ -105,3 +105,35 @@ def test_errors_do_not_contain_an_orders_key(status: int) -> None:
             with pytest.raises(StoreError, match="/v1/") as raised:
                 read()
             assert key not in str(raised.value)
+
+
+def test_each_address_of_a_name_is_tried(shop: Frontend, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The request still names the host."""
+    resolve, hosts = socket.getaddrinfo, []
+
+    def both(host, port, *_, **__):
+        found = ["::1", "127.0.0.1"] if host == "shop.localhost" else [host]
+        return [
+            each for address in found for each in resolve(address, port, type=socket.SOCK_STREAM)
+        ]
+
+    def record(request):
+        hosts.append(request.host.partition(":")[0])
+        return forward(shop)(request)
+
+    with gateway(record) as address:
+        monkeypatch.setattr(socket, "getaddrinfo", both)
+        with Client(address.replace("127.0.0.1", "shop.localhost"), deadline_s=0) as client:
+            assert client.lookup("1").item == client.lookup("1").item
+    assert hosts == ["shop.localhost"] * 2
+
+
+@pytest.mark.filterwarnings("ignore::ResourceWarning")  # aiohttp dislikes the size
+def test_a_server_that_reads_nothing_costs_one_deadline() -> None:
+    """The request is larger than the sockets' buffers."""
+    with (
+        socket.create_server(("127.0.0.1", 0)) as silent,
+        Client(f"127.0.0.1:{silent.getsockname()[1]}", answer_timeout_s=HOUR_S) as client,
+        pytest.raises(NoAnswerError, match="time-out"),
+    ):
+        client.change("1", title="x" * 20_000_000, deadline_s=0.5)

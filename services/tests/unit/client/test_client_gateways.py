@@ -114,7 +114,7 @@ def test_a_read_fails_over_from_a_gateway_without_a_route(shop: Frontend) -> Non
         assert client.order(1) is None
         assert client.get("/v1/items/99")["status"] == 404
         assert client.get("/v1/nothing")["status"] == 404
-        assert isinstance(client.purchase("a/b"), Unknown)
+        assert isinstance(client.purchase("a-key-that-nobody-has-used"), Unknown)
 
 
 def test_a_change_is_retried_under_one_key(shop: Frontend) -> None:
@@ -166,3 +166,15 @@ def test_customers_retry_after_a_gateways_404(edition: str) -> None:
     with gateway(store, *steps) as address:
         report = customers.run([address], settings)
     assert (report.orders, report.verified, report.noticed) == (1, 1, {"404": 3})
+
+
+def test_a_gateways_cookie_is_sent_back() -> None:
+    """A load balancer may set one, also in a redirect."""
+
+    def sticky(request):
+        if "route" in request.cookies:
+            return respond(200, {"edition": "shop"})(request)
+        return Response("", 307, {"Location": request.path, "Set-Cookie": "route=1"})
+
+    with gateway(sticky) as address, Client(address, deadline_s=0) as client:
+        assert client.get("/v1/cluster")

@@ -212,3 +212,14 @@ def test_the_archiver_follows_its_ca_file_and_keeps_its_connection(
     shutil.copy(ours.ca, other.ca)
     assert all(detail in ask(source) for _ in range(3))
     assert (server.tokens, len(server.peers)) == (["own"] * 3, connections)
+
+
+def test_all_connections_and_clients_share_one_parsed_bundle(serve, ours, monkeypatch):
+    """The public bundle takes longer to parse than many requests."""
+    server, loads, load = serve(ours, detail="hang up"), [], ssl.SSLContext.load_verify_locations
+    monkeypatch.setenv("REQUESTS_CA_BUNDLE", str(ours.ca))
+    monkeypatch.setattr(ssl.SSLContext, "load_verify_locations", lambda *a: loads.append(load(*a)))
+    for _ in range(2):
+        with Client(server.url) as shop:
+            assert shop.get("/anything") == shop.get("/anything")
+    assert (len(server.peers), len(loads)) == (4, 1)

@@ -6,7 +6,7 @@ import pytest
 from werkzeug import Response
 
 from emporium import Client, NoAnswerError, Recorded, Unknown
-from emporium.client import _calls, _start_frontend
+from emporium.client import _backoff, _start_frontend
 from emporium.ops.clock import ManualClock
 from tests.support.frontend import TOKEN
 from tests.support.gateway import forward, gateway, respond
@@ -79,7 +79,7 @@ def test_a_retry_date_is_measured_by_the_clock_of_its_sender():
         "Date": "Fri, 31 Dec 2100 23:59:58 GMT",
         "Retry-After": "Fri, 31 Dec 2100 23:59:59 GMT",
     }
-    assert _calls._retry_after_s(Response("", 503, dates)) == 1
+    assert _backoff.retry_after_s(Response("", 503, dates)) == 1
 
 
 def test_new_clients_avoid_a_frontend_that_did_not_respond(shop):

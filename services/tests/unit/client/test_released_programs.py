@@ -3,6 +3,7 @@
 import asyncio
 import dataclasses
 import pickle
+import socket
 import subprocess
 import sys
 
@@ -10,7 +11,9 @@ import pytest
 from werkzeug import Response
 
 import emporium
+from emporium.client import http_session
 from emporium.client._blocking_transport import BlockingTransport
+from emporium.client.addresses import request_options
 from emporium_tools.releases import checkout
 from tests.support.gateway import forward, gateway, respond
 from tests.support.sampling import sampled
@@ -79,3 +82,15 @@ def test_an_overridden_failover_keeps_the_deadline_of_its_call(monkeypatch):
     ):
         assert isinstance(client.buy("1", deadline_s=30), emporium.Unknown)
         assert client.statuses == (503,)
+
+
+def test_closing_an_abortable_session_ends_its_request():
+    """The session is usable again afterwards."""
+    session, options = http_session.AbortableSession(), request_options(direct=True)
+    with socket.create_server(("127.0.0.1", 0)) as silent, gateway(respond(200)) as good:
+        pending = session.start("GET", f"http://127.0.0.1:{silent.getsockname()[1]}", **options)
+        with silent.accept()[0]:
+            session.close()
+            assert isinstance(pending.exception(), OSError)
+        assert session.start("GET", f"http://{good}", **options).result().ok
+        session.close()

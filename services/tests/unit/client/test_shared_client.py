@@ -10,7 +10,7 @@ import pytest
 
 from emporium import AsyncClient, Client, NoAnswerError
 from emporium import Client as BlockingClient
-from emporium.client import _blocking_transport
+from emporium.client import _connections
 from tests.support.fake_server import forward, json_response, serve
 from tests.support.waiting import eventually
 from tests.unit.client.test_client_carts import HELD
@@ -77,7 +77,7 @@ def test_calls_that_fail_together_move_the_client_on_once(server):
 @pytest.mark.parametrize("kept", [0, 2])
 def test_idle_connections_are_bounded(server, monkeypatch, kept):
     """`close` lets the requests in flight finish, and keeps none of their connections."""
-    monkeypatch.setattr(_blocking_transport, "MAX_IDLE", 2)
+    monkeypatch.setattr(_connections, "MAX_IDLE", 2)
     with BlockingClient(server.url, **PATIENT) as client:
         calls = server.hold(client, 6)
         if not kept:
@@ -138,7 +138,7 @@ def test_a_thousand_orders_share_connections_and_start_no_thread(monkeypatch):
     """Each gets the response to its own request."""
     from aiohttp import test_utils, web  # noqa: PLC0415 (slow to import)
 
-    keys, peers = [f"key-{n}" for n in range(1000)], set()
+    keys, peers = [f"key-{n:012}" for n in range(1000)], set()
 
     async def respond(request):
         peers.add(request.transport)
