@@ -32,23 +32,22 @@ def apply(db: sqlite3.Connection, event: Event) -> None:
 
 def consume(db: sqlite3.Connection, store: Client, *, follow: bool) -> None:
     """Apply all new events. Each page commits with its cursor, so a crash repeats nothing."""
-    while True:
+    (cursor,) = db.execute("SELECT cursor FROM feed").fetchone()
+    feed = store.events(cursor, follow=follow)
+    try:
+        for count, event in enumerate(feed, start=1):
+            apply(db, event)
+            if feed.at_page_end:
+                db.execute("UPDATE feed SET cursor = ?", (feed.cursor,))
+                db.commit()
+                print(f"events applied: {count}", flush=True)
+    except CursorInvalidError:
+        print("the store was restored; rebuilding")
         with db:
-            (cursor,) = db.execute("SELECT cursor FROM feed").fetchone()
-            try:
-                events, cursor = store.read_events(cursor, wait_s=30 if follow else 0)
-            except CursorInvalidError:
-                print("the store was restored; rebuilding")
-                db.execute("DELETE FROM stock")
-                db.execute("DELETE FROM guests")
-                events, cursor = store.read_events()
-            for event in events:
-                apply(db, event)
-            db.execute("UPDATE feed SET cursor = ?", (cursor,))
-        if events:
-            print(f"events applied: {len(events)}", flush=True)
-        elif not follow:
-            return
+            db.execute("DELETE FROM stock")
+            db.execute("DELETE FROM guests")
+            db.execute("UPDATE feed SET cursor = ''")
+        consume(db, store, follow=follow)
 
 
 def main() -> None:

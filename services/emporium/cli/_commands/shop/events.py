@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import argparse
 import json
+import logging
 import sys
-from collections.abc import Iterator
 from dataclasses import asdict
 
 from emporium.cli._selection.options import add_routes
@@ -15,7 +15,8 @@ from emporium.cli._shared.attribute_options import set_texts
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands
 from emporium.cli._shared.shop_output import order_document
-from emporium.client.http_client import CursorInvalidError, Event, NoAnswerError
+from emporium.client._calls import LOGGER
+from emporium.client.http_client import CursorInvalidError, Event
 from emporium.contracts._rules.attributes import LATER_SHOWN_ITEM_ATTRIBUTES, ORDER_ATTRIBUTES
 from emporium.contracts._rules.prices import format_price
 from emporium.local.errors import LocalError
@@ -46,8 +47,9 @@ def show_events(arguments: argparse.Namespace, console: Console) -> int:
     with operator_of(arguments) as store:
         decimals = decimals_of(store)
         feed = store.events(cursor, follow=arguments.follow)
+        LOGGER.addHandler(handler := _WarningHandler(logging.WARNING))
         try:
-            for event in _through_outages(feed) if arguments.follow else feed:
+            for event in feed:
                 text = _as_json(event, feed.cursor) if arguments.json else _as_text(event, decimals)
                 console.line(text)
                 cursor = feed.cursor
@@ -56,16 +58,17 @@ def show_events(arguments: argparse.Namespace, console: Console) -> int:
         except KeyboardInterrupt:
             _print_cursor(cursor)
             raise
+        finally:
+            LOGGER.removeHandler(handler)
     _print_cursor(feed.cursor)
     return 0
 
 
-def _through_outages(feed: Iterator[Event]) -> Iterator[Event]:
-    while True:
-        try:
-            yield from feed
-        except NoAnswerError as error:
-            Console(sys.stderr).line(f"warning: {error}; retrying", "yellow")
+class _WarningHandler(logging.Handler):
+    """Prints the client's reports of an outage."""
+
+    def emit(self, record: logging.LogRecord) -> None:
+        Console(sys.stderr).line(f"warning: {record.getMessage()}", "yellow")
 
 
 def _print_cursor(cursor: str) -> None:
