@@ -316,7 +316,7 @@ coverage: $(READY) ## Report the coverage of the in-process tests
 
 .PHONY: lock
 lock: lock-lowest ## Update the lock files in requirements/ (needs uv)
-	@for name in runtime client dev local aws-stand-in checkov fuzz page profile rivals site; do \
+	@for name in runtime client dev local aws-stand-in checkov fuzz page profile rivals site uwsgi; do \
 	  echo "locking requirements/$$name.txt"; \
 	  uv pip compile --quiet --universal --generate-hashes --python-version 3.11 --upgrade \
 	    --no-emit-index-url --no-emit-find-links --custom-compile-command "make lock" \
