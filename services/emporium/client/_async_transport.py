@@ -12,6 +12,7 @@ import io
 import math
 import os
 import ssl
+import time
 import weakref
 from collections import Counter
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Coroutine
@@ -23,7 +24,7 @@ import requests
 from requests import utils
 
 from emporium.client import _tls
-from emporium.client._transport import CONNECT_TIMEOUT_S, POLL_S, TimeLeft
+from emporium.client._transport import CONNECT_TIMEOUT_S, POLL_S, TimeLeft, prepared
 from emporium.client.connection_errors import NotConnected
 
 MAX_CONNECTIONS: Final = 100
@@ -129,25 +130,22 @@ class AsyncTransport:
                 slots.release()
 
     async def send(
-        self, request: requests.PreparedRequest, proxy: str, time_left: TimeLeft
+        self, request: requests.Request, proxy: str, time_left: TimeLeft
     ) -> requests.Response:
-        state = await self._pool.current()
-        task = asyncio.create_task(self._send(request, proxy))
+        state, began = await self._pool.current(), time.monotonic()
+        task = asyncio.create_task(self._send(prepared(request), proxy))
         # Retrieve the task's exception, so that asyncio does not log it if the request is
         # abandoned.
         task.add_done_callback(lambda done: done.cancelled() or done.exception())
         try:
-            while not task.done() and (seconds := time_left()):
-                await asyncio.wait([task], timeout=min(seconds, POLL_S))
-            if not task.done():
-                raise requests.Timeout(request=request)
-            if task.cancelled():  # the transport was closed
-                raise requests.ConnectionError(request=request)
-            return task.result()
-        finally:
-            if task.cancel() or task.cancelled() or task.exception():
+            return await _result(task, request, time_left)
+        except BaseException as error:
+            task.cancel()
+            # A late cancellation may be the caller's own timeout. An early one proves nothing.
+            if isinstance(error, Exception) or time.monotonic() - began > POLL_S:
                 state.session.cookie_jar.clear()  # as in the blocking transport
-                state.connector.drop_open(str(request.url))
+                state.connector.drop_open(request.url)
+            raise
 
     async def _send(self, request: requests.PreparedRequest, proxy: str) -> requests.Response:
         response = requests.Response()
@@ -177,6 +175,18 @@ class AsyncTransport:
     def _context(self) -> ssl.SSLContext:
         bundle = _tls.environment_bundle() or utils.DEFAULT_CA_BUNDLE_PATH
         return _tls.shared_context(self._ca_file, bundle, common_name=True)
+
+
+async def _result(
+    task: asyncio.Task[requests.Response], request: requests.Request, time_left: TimeLeft
+) -> requests.Response:
+    while not task.done() and (seconds := time_left()):
+        await asyncio.wait([task], timeout=min(seconds, POLL_S))
+    if not task.done():
+        raise requests.Timeout(request=request)
+    if task.cancelled():  # the transport was closed
+        raise requests.ConnectionError(request=request)
+    return task.result()
 
 
 async def _send_once(

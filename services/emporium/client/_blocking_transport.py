@@ -11,10 +11,31 @@ from typing import Any
 import requests
 
 from emporium.client import _tls, connection_errors
-from emporium.client._connections import TIME_LEFT, Adapter
+from emporium.client._connections import TIME_LEFT, Adapter, CallerError
 from emporium.client._operations import run
-from emporium.client._transport import CONNECT_TIMEOUT_S, TimeLeft, in_thread
-from emporium.client.http_session import new_session
+from emporium.client._transport import CONNECT_TIMEOUT_S, TimeLeft, in_thread, prepared
+
+
+class _Session(requests.Session):
+    """A session that leaves the environment and redirects to the call, which saves CPU time."""
+
+    def __init__(self, ca_file: str) -> None:
+        super().__init__()
+        self.adapter = Adapter(ca_file)
+        self.adapters.update(dict.fromkeys(self.adapters, self.adapter))
+
+    def prepare_request(self, request: requests.Request) -> requests.PreparedRequest:
+        request.headers.update(self.headers)
+        ready = prepared(request)
+        if self.cookies:
+            ready.prepare_cookies(self.cookies)
+        return ready
+
+    def merge_environment_settings(self, _url: Any, proxies: Any, *_: Any) -> Any:  # type: ignore[override]
+        return {"proxies": proxies, "verify": _tls.environment_bundle() or True}
+
+    def resolve_redirects(self, *_: Any, **__: Any) -> Any:
+        return iter(())
 
 
 class BlockingTransport:
@@ -23,33 +44,30 @@ class BlockingTransport:
     def __init__(self, ca_file: str) -> None:
         self._ca_file = ca_file
         # One session per process id. uWSGI forks without running Python's fork hooks.
-        self._sessions: dict[int, requests.Session] = {}
+        self._sessions: dict[int, _Session] = {}
 
     async def send(
-        self, request: requests.PreparedRequest, proxy: str, time_left: TimeLeft
+        self, request: requests.Request, proxy: str, time_left: TimeLeft
     ) -> requests.Response:
         if (session := self._sessions.get(pid := os.getpid())) is None:
-            session = new_session(self._ca_file)
-            vars(session)["resolve_redirects"] = lambda *_, **__: iter(())  # the call does that
-            session = self._sessions.setdefault(pid, session)
-        request.headers.update(session.headers)  # type: ignore[arg-type]
-        if session.cookies:
-            request.prepare_cookies(session.cookies)
-        if not (seconds := time_left()):
-            raise requests.ConnectTimeout(request=request)
+            session = self._sessions.setdefault(pid, _Session(self._ca_file))
         token = TIME_LEFT.set(time_left)
         try:
-            return session.send(
-                request,
-                allow_redirects=False,
+            return session.request(
+                request.method,
+                request.url,
+                headers=request.headers,
+                json=request.json,
+                auth=request.auth,
                 proxies={"all": proxy} if proxy else {},
-                timeout=(min(CONNECT_TIMEOUT_S, seconds), None),
-                verify=_tls.environment_bundle() or True,
+                timeout=(CONNECT_TIMEOUT_S, None),
+                allow_redirects=False,
             )
         except BaseException as error:  # includes a caller's `gevent.Timeout`
             session.cookies.clear()  # a load balancer's cookie may lead to the same dead machine
-            if isinstance(adapter := session.adapters["http://"], Adapter):
-                adapter.drop_idle(str(request.url))
+            session.adapter.drop_idle(request.url)
+            if isinstance(error, CallerError):
+                raise error.args[0] from None
             # `requests` reports a timeout within a body as a broken connection.
             is_late = isinstance(error, requests.ConnectionError) and not time_left()
             if is_late and not connection_errors.never_sent(error):  # type: ignore[arg-type]

@@ -301,7 +301,7 @@ class Call:
         for _ in range(1 + MAX_REDIRECTS):
             try:
                 response = await self._send(
-                    *self._prepare(method, url, authorization, headers, body)
+                    *self._request(method, url, authorization, headers, body)
                 )
                 if not response.is_redirect or (
                     method != "GET" and response.status_code not in KEEP_METHOD
@@ -326,29 +326,25 @@ class Call:
             content = {}
         return HttpAnswer(response.status_code, content, response.headers)
 
-    def _prepare(
+    def _request(
         self,
         method: str,
         url: str,
         authorization: str,
         headers: Mapping[str, str] | None = None,
         body: object = None,
-    ) -> tuple[requests.PreparedRequest, str]:
+    ) -> tuple[requests.Request, str]:
         """Build a request, and return it with its proxy, which may be empty."""
         proxies, origin = self._shared.proxies, origin_of(url)
         if origin not in proxies:
             direct = self._shared.direct or addresses.is_local(url)
             proxies[origin] = None if direct else select_proxy(url, get_environ_proxies(url)) or ""
         token = {"Authorization": authorization} if authorization else {}
-        request = requests.PreparedRequest()
-        request.prepare_method(method)
-        request.prepare_url(url, None)
-        request.prepare_headers({**(headers or {}), **token})
-        request.prepare_body(None, None, body)
-        request.prepare_auth(None if token or proxies[origin] is None else get_netrc_auth(url))
+        login = None if token or proxies[origin] is None else get_netrc_auth(url)
+        request = requests.Request(method, url, {**(headers or {}), **token}, auth=login, json=body)
         return request, proxies[origin] or ""
 
-    async def _send(self, request: requests.PreparedRequest, proxy: str) -> requests.Response:
+    async def _send(self, request: requests.Request, proxy: str) -> requests.Response:
         """Send one request within the time limits of the attempt and the call."""
         shared, began = self._shared, time.monotonic() + self._poll_s
         cancel_probe = None
@@ -378,7 +374,7 @@ class Call:
             return
         shared.next_probe[frontend] = now + PROBE_INTERVAL_S
         ends = now + min(ANSWER_TIMEOUT_S / 2, self._left_s())
-        query = self._prepare("GET", f"{shared.urls[frontend]}/v1/cluster", shared.authorization)
+        query = self._request("GET", f"{shared.urls[frontend]}/v1/cluster", shared.authorization)
         with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
             response = await self._transport.send(*query, lambda: max(0.0, ends - time.monotonic()))
             limit_s = response.json()["request_timeout_ms"] / 1000 + MARGIN_S

@@ -1,7 +1,8 @@
 """An adapter for `requests` whose connections keep a deadline in the caller's thread.
 
 The timeouts of `requests` apply to each socket operation, so they bound neither a DNS lookup nor a
-response that arrives byte by byte. These connections ask `TIME_LEFT` before every wait.
+response that arrives byte by byte. These connections ask `TIME_LEFT` before every wait. They are
+opened in a temporary thread, which can be abandoned during a lookup or a handshake.
 """
 
 from __future__ import annotations
@@ -16,16 +17,15 @@ import ssl
 import time
 import weakref
 from collections import deque
+from collections.abc import Callable
 from concurrent import futures
 from contextvars import ContextVar
 from typing import Any, Final
 
 from requests.adapters import HTTPAdapter
 from urllib3.connection import HTTPConnection
-from urllib3.exceptions import ConnectTimeoutError, NameResolutionError
+from urllib3.exceptions import ConnectTimeoutError
 from urllib3.util import wait_for_read
-from urllib3.util.connection import allowed_gai_family
-from urllib3.util.ssl_ import is_ipaddress
 
 from emporium.client import _tls
 from emporium.client._transport import POLL_S, TimeLeft, in_thread, origin_of
@@ -36,11 +36,16 @@ TIME_LEFT: Final[ContextVar[TimeLeft | None]] = ContextVar("time_left", default=
 """The limit of the current request. Without one, only the timeouts of `requests` apply."""
 
 
-def _wait_s(time_left: TimeLeft) -> float:
-    """The time left. Raises TimeoutError instead of returning 0."""
-    if seconds := time_left():
-        return seconds
-    raise TimeoutError
+class CallerError(BaseException):
+    """Carries an OSError from a signal handler, such as the caller's own timeout, past urllib3,
+    which would take it for a network failure."""
+
+
+def _wait(wait: Callable[[Any, float], object], awaited: object, seconds: float) -> None:
+    try:
+        wait(awaited, min(seconds, POLL_S))
+    except OSError as error:
+        raise CallerError(error) from None
 
 
 def _receive(sock: socket.socket, time_left: TimeLeft, buffer: memoryview) -> int:
@@ -53,7 +58,7 @@ def _receive(sock: socket.socket, time_left: TimeLeft, buffer: memoryview) -> in
             try:
                 return sock.recv_into(buffer)
             except (BlockingIOError, ssl.SSLWantReadError):
-                wait_for_read(sock, min(seconds, POLL_S))
+                _wait(wait_for_read, sock, seconds)
         raise TimeoutError
     finally:
         sock.settimeout(timeout)
@@ -67,15 +72,6 @@ class _Response(http.client.HTTPResponse):
             vars(raw)["readinto"] = functools.partial(_receive, sock, time_left)
 
 
-def _resolve(host: str, time_left: TimeLeft) -> list[str]:
-    """Look up a host's addresses in a helper thread, because the resolver has no timeout."""
-    lookup = in_thread(socket.getaddrinfo, host, None, allowed_gai_family(), socket.SOCK_STREAM)
-    while not lookup.done():
-        futures.wait([lookup], min(_wait_s(time_left), POLL_S))
-    # A link-local IPv6 address needs its scope.
-    return [f"{a[0]}%{a[3]}" if a[3:] and a[3] else a[0] for *_, a in lookup.result()]
-
-
 @functools.lru_cache
 def _connection_class(base: Any, ca_file: str, bundle: str) -> type:
     """Extend a pool's connection class, which may be plain, TLS, SOCKS or a mock."""
@@ -84,40 +80,35 @@ def _connection_class(base: Any, ca_file: str, bundle: str) -> type:
         response_class = _Response
 
         def connect(self) -> None:
+            if not (time_left := TIME_LEFT.get()):
+                self._set_up()
+                return
+            setup = in_thread(self._set_up)
+            try:
+                while (seconds := time_left()) and not setup.done():
+                    _wait(futures.wait, [setup], seconds)
+            finally:
+                if not setup.done():
+                    setup.add_done_callback(lambda _: self.close())
+            if not seconds:
+                raise ConnectTimeoutError
+            setup.result()
+
+        def _set_up(self) -> None:
             if ca_file or bundle:
-                self.ssl_context = _tls.shared_context(ca_file, bundle)
-                self.ca_certs = self.ca_cert_dir = None  # urllib3 would add these to the context
+                # urllib3 adds a client certificate and these CAs to the context.
+                load = _tls.new_context if getattr(self, "cert_file", None) else _tls.shared_context
+                self.ssl_context = load(ca_file, bundle)
+                self.ca_certs = self.ca_cert_dir = None
             with _tls.handshake():
                 super().connect()
 
         def send(self, data: Any) -> None:
             if (time_left := TIME_LEFT.get()) and self.sock:
-                self.sock.settimeout(_wait_s(time_left))
+                if not (seconds := time_left()):
+                    raise TimeoutError
+                self.sock.settimeout(seconds)
             super().send(data)
-
-        def _new_conn(self: Any) -> Any:
-            name, time_left = self._dns_host, TIME_LEFT.get()
-            is_socks = base._new_conn is not HTTPConnection._new_conn  # noqa: SLF001
-            if not time_left or is_socks or is_ipaddress(name):
-                return super()._new_conn()
-            failure: Exception = ConnectTimeoutError()
-            try:
-                for address in _resolve(name, time_left):
-                    self.host, self.timeout = (
-                        address,
-                        min(self.timeout or math.inf, _wait_s(time_left)),
-                    )
-                    try:
-                        return super()._new_conn()
-                    except ConnectTimeoutError as error:  # includes refused connections
-                        failure = error
-            except socket.gaierror as error:
-                raise NameResolutionError(name, self, error) from error
-            except TimeoutError:
-                raise ConnectTimeoutError from None
-            finally:
-                self.host = name
-            raise failure
 
     return Connection
 
@@ -175,9 +166,7 @@ class Adapter(HTTPAdapter):
             conn.cert_reqs = "CERT_REQUIRED"
         else:
             super().cert_verify(conn, url, verify, cert)  # type: ignore[no-untyped-call]
-            # A client certificate would change the shared context, and an HTTPS proxy needs the
-            # bundle's path.
-            if not cert and not (conn.proxy and conn.proxy.scheme == "https"):
+            if not (conn.proxy and conn.proxy.scheme == "https"):  # which needs the bundle's path
                 bundle = conn.ca_certs or conn.ca_cert_dir or ""
         conn.ConnectionCls = _connection_class(type(conn).ConnectionCls, self._ca_file, bundle)
 

@@ -52,6 +52,11 @@ def shared_context(ca_file: str, bundle: str, *, common_name: bool = False) -> s
 def _load_context(
     ca_file: str, bundle: str, _version: object, *, common_name: bool
 ) -> ssl.SSLContext:
+    return new_context(ca_file, bundle, common_name=common_name)
+
+
+def new_context(ca_file: str, bundle: str, *, common_name: bool = False) -> ssl.SSLContext:
+    """Like `shared_context`, for a caller that changes the context."""
     if ca_file:
         try:
             return verifying_context(ca_file)

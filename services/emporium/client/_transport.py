@@ -22,7 +22,7 @@ class Transport(Protocol):
     """Sends single requests, with the responses and errors of `requests`."""
 
     async def send(
-        self, request: requests.PreparedRequest, proxy: str, time_left: TimeLeft
+        self, request: requests.Request, proxy: str, time_left: TimeLeft
     ) -> requests.Response:
         """Send a request and read its whole response. If there is none, stop using the server's
         idle connections: after a machine has died, each of them would cost a timeout."""
@@ -35,6 +35,17 @@ class Transport(Protocol):
         polls and queries for a frontend's request timeout need no slot."""
 
     async def sleep(self, seconds: float) -> None: ...
+
+
+def prepared(request: requests.Request) -> requests.PreparedRequest:
+    """Like `request.prepare()`, without the slow steps that the client does not need."""
+    ready = requests.PreparedRequest()
+    ready.prepare_method(request.method)
+    ready.prepare_url(request.url, None)
+    ready.prepare_headers(request.headers)
+    ready.prepare_body(None, None, request.json)
+    ready.prepare_auth(request.auth)
+    return ready
 
 
 def origin_of(url: str) -> str:

@@ -6,12 +6,15 @@ import contextlib
 import itertools
 import socket
 import threading
+from unittest.mock import Mock
 
 import pytest
+from urllib3.connection import HTTPConnection
 from werkzeug import Request, Response
 
 from emporium import Client, NoAnswerError, Recorded, StoreError, Unknown
-from emporium.client import _calls
+from emporium import Client as BlockingClient
+from emporium.client import _calls, _connections
 from tests.support.fake_server import json_response, serve
 from tests.support.frontend import TOKEN, Frontend
 from tests.support.gateway import forward, gateway, respond
@@ -107,27 +110,6 @@ def test_errors_do_not_contain_an_orders_key(status: int) -> None:
             assert key not in str(raised.value)
 
 
-def test_each_address_of_a_name_is_tried(shop: Frontend, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The request still names the host."""
-    resolve, hosts = socket.getaddrinfo, []
-
-    def both(host, port, *_, **__):
-        found = ["::1", "127.0.0.1"] if host == "shop.localhost" else [host]
-        return [
-            each for address in found for each in resolve(address, port, type=socket.SOCK_STREAM)
-        ]
-
-    def record(request):
-        hosts.append(request.host.partition(":")[0])
-        return forward(shop)(request)
-
-    with gateway(record) as address:
-        monkeypatch.setattr(socket, "getaddrinfo", both)
-        with Client(address.replace("127.0.0.1", "shop.localhost"), deadline_s=0) as client:
-            assert client.lookup("1").item == client.lookup("1").item
-    assert hosts == ["shop.localhost"] * 2
-
-
 @pytest.mark.filterwarnings("ignore::ResourceWarning")  # aiohttp dislikes the size
 def test_a_server_that_reads_nothing_costs_one_deadline() -> None:
     """The request is larger than the sockets' buffers."""
@@ -137,3 +119,28 @@ def test_a_server_that_reads_nothing_costs_one_deadline() -> None:
         pytest.raises(NoAnswerError, match="time-out"),
     ):
         client.change("1", title="x" * 20_000_000, deadline_s=0.5)
+
+
+def test_nothing_is_sent_after_a_late_connect(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The deadline covers all of the connection's setup, such as a handshake that drips."""
+    released, connect = threading.Event(), HTTPConnection.connect
+    monkeypatch.setattr(HTTPConnection, "connect", lambda self: released.wait() and connect(self))
+    with (
+        socket.create_server(("127.0.0.1", 0)) as server,
+        BlockingClient(f"127.0.0.1:{server.getsockname()[1]}") as client,
+    ):
+        assert isinstance(client.confirm(1, deadline_s=0.5), Unknown)
+        released.set()
+        with server.accept()[0] as late:
+            assert late.recv(1) == b""
+
+
+def test_the_callers_own_timeout_is_not_retried(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A signal handler raises it while the client waits."""
+    monkeypatch.setattr(_connections, "wait_for_read", Mock(side_effect=TimeoutError("alarm")))
+    with (
+        socket.create_server(("127.0.0.1", 0)) as silent,
+        BlockingClient(f"127.0.0.1:{silent.getsockname()[1]}", deadline_s=0) as client,
+        pytest.raises(TimeoutError, match="alarm"),
+    ):
+        client.buy("1")

@@ -83,16 +83,20 @@ def test_a_restarting_frontend_is_retried_promptly_at_first(pauses):
 
 
 def test_failovers_are_logged_without_secrets(shop, caplog):
-    """Neither the order's key nor the address's password appears."""
+    """No key, token or password appears."""
     caplog.set_level(logging.DEBUG, "emporium.client")
     with (
         serve(lambda _: None) as broken,
-        gateway(respond(502, {"echo": KEY}), forward(shop)) as good,
+        gateway(
+            respond(502, {"echo": [KEY, "Authorization: Bearer hunter2"]}), forward(shop)
+        ) as good,
         Client([f"http://user:hunter2@{broken}", good], first=0) as client,
     ):
         assert isinstance(client.buy("1", request_id=KEY), Recorded)
     lines = [each.getMessage() for each in caplog.records if each.name == "emporium.client"]
     assert [broken in each for each in lines] == [True, False, True]
+    levels = [each.levelname for each in caplog.records if each.name == "emporium.client"]
+    assert levels == ["INFO", "INFO", "DEBUG"]
     assert good in lines[1] and "502" in lines[1]
     assert KEY not in caplog.text and "hunter2" not in caplog.text
 

@@ -5,15 +5,18 @@ import json
 import shutil
 import ssl
 import threading
+from functools import partial
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
+import requests
 
 import emporium
 from emporium import Client, StoreError, Unknown
 from emporium.admin._archive.source import CatalogLeader, NoLeader
 from emporium.admin._public_ports import PublicPorts
 from emporium.cli.main import main
+from emporium.client.addresses import direct_request
 from emporium.contracts._messages.archive import ReadRows
 from emporium.ops.config._token_files import archive_token
 from emporium.ops.config.settings import Address
@@ -223,3 +226,14 @@ def test_all_connections_and_clients_share_one_parsed_bundle(serve, ours, monkey
         with Client(server.url) as shop:
             assert shop.get("/anything") == shop.get("/anything")
     assert (len(server.peers), len(loads)) == (4, 1)
+
+
+def test_a_client_certificate_stays_out_of_the_shared_context(serve, ours):
+    """Other requests of the process would present it."""
+    server = serve(ours)
+    server.socket.context.verify_mode = ssl.CERT_REQUIRED
+    server.socket.context.load_verify_locations(ours.ca)
+    get = partial(direct_request, "GET", server.url, timeout=60, ca_file=str(ours.ca))
+    assert get(cert=ours.files("caller")[:2]).ok
+    with pytest.raises(requests.ConnectionError):
+        get()

@@ -6,6 +6,7 @@ import pickle
 import socket
 import subprocess
 import sys
+from unittest import mock
 
 import pytest
 from werkzeug import Response
@@ -94,3 +95,15 @@ def test_closing_an_abortable_session_ends_its_request():
             assert isinstance(pending.exception(), OSError)
         assert session.start("GET", f"http://{good}", **options).result().ok
         session.close()
+
+
+def test_a_mock_of_session_request_sees_the_order():
+    """Otherwise a user's test would order from the real store."""
+    with (
+        gateway(respond(502)) as url,
+        mock.patch("requests.Session.request", side_effect=LookupError) as request,
+        pytest.raises(LookupError),
+    ):
+        emporium.Client(url, deadline_s=0).buy("1")
+    assert request.call_args.args == ("POST", f"http://{url}/v1/orders")
+    assert request.call_args.kwargs["json"]["item"] == "1"
