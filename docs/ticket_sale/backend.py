@@ -4,6 +4,7 @@ The shop stores no orders or payments itself. This file has the JSON checkout an
 """
 
 import hmac
+import os
 import re
 import sys
 from pathlib import Path
@@ -19,21 +20,13 @@ sys.path.insert(0, str(Path(__file__).parent))  # a WSGI server may start in ano
 
 from admission import BuyerCookies
 from billing import check_key_secret, fulfil, hold_key, is_ours, order_of, release, session_of
-from common import (
-    CHECKOUT_SECRET,
-    HOLD_SECONDS,
-    SHOP_URL,
-    TOPIC,
-    WEBHOOK_SECRET,
-    check_currency,
-    decided,
-    key_for,
-    store,
-)
+from common import HOLD_SECONDS, SHOP_URL, TOPIC, check_currency, decided, key_for, store
 from offers import ticket_types
 from staff import commands
 from storefront import page
 
+WEBHOOK_SECRET = os.environ["WEBHOOK_SECRET"]
+CHECKOUT_SECRET = os.environ.get("CHECKOUT_SECRET")  # without it, the JSON checkout is off
 QUEUE_SECONDS = 150  # less than proxy_read_timeout in nginx.conf
 ABANDONED = ("checkout.session.expired", "checkout.session.async_payment_failed")
 
@@ -60,14 +53,6 @@ def drop_late_request() -> None:
     """Hold no seats for a buyer who has already been told to try again."""
     if request.headers.get("X-Request-Start", time(), float) < time() - QUEUE_SECONDS:
         raise StoreError("the request has waited too long for a worker")
-
-
-@app.errorhandler(StoreError)
-@app.errorhandler(stripe.StripeError)
-def retry_later(error: Exception) -> ResponseReturnValue:
-    """Ask the browser or Stripe to repeat the request."""
-    app.logger.error("%s: %s", type(error).__name__, error)
-    return {"error": "retry"}, 503
 
 
 @app.post("/checkout/<checkout_id>")

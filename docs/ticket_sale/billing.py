@@ -17,21 +17,12 @@ from stripe.checkout import Session
 
 from emporium import Line, Order, Refused, StoreError
 
-from common import (
-    CURRENCY,
-    PAY_SECONDS,
-    SHOP_URL,
-    decided,
-    key_for,
-    money,
-    store,
-    store_id,
-    timestamp,
-)
+from common import CURRENCY, SHOP_URL, decided, key_for, money, store, store_id, timestamp
 from offers import Offers
 
 # The page's customers, references and keys start with this. The JSON checkout allows no colon.
 PAGE_PREFIX = "web:"
+PAY_SECONDS = 2100  # Stripe's minimum of 30 minutes, and 5 for the queue and for retries
 REPLAYED = "Idempotent-Replayed"  # Stripe saves a key's first response, even an error
 OrderReader = Callable[[int], Order | None]
 

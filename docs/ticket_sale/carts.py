@@ -28,6 +28,7 @@ class Cart:
         self.orders = orders
         self.version = key_for(f"orders {[(each.number, each.state) for each in orders]}")
         self.paid = str(sum(each.state == "confirmed" for each in orders))
+        self.bought = [line for each in orders if each.state == "confirmed" for line in each.lines]
         held = next((each for each in orders if each.state == "held"), None)
         # The hold and its predecessors, newest first. Orders by staff have no payment page.
         self.checkouts: list[Order] = []
@@ -63,6 +64,12 @@ class Cart:
             self._load([*self.orders, outcome])
         return outcome
 
+    def renew(self) -> bool:
+        """Hold the same seats for another period, if allowed. Returns whether a hold remains."""
+        if len(self.checkouts) < MAX_CHECKOUTS:
+            self.place(self.hold.lines, "renewal")
+        return bool(self.hold)
+
     def payment(self, *, may_renew: bool = True) -> Session | None:
         """The hold's open or completed session. A hold that can no longer be paid is released."""
         if not self.hold:
@@ -70,10 +77,9 @@ class Cart:
         if len(self.checkouts) > 1 and (previous := session_of(self.checkouts[1])):
             close(previous)  # if it has been paid, it is refunded
         session = session_of(self.checkouts[0])
-        if not session and may_renew and len(self.checkouts) < MAX_CHECKOUTS:
-            # Stripe has saved an error, or long throttling has left too little time for a session.
-            self.place(self.hold.lines, "renewal")
-            return self.payment(may_renew=False)
+        # Stripe may have saved an error, or a long wait has left too little time for a session.
+        if not session and may_renew and self.renew():
+            session = session_of(self.checkouts[0])
         return session if session and session.status != "expired" else release(self.hold)
 
     def release(self) -> Session | None:

@@ -5,7 +5,6 @@ import os
 import re
 import sys
 from datetime import datetime
-from functools import cache
 
 from emporium import Client, Order, Refused, StoreError, Unknown
 
@@ -16,14 +15,11 @@ FRONTENDS = os.environ["FRONTENDS"].split(",")
 CA_FILE = os.environ.get("EMPORIUM_HTTPS_CA_FILE")
 SELL_TOKEN = os.environ["SELL_TOKEN"]
 KEY_SECRET = os.environ["KEY_SECRET"].encode()
-WEBHOOK_SECRET = os.environ["WEBHOOK_SECRET"]
-CHECKOUT_SECRET = os.environ.get("CHECKOUT_SECRET")  # without it, the JSON checkout is off
 SHOP_URL = os.environ["SHOP_URL"].rstrip("/")
 if not re.fullmatch(r"https?://[^/?#@\s]+", SHOP_URL):
     sys.exit(f"SHOP_URL must be http(s)://HOST[:PORT], not {SHOP_URL!r}")
 TOPIC = os.environ.get("TOPIC", "tickets")
 HOLD_SECONDS = int(os.environ.get("HOLD_SECONDS", "2400"))
-PAY_SECONDS = 2100  # Stripe's minimum of 30 minutes, and 5 for retries of the checkout
 CURRENCY = os.environ.get("CURRENCY", "").lower()
 SIGNS = {"usd": "$", "eur": "€", "gbp": "£", "jpy": "¥"}
 # Stripe's decimal places, which can differ from ISO 4217: https://docs.stripe.com/currencies
@@ -32,6 +28,7 @@ THREE_DECIMALS = "bhd jod kwd omr tnd"
 DECIMALS = 0 if CURRENCY in NO_DECIMALS else 3 if CURRENCY in THREE_DECIMALS else 2
 
 store = Client(FRONTENDS, token=SELL_TOKEN, ca_file=CA_FILE, deadline_s=10)
+_store_id = ""
 
 
 def check_currency() -> None:
@@ -53,15 +50,9 @@ def check_currency() -> None:
 
 def store_id() -> str:
     """The time of the store's first change, which a restore keeps. It is empty until then."""
-    try:
-        return _first_change()
-    except StopIteration:
-        return ""
-
-
-@cache
-def _first_change() -> str:
-    return next(event.at for event in store.events() if event.at)
+    global _store_id  # noqa: PLW0603
+    _store_id = _store_id or next((event.at for event in store.events() if event.at), "")
+    return _store_id
 
 
 def money(amount: int) -> str:

@@ -14,13 +14,13 @@ sockets = os.environ.get("RUNTIME_DIRECTORY", "/run/ticket-shop")
 bind = [f"unix:{sockets}/shop.sock", f"unix:{sockets}/cart.sock"]
 preload_app = True  # a wrong setting stops the start
 workers = 2  # one for each core, and at least one for each socket
-threads = 160  # the sum of max_conns for shop.sock in nginx.conf
-cart_threads = 8  # each waits for one request to Stripe, which limits their rate too
+threads = 196  # the sum of max_conns for shop.sock in nginx.conf
+cart_threads = 16  # enough to keep a core busy while some wait for the store
 control_socket_disable = True  # it needs a home directory
 
 
 def pre_fork(server: Arbiter, worker: Worker) -> None:
-    """Give each socket its own workers, so that queued checkouts delay nothing else."""
+    """Give each socket its own workers, so that queued forms delay nothing else."""
     if server.num_workers > 1:
         # During a reload, the older workers are about to stop.
         newest = sorted(server.WORKERS.values(), key=lambda each: -each.age)
@@ -35,6 +35,6 @@ def nworkers_changed(server: Arbiter, new: int, old: int | None) -> None:
 
 
 def post_fork(server: Arbiter, worker: Worker) -> None:
-    """Admit checkouts no faster than the other workers can confirm them."""
+    """Answer forms in their order of arrival, a few at a time."""
     if server.LISTENERS[0] not in worker.sockets:
         worker.cfg.set("threads", cart_threads)

@@ -3,7 +3,7 @@
 import threading
 from time import monotonic
 
-from emporium import ReadItem, StoreError
+from emporium import Line, ReadItem
 
 from common import TOPIC, store
 
@@ -19,7 +19,7 @@ def ticket_types() -> dict[str, ReadItem]:
 class Offers:
     """The ticket types and the items that they use, and the availability of those on sale."""
 
-    _latest: "Offers | None" = None
+    latest: "Offers | None" = None
     _lock = threading.Lock()
 
     def __init__(self) -> None:
@@ -28,33 +28,44 @@ class Offers:
         used = {name for each in on_sale for name in each.uses or ()} - self.items.keys()
         self.items |= {name: store.lookup(name) for name in used}
         self.tickets = {each.item: each for each in store.availability([x.item for x in on_sale])}
+        # For each item with a customer limit, the units that each ticket type takes of it.
+        self.limits: dict[str, dict[str, int]] = {}
+        for ticket in on_sale:
+            for name, units in {ticket.item: 1, **(ticket.uses or {})}.items():
+                if self.items[name].limit_per_customer:
+                    self.limits.setdefault(name, {})[ticket.item] = units
         self.read_at = monotonic()
 
     @classmethod
-    def recent(cls) -> "Offers":
-        """The offers of a moment ago. The store checks each order again."""
-        if not cls._lock.acquire(timeout=10):
-            raise StoreError("timed out while another request was reading the items")
-        try:
-            if not cls._latest or monotonic() >= cls._latest.read_at + KEEP_SECONDS:
-                cls._latest = cls()
-            return cls._latest
-        finally:
-            cls._lock.release()
+    def recent(cls, *, wait: bool = False) -> "Offers":
+        """The offers of a moment ago, or the previous offers while another request reads them."""
+        if cls.latest and cls._lock.locked() and not wait:
+            return cls.latest
+        with cls._lock:
+            if not cls.latest or monotonic() >= cls.latest.read_at + KEEP_SECONDS:
+                cls.latest = cls()
+            return cls.latest
 
     def title(self, item: str) -> str:
         """An item's name for buyers."""
         return (self.items.get(item) or store.lookup(item)).title.strip() or item
 
-    def limits(self, ticket: str) -> list[int]:
-        """The customer limits of a ticket type and the items that it uses, in tickets."""
-        units = {ticket: 1, **(self.items[ticket].uses or {})}
-        limits = {each: self.items[each].limit_per_customer for each in units}
-        return [limit // units[each] for each, limit in limits.items() if limit]
+    def lacks(self, quantities: dict[str, int]) -> bool:
+        """Whether any of these tickets is unavailable for a new order."""
+        available = {item: offer.available for item, offer in self.tickets.items()}
+        return any(units > available.get(item, 0) for item, units in quantities.items())
 
-    def most(self, ticket: str, held: dict[str, int]) -> int:
-        """The largest quantity to offer. The store enforces the limits across types and orders."""
-        offer, most = self.tickets[ticket], min([MAX_QUANTITY, *self.limits(ticket)])
+    def allowance(self, item: str, bought: list[Line]) -> int:
+        """The units that remain of an item's customer limit."""
+        used = sum(line.quantity * self.limits[item].get(line.item, 0) for line in bought)
+        return self.items[item].limit_per_customer - used
+
+    def most(self, ticket: str, held: dict[str, int], bought: list[Line]) -> int:
+        """The largest quantity to offer. The store checks each order again."""
+        offer, most = self.tickets[ticket], MAX_QUANTITY
+        for item, units in self.limits.items():
+            if ticket in units:
+                most = min(most, self.allowance(item, bought) // units[ticket])
         # The buyer's own hold counts as taken, but a change can reuse its seats.
         if not (held and (offer.available or offer.may_return)):
             most = min(most, offer.available)

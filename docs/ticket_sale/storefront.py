@@ -5,26 +5,15 @@ import random
 import sqlite3
 from base64 import b64encode
 from contextlib import nullcontext, suppress
-from functools import lru_cache
 from hashlib import sha256
 from pathlib import Path
 from time import time
 from urllib.parse import urlencode, urlsplit
 
 import stripe
-from flask import (
-    Blueprint,
-    Response,
-    current_app,
-    flash,
-    get_flashed_messages,
-    redirect,
-    render_template,
-    request,
-)
+from flask import Blueprint, Response, current_app, flash, redirect, render_template, request
 from flask import session as cookie
 from flask.typing import ResponseReturnValue
-from stripe.checkout import Session
 
 from emporium import Line, Refused, StoreError
 
@@ -35,12 +24,13 @@ from common import SHOP_URL, money, store, timestamp
 from offers import MAX_QUANTITY, Offers
 
 MAX_PRICE = 100_000_000  # the store's limit
+RENEW_SECONDS = 300  # longer than a wait in the queue of nginx.conf
 STALE = "Your orders have changed since you opened the page. Check them before you continue."
 RETURNING = "Check your earlier orders. To place a new order, check out again below."
 RELEASE = "Release your tickets to order at the new price."
 CROWDED = "Your network has too many unpaid orders. Try again when one is paid or released."
 REJECTIONS = {
-    "out_of_stock": "There are not enough tickets left for that selection.",
+    "out_of_stock": "There are not enough tickets on sale for that selection.",
     "customer_limit": "That exceeds the limit of {limit} per buyer, including earlier orders.",
     "not_on_sale": "One of those tickets is not on sale now.",
     "price_changed": "A price has changed. {advice}",
@@ -90,12 +80,14 @@ def finish(response: Response) -> Response:
     return response
 
 
-@page.errorhandler(StoreError)
-@page.errorhandler(stripe.StripeError)
-@page.errorhandler(sqlite3.Error)
+@page.app_errorhandler(StoreError)
+@page.app_errorhandler(stripe.StripeError)
+@page.app_errorhandler(sqlite3.Error)
 def retry_later(error: Exception) -> ResponseReturnValue:
     """Offer to repeat the request. A GET repeats itself, at a random time to spread the load."""
     current_app.logger.error("%s: %s", type(error).__name__, error)
+    if request.blueprint != page.name:  # the JSON checkout or the webhook
+        return {"error": "retry"}, 503
     headers = {"Refresh": str(random.randint(3, 15))} if request.method == "GET" else {}
     return render_template("problem.html"), 503, headers
 
@@ -113,9 +105,9 @@ def selection() -> dict[str, str]:
 
 
 def show(**context: object) -> str:
-    """Render a page for this buyer alone."""
-    refunded = cookie.get("refunded")
-    return render_template("shop.html", offers=Offers.recent(), refunded=refunded, **context)
+    """Render a page for this buyer alone. A page without the cart's form needs only the titles."""
+    offers = Offers.recent() if "cart" in context or not Offers.latest else Offers.latest
+    return render_template("shop.html", offers=offers, **context)
 
 
 def reject(cart: Cart, message: str) -> ResponseReturnValue:
@@ -126,52 +118,51 @@ def reject(cart: Cart, message: str) -> ResponseReturnValue:
     return redirect(f"/orders?{urlencode(selection())}", 303)
 
 
-@lru_cache(maxsize=2)
-def public_page(offers: Offers, *, compress: bool) -> bytes:
-    """The page for everybody, which must not depend on the request."""
-    html = render_template("shop.html", offers=offers, cart=Cart("", [])).encode()
-    return gzip.compress(html) if compress else html
-
-
 @page.get("/")
 def index() -> ResponseReturnValue:
-    """Show the tickets."""
-    compress = bool(request.accept_encodings["gzip"])
-    headers = {"Vary": "Accept-Encoding"} | ({"Content-Encoding": "gzip"} if compress else {})
-    return public_page(Offers.recent(), compress=compress), headers
+    """Show the tickets. nginx caches this page, so it must not depend on the visitor."""
+    html, headers = show(cart=Cart("", [])), {"Vary": "Accept-Encoding"}
+    if request.accept_encodings["gzip"]:
+        return gzip.compress(html.encode()), headers | {"Content-Encoding": "gzip"}
+    return html, headers
 
 
 @page.get("/orders")
 def orders() -> str:
     """Show the buyer's orders and the tickets, without calling Stripe."""
     cart = load_cart()
-    return show(cart=cart, orders=cart.orders, chosen=selection(), messages=get_flashed_messages())
+    return show(cart=cart, orders=cart.orders, chosen=selection())
 
 
 @page.post("/cart")
 def order() -> ResponseReturnValue:
-    """Hold the chosen tickets, and go to the payment page."""
-    chosen, tickets, cart = selection(), Offers.recent().tickets, load_cart()
+    """Hold the chosen tickets, and say so before the buyer queues for the payment page."""
+    chosen = selection()
     if not chosen or not {*chosen.values()} <= {str(n + 1) for n in range(MAX_QUANTITY)}:
-        return reject(cart, f"Choose 1 to {MAX_QUANTITY} tickets of at least one type.")
+        return reject(load_cart(), f"Choose 1 to {MAX_QUANTITY} tickets of at least one type.")
     quantities = {item: int(value) for item, value in chosen.items()}
+    # The previous offers may predate the start of the sale, so they alone reject nobody.
+    lacking = Offers.recent().lacks(quantities) and Offers.recent(wait=True).lacks(quantities)
+    # A first form needs no read: if it is a repetition, its key finds the order.
+    is_first = customer() and "customer" in cookie and "buyer" not in request.cookies
+    cart = Cart(customer(), []) if is_first and not lacking else load_cart()
     if quantities != cart.quantities:
-        if quantities.keys() - tickets.keys():
-            return reject(cart, REJECTIONS["not_on_sale"])
-        if not cart.orders:  # this is no retry, so the availability can answer it
-            for item, units in quantities.items():
-                if units > tickets[item].available:
-                    is_open = tickets[item].reason in {None, "out_of_stock"}
-                    return reject(cart, REJECTIONS["out_of_stock" if is_open else "not_on_sale"])
+        if lacking and (not cart.orders or quantities.keys() - Offers.latest.tickets.keys()):
+            return reject(cart, REJECTIONS["out_of_stock"])
         if not cart.customer:
             return sign_in()
         if problem := objection(cart) or place(cart, quantities):
             return reject(cart, problem)
     elif any(request.form.get(f"_price_{x}", held, int) < held for x, held in cart.prices.items()):
         return reject(cart, REJECTIONS["price_changed"].format(advice=RELEASE))
-    with suppress(StoreError, stripe.StripeError):
-        return redirect(payment_url(cart) or "/orders", 303)
-    return redirect("/pay", 303)  # which retries by itself
+    return show_hold(cart, 200, 1)  # after a longer delay, Back would return to this page
+
+
+def show_hold(cart: Cart, status: int, seconds: int) -> ResponseReturnValue:
+    """Show the held seats. The browser keeps this page on screen while it waits for `/pay`."""
+    if not cart.hold:
+        return redirect("/orders", 303)
+    return show(orders=[cart.hold], queued=True), status, {"Refresh": f"{seconds}; url=/pay"}
 
 
 def objection(cart: Cart) -> str:
@@ -179,7 +170,9 @@ def objection(cart: Cart) -> str:
     if cart.hold:  # a form may change the hold that it has placed, but nothing after a payment
         if not cart.can_change():
             return "It is too late to change this order. Pay for it, or release the tickets."
-        return "" if request.form.get("_paid", "0") == cart.paid and payment_url(cart) else STALE
+        had_page = max(cookie.get("checkout", {}).values(), default=0) >= cart.checkouts[-1].number
+        is_unpaid = not had_page or payment_url(cart)  # the webhook may be late
+        return "" if request.form.get("_paid", "0") == cart.paid and is_unpaid else STALE
     may_have_paid = any(each.state != "cancelled" for each in cart.orders)
     if may_have_paid and request.form.get("_version") != cart.version:
         return RETURNING
@@ -201,8 +194,7 @@ def place(cart: Cart, quantities: dict[str, int]) -> str:
             return CROWDED
         if not isinstance(outcome := cart.place(lines, cookie.setdefault("attempt", 0)), Refused):
             return ""
-    is_held = outcome.item in cart.quantities
-    advice = RELEASE if is_held else "Please check it."
+    advice = RELEASE if outcome.item in cart.quantities else "Please check it."
     message = REJECTIONS.get(outcome.reason, "We cannot hold those tickets now.")
     return message.format(limit=outcome.limit, advice=advice)
 
@@ -217,21 +209,25 @@ def payment_url(cart: Cart) -> str | None:
     if session.payment_status == "paid":
         fulfil(session)
     cookie["checkout"] = {session.id: cart.hold.number}
+    cookie["page"] = {cart.checkouts[0].committed_at: session.url}
     return session.url
 
 
 @page.get("/pay")
+@page.get("/waiting")  # nginx asks for this instead when its queue for /pay is full
 def pay() -> ResponseReturnValue:
-    """Go to the payment page."""
-    return redirect(payment_url(load_cart()) or "/orders", 303)
-
-
-def find_session(session_id: str) -> Session | None:
-    """This shop's session with an id that a visitor has sent."""
-    with suppress(stripe.InvalidRequestError):
-        session = read_session(session_id)
-        return session if is_ours(session) else None
-    return None
+    """Go to the payment page. While Stripe is busy, keep the seats and retry."""
+    cart = load_cart()
+    if request.path == "/pay":
+        try:
+            return redirect(payment_url(cart) or "/orders", 303)
+        except stripe.StripeError as error:
+            current_app.logger.warning("%s: %s", type(error).__name__, error)
+    if cart.hold and (url := cookie.get("page", {}).get(cart.checkouts[0].committed_at)):
+        return redirect(url, 303)
+    if cart.hold and timestamp(cart.hold.expires_at) < time() + RENEW_SECONDS:
+        cart.renew()
+    return show_hold(cart, 503, random.randint(3, 15))
 
 
 @page.get("/paid")
@@ -242,7 +238,10 @@ def paid() -> ResponseReturnValue:
     order = store.order(number) if number else None
     if order and order.state == "confirmed" and order.customer == customer():
         return show(orders=[order])  # the webhook came first, which saves a request to Stripe
-    if not (session := find_session(session_id)):
+    session = None
+    with suppress(stripe.InvalidRequestError):
+        session = read_session(session_id)
+    if not session or not is_ours(session):
         if session_id:
             flash("That payment is not for this sale. If you were charged, please contact us.")
         payment_url(load_cart())

@@ -70,10 +70,12 @@ def test_a_buyer_changes_the_cart_and_pays_during_failovers(browser, demo):
         first = page.url
         page.go_back()
         page.get_by_label("Early bird").select_option("4")
-        page.get_by_label("Regular").select_option("1")
+        assert page.get_by_label("Regular").locator("option:enabled").all_inner_texts() == ["0"]
+        page.get_by_label("Early bird").select_option("0")
         page.get_by_text("Check out").click()
         inspect(page, "rejected", "[role=alert]")
         page.get_by_label("Early bird").select_option("2")
+        page.get_by_label("Regular").select_option("1")
         kill_leader(cluster, "catalog")
         page.get_by_text("Change and pay").click()
         page.get_by_text("Back to the shop").click()
@@ -95,6 +97,8 @@ def test_a_buyer_changes_the_cart_and_pays_during_failovers(browser, demo):
         page.goto(url)
         page.get_by_label("Regular").select_option("1")
         page.get_by_text("Check out").click()
+        page.get_by_text("Back to the shop").click()
+        page.get_by_text("Pay now").click()
         page.get_by_text("pay by card").click()
         page.wait_for_selector("[data-state=confirmed]")
     with Client(cluster.frontends(), token=cluster.operator_token()) as store:

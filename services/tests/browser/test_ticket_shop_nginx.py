@@ -7,6 +7,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from unittest import mock
+from urllib.parse import urljoin
 
 import psutil
 import pytest
@@ -24,7 +25,8 @@ pytestmark = pytest.mark.skipif(
 
 BALANCER = "127.0.0.2"
 ADDRESSES = (f"127.1.{n // 250}.{n % 250 + 1}" for n in itertools.count())
-CART_THREADS = 8
+CROWD = 10
+TITLE = """<i>regular</i> '"><script>alert(1)</script>"""
 CART = {"regular": 1}
 
 
@@ -35,22 +37,24 @@ def shop(tmp_path_factory):
         ("# set_real_ip_from 10.0.0.0/8", f"set_real_ip_from {BALANCER}"),
         ("# real_ip_header", "real_ip_header"),
         ("gunzip on;", "gunzip on; add_header Cache-Status $upstream_cache_status;"),
-        ("max_conns=2000", f"max_conns={CART_THREADS}"),
+        ("max_conns=32", f"max_conns={CROWD}"),
         ("rate=5r/s", "rate=1r/m"),
     )
     with TemporaryStore() as store, TicketShop(store, tmp_path_factory.mktemp("shop")) as made:
-        store.client.create_item("regular", topic="tickets", price=100, stock=999)
+        store.client.create_item("regular", title=TITLE, topic="tickets", price=100, stock=999)
         with shop_behind_nginx(EXAMPLES, made.environment | {"no_proxy": "*"}, *edits) as made.pids:
             yield made
 
 
 def visit(url, form=None, source=None, **options):
-    """Send a request from a new browser, by default at a new address, and follow redirects."""
+    """Send a request from a new browser, by default at a new address, and follow where it leads."""
     with requests.Session() as session:
         session.trust_env = False
         address = source or next(ADDRESSES), 0
         session.get_adapter(url).init_poolmanager(2, 1, source_address=address)
-        return session.request("POST" if form else "GET", url, data=form, timeout=60, **options)
+        page = session.request("POST" if form else "GET", url, data=form, timeout=60, **options)
+        path = page.headers.get("Refresh", "").partition("url=")[2]
+        return session.get(urljoin(url, path), timeout=60, **options) if path else page
 
 
 def session_of(shop, response):
@@ -71,11 +75,10 @@ def crowded(shop):
 
     with (
         mock.patch.object(shop.stripe.app, "wsgi_app", stall),
-        ThreadPoolExecutor(CART_THREADS) as pool,
+        ThreadPoolExecutor(CROWD) as pool,
     ):
         buyers = [
-            pool.submit(visit, shop.url + "/cart", CART, next(ADDRESSES))
-            for _ in range(CART_THREADS)
+            pool.submit(visit, shop.url + "/cart", CART, next(ADDRESSES)) for _ in range(CROWD)
         ]
         try:
             eventually(lambda: len(waiting) == len(buyers), "all buyers wait")
@@ -114,7 +117,7 @@ def test_concurrent_buyers_of_one_address_get_ten_holds(shop):
         forged = {"X-Forwarded-For": f"192.0.2.{n}"}
         return session_of(shop, visit(shop.url + "/cart", CART, "127.0.0.3", headers=forged))
 
-    with ThreadPoolExecutor(CART_THREADS) as pool:
+    with ThreadPoolExecutor(CROWD) as pool:
         assert sum(map(bool, pool.map(check_out, range(16)))) == 10
     assert session_of(shop, visit(shop.url + "/cart", CART))
 
@@ -141,16 +144,20 @@ def test_requests_are_limited_by_address(shop, pattern, status):
     assert visit(shop.url + "/paid", allow_redirects=False, **sender).status_code == 303
 
 
-def test_a_crowd_blocks_neither_payments_nor_the_page(shop, browser):
-    """A further buyer's browser sends its form again by itself."""
+@pytest.mark.parametrize("scripts", [pytest.param(False, marks=pytest.mark.acceptance), True])
+def test_a_crowd_at_stripe_blocks_no_seat_payment_or_page(shop, browser, scripts):
+    """A further buyer sees the hold, continues without a click, and can go back afterwards."""
     session = shop.pay(session_of(shop, visit(shop.url + "/cart", CART)))
-    with closing(browser.chromium.new_page(viewport=PHONE)) as page:
+    with closing(browser.chromium.new_page(viewport=PHONE, java_script_enabled=scripts)) as page:
         page.goto(shop.url)
         page.get_by_label("regular").select_option("2")
         with crowded(shop):
             with page.expect_response(lambda each: each.status == 503):
                 page.get_by_text("Check out").click()
-            picture(page, "buyer-busy")
+            page.wait_for_url("**/pay")
+            page.wait_for_selector("[data-state=held]")
+            assert TITLE in page.inner_text("main")
+            picture(page, "buyer-queued")
             assert shop.deliver(shop.event_of(session)) == 200
             assert (
                 'data-state="confirmed"' in visit(f"{shop.url}/paid?session={session['id']}").text
@@ -158,6 +165,38 @@ def test_a_crowd_blocks_neither_payments_nor_the_page(shop, browser):
             eventually(lambda: visit(shop.url).headers["Cache-Status"] == "EXPIRED", "a refresh")
         page.wait_for_url("**/pay/*")
         assert session_of(shop, page)["amount_total"] == 200
+        page.go_back()
+        assert page.url == shop.url + "/"
+
+
+def test_a_full_queue_keeps_the_hold_and_spares_stripe(tmp_path):
+    """Buyers from different addresses and the JSON route share the queue."""
+    edits = ("rate=20r/s", "rate=1r/m"), (" burst=1000", "")
+    with TemporaryStore() as store, TicketShop(store, tmp_path) as shop:
+        store.client.create_item("regular", topic="tickets", price=100, stock=9)
+        with shop_behind_nginx(EXAMPLES, shop.environment | {"no_proxy": "*"}, *edits):
+            first, second = (visit(shop.url + "/cart", CART) for _ in range(2))
+            assert visit(shop.url + "/checkout/a", CART).status_code == 503
+        assert list(shop.stripe.sessions.values()) == [session_of(shop, first)]
+    assert 'data-state="held"' in second.text and second.headers["Refresh"].endswith("/pay")
+
+
+def test_a_form_that_finds_no_worker_is_sent_again(tmp_path, browser):
+    """Without scripts, the busy page repeats only a GET, because a refresh would drop the form."""
+    with TemporaryStore() as store, TicketShop(store, tmp_path) as shop:
+        store.client.create_item("regular", topic="tickets", price=100, stock=9)
+        settings, edit = shop.environment | {"no_proxy": "*"}, ("max_conns=2000", "down")
+        with (
+            shop_behind_nginx(EXAMPLES, settings, edit),
+            closing(browser.chromium.new_page()) as page,
+        ):
+            assert "Refresh" in visit(shop.url + "/cart").headers
+            page.goto(shop.url)
+            page.get_by_label("regular").select_option("2")
+            with page.expect_response(lambda each: each.status == 503) as busy:
+                page.get_by_text("Check out").click()
+            assert "refresh" not in busy.value.headers
+            assert "regular=2" in page.wait_for_event("request").post_data
 
 
 @pytest.mark.parametrize("number", [signal.SIGHUP, signal.SIGTTOU])

@@ -74,13 +74,17 @@ class Buyer:
         assert self.form, page
         return page
 
-    def submit(self, quantity, path="/cart"):
-        """Send the last loaded form. Returns Stripe's session, or the shop's final status code."""
+    def send(self, quantity, path="/cart"):
+        """Send the last loaded form, and return the response."""
         form = self.form | {self.item: quantity}
         response = self.browser.post(path, data=form)
         if response.status_code == 307:
             response = self.browser.post(response.location, data=form)
-        if response.location == "/pay":
+        return response
+
+    def submit(self, quantity, path="/cart"):
+        """Send the form and continue. Returns Stripe's session, or the shop's final status code."""
+        if continues(response := self.send(quantity, path)):
             response = self.browser.get("/pay")
         self.response = response
         session_id = (response.location or "").rpartition("/")[2]
@@ -111,10 +115,99 @@ def states(page):
     return re.findall(r'data-state="(\w+)"', page)
 
 
+def continues(response):
+    """Whether the page shows a hold, and goes to the payment by itself."""
+    return states(response.text) == ["held"] and "url=/pay" in response.headers.get("Refresh", "")
+
+
 def before_ordering(action):
     """Run `action` between a request's reads and its order."""
     place = Client.place_order
     return mock.patch.object(Client, "place_order", lambda *a, **k: (action(), place(*a, **k))[1])
+
+
+def test_seats_are_decided_without_stripe(buyer, shop):
+    """A hold, its repetition, a change in the queue and a rejection need no request to Stripe."""
+    with mock.patch.object(shop.stripe, "is_throttled", return_value=False) as calls:
+        assert all(continues(buyer.send(quantity)) for quantity in (1, 1, 2, 4))
+        assert buyer.other().send(1).status_code == 409
+        assert "Refresh" not in buyer.browser.get("/orders").headers
+    calls.assert_not_called()
+    buyer.browser.get("/pay")
+    assert buyer.outcome() == ([("held", 4)], [400], 0)
+
+
+@pytest.mark.parametrize("quantity", [1, 4])
+def test_a_first_form_survives_a_lost_response(buyer, store, quantity):
+    """The repeated form shows the order's current state, even if it took the last seats."""
+    for is_held in True, True, False:
+        if not is_held:
+            store.cancel(buyer.orders()[0].number)
+        assert continues(buyer.send(quantity)) == is_held
+        buyer.browser.delete_cookie("buyer", domain=HOST)
+    assert len(buyer.orders()) == 1
+
+
+def test_changes_in_the_queue_leave_one_payment_page(buyer):
+    """The page that the buyer opened several changes ago is closed too."""
+    buyer.submit(1)
+    assert continues(buyer.send(2)) and continues(buyer.send(3))
+    buyer.submit(4)
+    assert buyer.outcome() == ([("held", 4)], [400], 0)
+
+
+@pytest.mark.parametrize("path", ["/pay", "/waiting"])
+def test_a_hold_outlasts_the_queue(buyer, shop, path):
+    """While Stripe throttles or nginx's queue is full, a hold is renewed once near its end."""
+    with mock.patch("carts.HOLD_SECONDS", 200):
+        buyer.send(4)
+    with mock.patch.object(shop.stripe, "RATE_LIMIT", 0):
+        assert all(continues(buyer.browser.get(path)) for _ in range(3))
+    first, renewed = buyer.orders()
+    assert renewed.replaces == first.number
+    shop.pay(buyer.submit(4))
+    assert buyer.outcome() == ([("confirmed", 4)], [], 400)
+
+
+def test_a_buyer_with_a_payment_page_does_not_queue_again(buyer):
+    """The hold is not renewed either, because its page may be paid."""
+    with mock.patch("carts.HOLD_SECONDS", 200):
+        url = buyer.submit(1)["url"]
+    assert f'href="{url}"' in buyer.reload()
+    assert (buyer.browser.get("/waiting").location, len(buyer.orders())) == (url, 1)
+
+
+def test_pages_do_not_wait_for_a_refresh_of_the_offers(buyer, shop, store):
+    """Only a rejection waits, because the previous offers may predate the start of the sale."""
+    reading, over, read = threading.Event(), threading.Event(), Client.availability
+    eager = buyer.other()
+    eager.item = store.create_item("new", topic="tickets", price=1, stock=1).item
+
+    def stall(*arguments):
+        reading.set()
+        over.wait(60)
+        return read(*arguments)
+
+    with mock.patch.object(Client, "availability", stall), ThreadPoolExecutor() as pool:
+        pool.submit(buyer.other().reload, "/")
+        try:
+            assert reading.wait(60)
+            undecided = pool.submit(eager.send, 1)
+            buyer.reload("/")
+            receipt = buyer.browser.get(f"/paid?session={shop.pay(buyer.submit(1))['id']}")
+        finally:
+            over.set()
+    assert states(receipt.text) == ["confirmed"] and continues(undecided.result())
+
+
+def test_a_shared_limit_is_stated_once_and_counts_earlier_orders(buyer, shop, store):
+    """After three of 7 seats, the page offers four single tickets or two pairs."""
+    store.change(buyer.hall, restock=20, limit_per_customer=7)
+    store.create_item("pair", topic="tickets", price=1, stock=9, uses={buyer.hall: 2})
+    assert len(re.findall(r"(?i)limit\D{1,9}[37]\b", buyer.reload("/"))) == 1
+    buyer.browser.get(f"/paid?session={shop.pay(buyer.submit(3))['id']}")
+    offered = dict(re.findall(r'(?s)<select name="(\w+)".*?(\d+)</option>\s*</sel', buyer.reload()))
+    assert (offered[buyer.item], offered["pair"]) == ("4", "2")
 
 
 def test_a_repeated_form_orders_once(buyer, shop):
@@ -242,7 +335,7 @@ def test_long_throttling_keeps_the_seats(buyer, shop, monkeypatch):
         assert buyer.browser.get("/pay").headers["Refresh"]
         assert 'data-state="held"' in buyer.reload()
     now = int(datetime.fromisoformat(buyer.orders()[0].committed_at).timestamp())
-    monkeypatch.setattr("billing.timestamp", mock.Mock(side_effect=[now - 301, now - 301, now]))
+    monkeypatch.setattr("billing.timestamp", mock.Mock(side_effect=[now - 301, now]))
     assert buyer.submit(2)["status"] == "open"
     assert buyer.outcome() == ([("held", 2)], [200], 0)
 
@@ -457,7 +550,7 @@ def test_a_form_with_a_lower_price_does_not_lead_to_a_higher_payment(buyer):
     buyer.submit(1)
     for price, is_payable in (99, False), (100, True), (101, True):
         form = {buyer.item: 1, f"_price_{buyer.item}": price}
-        assert ("/pay/" in buyer.browser.post("/cart", data=form).location) == is_payable
+        assert continues(buyer.browser.post("/cart", data=form)) == is_payable
 
 
 def test_a_form_that_the_proxy_has_given_up_holds_nothing(buyer):
