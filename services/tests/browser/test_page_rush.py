@@ -6,6 +6,7 @@ import pytest
 
 from emporium.lab.bench._page_rush import sale
 from emporium.lab.bench._page_rush.servers import NGINX
+from emporium.lab.bench._page_rush.visitors import Arrivals
 from emporium.lab.workload._crowd import Size
 from tests.support.ticket_shop import EXAMPLES
 
@@ -14,5 +15,5 @@ from tests.support.ticket_shop import EXAMPLES
 def test_every_ticket_is_sold_and_paid_through_a_leader_kill():
     """Some buyers release their tickets or leave, and others then buy them."""
     size = Size(buyers=5_000, connections=40, tickets=60, items=0, browsers=0, hold_s=1)
-    result = sale.run(EXAMPLES, size, print)
+    result = sale.run(EXAMPLES, size, Arrivals(20, 3, 200), print)
     assert result.checks and [each for each in result.checks if not each.passed] == []

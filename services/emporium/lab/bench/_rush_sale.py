@@ -12,6 +12,7 @@ replica 2 wins the next one, and replica 2 then transfers the leadership to repl
 from __future__ import annotations
 
 import gc
+import math
 import time
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -62,15 +63,21 @@ class Sale:
         self._shop, self._crowd, self._progress = shop, crowd, progress
         self._epochs, self._leader = _epochs(shop), primary(shop, "catalog")
 
-    def run(self, buy: Callable[[Action], None], before_kill: Action = lambda: None) -> None:
+    def run(
+        self,
+        buy: Callable[[Action], None],
+        before_kill: Action = lambda: None,
+        kill_at_s: float = math.inf,
+    ) -> None:
         """Run the sale. `buy` runs the buyers, and must frequently call its argument, a callback
-        that reports progress and triggers the leader kill."""
+        that reports progress and triggers the leader kill, at `kill_at_s` at the latest."""
         crowd, shown_s = self._crowd, 0.0
         killing: list[Future[None]] = []
 
         def tick() -> None:
             nonlocal shown_s
-            if not killing and crowd.confirmed >= KILL_AT * crowd.size.tickets:
+            is_due = crowd.confirmed >= KILL_AT * crowd.size.tickets or crowd.now() >= kill_at_s
+            if is_due and not killing:
                 killing.append(pool.submit(self._kill, before_kill))
                 self._progress(f"  {crowd.now():.0f} s: killing the catalog leader, {self._leader}")
             if crowd.now() >= shown_s + PROGRESS_S:

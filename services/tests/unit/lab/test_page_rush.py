@@ -4,7 +4,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium.lab.bench._page_rush.checks import wrong_outcomes, wrong_payments
+from emporium.lab.bench._page_rush.checks import promptness, wrong_outcomes, wrong_payments
+from emporium.lab.bench._page_rush.slow_stripe import RateLimits
 from emporium.lab.bench._page_rush.visitors import Buyer
 
 
@@ -17,6 +18,21 @@ def session(name="a", status="paid"):
     """A payment page for order 1."""
     fields = {"id": name, "payment_intent": name, "payment_status": status, "amount_total": 90}
     return fields | {"metadata": {"emporium_order": "1"}}
+
+
+def test_late_and_missing_answers_count_against_the_share():
+    """One of twenty buyers may be late."""
+    prompt, late, unanswered = Buyer("", 1, answer_s=2), Buyer("", 1, answer_s=2.1), Buyer("", 1)
+    assert promptness([prompt] * 19 + [late]).passed
+    assert not promptness([prompt] * 18 + [late, unanswered]).passed
+
+
+def test_stripe_limits_each_endpoint_and_the_account():
+    """Requests for different sessions share a limit, which recovers after a second."""
+    limits = RateLimits()
+    admitted = [sum(limits.admit("GET", f"/{x}/cs_{n}", 0) for n in range(30)) for x in "abcde"]
+    assert admitted == [25, 25, 25, 25, 0]
+    assert [limits.admit("GET", "/a/cs_1", now) for now in (0.9, 1)] == [False, True]
 
 
 @pytest.mark.parametrize(

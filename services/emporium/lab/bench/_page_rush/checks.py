@@ -4,14 +4,28 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from typing import Any
+from typing import Any, Final
 
+from emporium.admin._inspect.findings import Finding
 from emporium.client.http_client import Order
 from emporium.contracts._messages.events import CONFIRMED
 from emporium.lab.bench._page_rush.visitors import Buyer
 
+PROMPT_S: Final = 2
+PROMPT_PERCENT: Final = 95
+
 Objects = Sequence[dict[str, Any]]
 """A list of JSON objects from Stripe's API, such as checkout sessions or refunds."""
+
+
+def promptness(buyers: Sequence[Buyer]) -> Finding:
+    """Check the share of buyers with a prompt answer. A buyer without any answer counts as late."""
+    prompt = sum(each.answer_s <= PROMPT_S for each in buyers)
+    return Finding(
+        f"{PROMPT_PERCENT}% of the buyers know within {PROMPT_S} s whether they have a seat",
+        100 * prompt >= PROMPT_PERCENT * len(buyers),
+        f"{prompt / len(buyers):.1%}, {prompt:,} of {len(buyers):,}",
+    )
 
 
 def wrong_payments(sessions: Objects, refunds: Objects, orders: Sequence[Order]) -> Iterator[str]:

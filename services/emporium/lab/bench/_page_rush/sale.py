@@ -11,12 +11,13 @@ from typing import Any, Final
 from emporium.admin._inspect.findings import Finding
 from emporium.client.addresses import direct_request
 from emporium.client.http_client import Client
-from emporium.lab.bench._page_rush.checks import Objects, wrong_outcomes, wrong_payments
+from emporium.lab.bench._page_rush.checks import Objects, promptness, wrong_outcomes, wrong_payments
 from emporium.lab.bench._page_rush.servers import GUNICORN, HOST, serving, shop_behind_nginx
-from emporium.lab.bench._page_rush.visitors import Visitors
+from emporium.lab.bench._page_rush.slow_stripe import create_app
+from emporium.lab.bench._page_rush.visitors import Arrivals, Visitors
 from emporium.lab.bench._rush import other_items
 from emporium.lab.bench._rush_checks import check_sale, finding
-from emporium.lab.bench._rush_sale import READ_S, Progress, Sale, require_open_files
+from emporium.lab.bench._rush_sale import KILL_AT, READ_S, Progress, Sale, require_open_files
 from emporium.lab.bench.cpu_time import tree_ms
 from emporium.lab.bench.lasting_faults import wait_for_failback
 from emporium.lab.cluster.local import LocalCluster
@@ -27,9 +28,10 @@ from emporium.local.ports import free_base
 from emporium.ops.config._token_files import token_to_send
 
 PRIVATE: Final = (("PRIVATE", "true"),)
+FAKE_APP: Final = f"{create_app.__module__}:create_app()"
 # gunicorn's arguments for the fake Stripe server. It must be a single process, because its state is
 # in memory. It needs many threads, because each webhook call blocks one until the shop responds.
-FAKE: Final = ("fake_stripe:app", "--threads", "256", "--worker-connections", "4096")
+FAKE: Final = (FAKE_APP, "--threads", "256", "--worker-connections", "4096")
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,11 +41,12 @@ class Result:
     seconds: float
     figures: dict[str, float]
     checks: list[Finding]
+    promptness: Finding  # unlike `checks`, it depends on the machine's speed
 
 
-def run(example: Path, size: Size, progress: Progress) -> Result:
+def run(example: Path, size: Size, arrivals: Arrivals, progress: Progress) -> Result:
     """Run and check a rush on the shop in the directory `example`."""
-    require_open_files(2 * size.connections)
+    require_open_files(size.connections + round(arrivals.forms_per_s * arrivals.seconds))
     progress(f"Page: starting a store, the shop and nginx for {size.buyers:,} visitors")
     with (
         LocalCluster.fresh(
@@ -71,11 +74,13 @@ def run(example: Path, size: Size, progress: Progress) -> Result:
             shop_behind_nginx(example, settings) as pids,
         ):
             stripe = settings["STRIPE_API"], settings["STRIPE_KEY"]
-            visitors = Visitors(size, settings["SHOP_URL"], *stripe)
+            visitors = Visitors(size, arrivals, settings["SHOP_URL"], *stripe)
             sale = Sale(store, visitors, progress)
             pids["fake of Stripe"] = fake
             before = _cpu_seconds(pids)
-            sale.run(visitors.run)
+            first_s, last_s = arrivals.start_s, arrivals.start_s + arrivals.seconds
+            progress(f"  {len(visitors.scheduled):,} forms from {first_s:.0f} s to {last_s:.0f} s")
+            sale.run(visitors.run, kill_at_s=first_s + KILL_AT * arrivals.seconds)
             seconds = visitors.now()
             used = {name: now - before[name] for name, now in _cpu_seconds(pids).items()}
             stored = sale.finish(client)
@@ -87,7 +92,10 @@ def run(example: Path, size: Size, progress: Progress) -> Result:
         f"{sum(each.has_paid for each in visitors.buyers):,} payments, {len(refunds):,} refunds",
     )
     checks = check_sale(size.tickets, stored, wrong, f"{visitors.answered:,} visitors")
-    return Result(seconds, _figures(visitors) | used, [*checks, payments])
+    figures = _figures(visitors, arrivals)
+    if sale.kill:
+        figures["leader killed after the first form, ms"] = 1000 * (sale.kill[1] - first_s)
+    return Result(seconds, figures | used, [*checks, payments], promptness(visitors.scheduled))
 
 
 def _cpu_seconds(pids: dict[str, int]) -> dict[str, float]:
@@ -107,9 +115,16 @@ def _list(url: str, key: str, kind: str) -> Objects:
             return found
 
 
-def _figures(visitors: Visitors) -> dict[str, float]:
-    waits = {"page": visitors.views_ms, "payment page or rejection": visitors.checkouts_ms}
+def _figures(visitors: Visitors, arrivals: Arrivals) -> dict[str, float]:
+    answers_ms = [1000 * each.answer_s for each in visitors.scheduled]
+    checkouts_ms = [1000 * each.checkout_s for each in visitors.scheduled]
+    waits = {"page": visitors.views_ms, "payment page or rejection": checkouts_ms}
     return {
+        **{
+            f"wait for the seat or rejection, {name}, ms": percentile(answers_ms, share)
+            for name, share in (("p50", 0.5), ("p95", 0.95), ("max", 1))
+        },
+        "page views per second during the forms": visitors.views_during_forms / arrivals.seconds,
         "time until the last ticket is paid, s": visitors.last_sale_s,
         "visitors who sent the form": len(visitors.buyers),
         **{

@@ -1,12 +1,14 @@
 """Simulates the visitors of the example shop's page, on the load generator's event loop.
 
-Each connection serves one visitor at a time. A visitor who is offered enough tickets continues like
-a browser, with cookies and a loopback address of their own, until the purchase has ended.
+Buyers send their forms on a fixed schedule, however slow the shop is. Each acts like a browser,
+with cookies and a loopback address of its own. The other visitors share connections, and only view
+the page. Once every scheduled form has an answer, late buyers take the seats that others release.
 """
 
 from __future__ import annotations
 
 import gzip
+import math
 import random
 import re
 import time
@@ -21,6 +23,7 @@ from ipaddress import IPv4Address
 from typing import Final
 from urllib.parse import urlencode, urljoin, urlsplit
 
+from emporium.contracts._messages.events import HELD
 from emporium.lab.workload import _crowd, event_loop
 from emporium.lab.workload._crowd import CANCEL, CHECKOUTS, CONFIRM, LIMIT, TICKET, Size
 from emporium.lab.workload.connection import LoadConnection, LoadRequest, LoadResponse
@@ -34,6 +37,23 @@ BUSY: Final = {0, HTTPStatus.TOO_MANY_REQUESTS, HTTPStatus.SERVICE_UNAVAILABLE}
 CLOSE_TAB: Final = 0.05  # the fraction of paying buyers who close the tab on the payment page
 TIMEOUT_S: Final = 200.0
 RETRY_S: Final = (3.0, 10.0)  # the range of delays after which the "busy" page reloads itself
+RELOAD_S: Final = (1.0, 3.0)  # the range of a late buyer's pauses
+LOAD_SHARE: Final = 0.2  # the time in which buyers open the page, as a fraction of the forms' time
+
+
+@dataclass(frozen=True, slots=True)
+class Arrivals:
+    """The schedule of the forms. `views_per_s` paces the other visitors until every form has an
+    answer; 0 means as fast as possible."""
+
+    forms_per_s: int = 80
+    seconds: float = 30
+    views_per_s: int = 2_000
+
+    @property
+    def start_s(self) -> float:
+        """When the first form is due."""
+        return 1 + LOAD_SHARE * self.seconds
 
 
 class Page(HTMLParser):
@@ -44,13 +64,15 @@ class Page(HTMLParser):
         self.forms: dict[str, dict[str, str]] = {}
         self.options: Counter[str] = Counter()
         self.states: list[str] = []
+        self.has_alert = False
         self._form: dict[str, str] = {}
         self._select = ""
         self.feed((gzip.decompress(body) if body.startswith(b"\x1f\x8b") else body).decode())
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        """Record the tag if it is part of a form, or shows an order's state."""
+        """Record the tag if it is part of a form, or shows an order's state or an alert."""
         values = {name: value or "" for name, value in attrs}
+        self.has_alert |= values.get("role") == "alert"
         if "data-state" in values:
             self.states.append(values["data-state"])
         elif tag == "form":
@@ -80,24 +102,33 @@ class Buyer:
     # webhook can then confirm the order.
     closes_tab: bool = False
     cookies: dict[str, str] = field(default_factory=dict)
+    # The delays from the form's planned time to the hold or rejection, and to the payment page.
+    answer_s: float = math.inf
+    checkout_s: float = math.inf
 
 
 class Visitors:
     """The visitors of one rush, and everything that they observed."""
 
-    def __init__(self, size: Size, shop_url: str, stripe_url: str, stripe_key: str) -> None:
+    def __init__(
+        self, size: Size, arrivals: Arrivals, shop_url: str, stripe_url: str, stripe_key: str
+    ) -> None:
         self.size = size
         self.buyers: list[Buyer] = []
         self.views_ms: list[float] = []
-        self.checkouts_ms: list[float] = []  # from the form to the payment page or rejection
+        self.views_during_forms = 0
         self.retries: Counter[int] = Counter()  # by status
         self.wrong: list[str] = []  # responses that no visitor should get
         self.answered = self.confirmed = 0  # visitors served, and tickets confirmed
         self.last_sale_s = 0.0
         self._shop, self._stripe, self._stripe_key = shop_url, stripe_url, stripe_key
         self._random = random.Random(_crowd.SEED)
-        self._arriving = iter(range(1, size.buyers + 1))
-        self._serving = size.connections
+        self._arrivals = arrivals
+        forms = round(arrivals.forms_per_s * arrivals.seconds)
+        self.scheduled = [self._new_buyer() for _ in range(forms)]
+        self._undecided = forms
+        self._arriving = iter(range(size.buyers - forms))
+        self._serving = 0
         self._began = time.monotonic()
         self._progress_s = 0.0
         self._stalled = False
@@ -109,7 +140,13 @@ class Visitors:
     def run(self, tick: Callable[[], None]) -> None:
         """Run the sale until it ends or stalls. `tick` is called often and must not block."""
         self._began = time.monotonic()
-        event_loop.run([self._supervise(tick), *map(self._serve, range(self.size.connections))])
+        clients = [
+            *map(self._buy_on_schedule, range(len(self.scheduled))),
+            *(self._buy_late() for _ in range(min(_crowd.LATE_CONNECTIONS, self.size.connections))),
+            *(self._browse() for _ in range(self.size.connections)),
+        ]
+        self._serving = len(clients)
+        event_loop.run([self._supervise(tick), *map(self._serve, clients)])
 
     def _supervise(self, tick: Callable[[], None]) -> Steps[None]:
         while self._serving:
@@ -117,35 +154,65 @@ class Visitors:
             self._stalled |= self.now() > self._progress_s + TIMEOUT_S
             yield from sleep(event_loop.TICK_S)
 
-    def _serve(self, number: int) -> Steps[None]:
-        with closing(LoadConnection(urlsplit(self._shop).netloc, TIMEOUT_S)) as connection:
-            try:
-                yield from self._visit(connection, stays=number < _crowd.LATE_CONNECTIONS)
-            except TimeoutError as error:
-                self.wrong.append(str(error))
+    def _serve(self, client: Steps[None]) -> Steps[None]:
+        try:
+            yield from client
+        except TimeoutError as error:
+            self.wrong.append(str(error))
         self._serving -= 1
 
-    def _visit(self, connection: LoadConnection, *, stays: bool) -> Steps[None]:
-        """Simulate visitors one after another. With `stays`, the last visitor keeps reloading the
-        page for tickets that others release."""
-        seen, page = None, _page(b"")
-        while (is_new := next(self._arriving, 0)) or (stays and self.confirmed < self.size.tickets):
-            began = self.now()
-            response = yield from self._exchange(connection, VIEW)
-            self.views_ms.append(1000 * (self.now() - began))
-            # Parse and check the page only if it has changed. For an unchanged page, the connection
-            # returns the same response object as before.
-            if response is not seen:
-                seen, page = response, self._public_page(response, connection.body())
-            if page.options and page.options[TICKET] > (units := self._random.randint(1, LIMIT)):
-                connection.close()  # nginx would close the idle connection during the checkout
-                self.buyers.append(Buyer(str(FIRST_ADDRESS + len(self.buyers)), units))
-                yield from self._buy(self.buyers[-1], page.forms["/cart"] | {TICKET: str(units)})
-            if is_new:
+    def _new_buyer(self, most: int = LIMIT) -> Buyer:
+        address = FIRST_ADDRESS + len(self.buyers)
+        self.buyers.append(Buyer(str(address), self._random.randint(1, most)))
+        return self.buyers[-1]
+
+    def _connect(self) -> closing[LoadConnection]:
+        return closing(LoadConnection(urlsplit(self._shop).netloc, TIMEOUT_S))
+
+    def _browse(self) -> Steps[None]:
+        """Simulate visitors who only view the page, one after another."""
+        seen, plan = None, self._arrivals
+        with self._connect() as connection:
+            for number in self._arriving:
+                if self._undecided and plan.views_per_s:
+                    yield from sleep(number / plan.views_per_s - self.now())
+                began = self.now()
+                response = yield from self._exchange(connection, VIEW)
+                self._progress_s = now = self.now()
+                self.views_ms.append(1000 * (now - began))
+                self.views_during_forms += 0 <= now - plan.start_s < plan.seconds
                 self.answered += 1
-                self._progress_s = self.now()
-            else:
-                yield from sleep(_crowd.POLL_S)
+                if response is not seen:  # the connection reuses the object for an unchanged page
+                    seen = response
+                    self._public_page(response, connection.body())
+
+    def _view(self) -> Steps[Page]:
+        with self._connect() as connection:
+            response = yield from self._exchange(connection, VIEW)
+            return self._public_page(response, connection.body())
+
+    def _buy_on_schedule(self, number: int) -> Steps[None]:
+        """Open the page before the rush, and send its form at the planned time."""
+        buyer, offset_s = self.scheduled[number], number / self._arrivals.forms_per_s
+        yield from sleep(LOAD_SHARE * offset_s)
+        page = yield from self._view()
+        planned_s = self._arrivals.start_s + offset_s
+        yield from sleep(planned_s - self.now())
+        try:
+            refresh = yield from self._order(buyer, page, planned_s)
+        finally:
+            self._undecided -= 1
+        self.answered += 1
+        yield from self._check_out(buyer, refresh, planned_s)
+
+    def _buy_late(self) -> Steps[None]:
+        """Reload the page, and buy released seats as one new buyer after another."""
+        while self.confirmed < self.size.tickets:
+            yield from sleep(self._random.uniform(*RELOAD_S))
+            if not self._undecided and (page := (yield from self._view())).options:
+                buyer, began_s = self._new_buyer(page.options[TICKET] - 1), self.now()
+                refresh = yield from self._order(buyer, page, began_s)
+                yield from self._check_out(buyer, refresh, began_s)
 
     def _public_page(self, response: LoadResponse, body: bytes) -> Page:
         page = _page(body)
@@ -155,24 +222,40 @@ class Visitors:
             self.wrong.append("/ has an order or a cookie")
         return page
 
-    def _buy(self, buyer: Buyer, form: dict[str, str]) -> Steps[None]:
-        began = time.monotonic()
-        url, page = yield from self._open(buyer, f"{self._shop}/cart", form)
-        self.checkouts_ms.append(1000 * (time.monotonic() - began))
-        if url.startswith(self._stripe):
-            buyer.session = url.rpartition("/")[2]
-            yield from sleep(self._random.uniform(*_crowd.CHECKOUT_SHARE) * self.size.hold_s)
-            checkout = self._random.choices(list(CHECKOUTS), list(CHECKOUTS.values()))[0]
-            if checkout == CONFIRM:
-                buyer.has_paid, buyer.closes_tab = True, self._random.random() < CLOSE_TAB
-                _, page = yield from self._open(buyer, url, {"action": "pay_by_card"})
-            elif checkout == CANCEL:
-                _, page = yield from self._open(buyer, f"{self._shop}/orders")
-                form = page.forms.get("/release", {})
-                _, page = yield from self._open(buyer, f"{self._shop}/release", form)
-            else:  # the buyer leaves; expire the session now, as Stripe would after half an hour
-                url = f"{self._stripe}/v1/checkout/sessions/{buyer.session}/expire"
-                yield from self._open(buyer, url, {}, Authorization=f"Bearer {self._stripe_key}")
+    def _order(self, buyer: Buyer, page: Page, planned_s: float) -> Steps[str]:
+        """Send the page's form. Returns the answer's Refresh header."""
+        form = page.forms.get("/cart", {}) | {TICKET: str(buyer.quantity)}
+        _, answer, refresh = yield from self._open(buyer, f"{self._shop}/cart", form)
+        buyer.states = answer.states
+        if HELD in answer.states or answer.has_alert:
+            buyer.answer_s = buyer.checkout_s = self.now() - planned_s
+        else:
+            self.wrong.append(f"{buyer.address} saw neither a hold nor a rejection")
+        return refresh
+
+    def _check_out(self, buyer: Buyer, refresh: str, planned_s: float) -> Steps[None]:
+        """Let a hold's page continue to the payment page, and then pay, release or leave."""
+        if HELD not in buyer.states:
+            return
+        delay_s, _, path = refresh.partition("; url=")
+        yield from sleep(float(delay_s or 0))
+        url, page, _ = yield from self._open(buyer, urljoin(self._shop, path or "/"))
+        if not url.startswith(self._stripe):
+            self.wrong.append(f"{buyer.address} had a hold, but got no payment page")
+            return
+        buyer.session, buyer.checkout_s = url.rpartition("/")[2], self.now() - planned_s
+        yield from sleep(self._random.uniform(*_crowd.CHECKOUT_SHARE) * self.size.hold_s)
+        checkout = self._random.choices(list(CHECKOUTS), list(CHECKOUTS.values()))[0]
+        if checkout == CONFIRM:
+            buyer.has_paid, buyer.closes_tab = True, self._random.random() < CLOSE_TAB
+            _, page, _ = yield from self._open(buyer, url, {"action": "pay_by_card"})
+        elif checkout == CANCEL:
+            _, page, _ = yield from self._open(buyer, f"{self._shop}/orders")
+            form = page.forms.get("/release", {})
+            _, page, _ = yield from self._open(buyer, f"{self._shop}/release", form)
+        else:  # the buyer leaves; expire the session now, as Stripe would after half an hour
+            url = f"{self._stripe}/v1/checkout/sessions/{buyer.session}/expire"
+            yield from self._open(buyer, url, {}, Authorization=f"Bearer {self._stripe_key}")
         buyer.states = page.states
         if buyer.has_paid:
             self.confirmed += buyer.quantity
@@ -180,14 +263,14 @@ class Visitors:
 
     def _open(
         self, buyer: Buyer, url: str, form: dict[str, str] | None = None, **headers: str
-    ) -> Steps[tuple[str, Page]]:
-        """Open a page or send a form, and follow redirects to the shop. Returns the last URL, and
-        its page if that was loaded."""
+    ) -> Steps[tuple[str, Page, str]]:
+        """Open a page or send a form, and follow redirects. Returns the last URL, its page and its
+        Refresh header."""
         while True:
             target = urlsplit(url)
             origin = f"{target.scheme}://{target.netloc}"
             sent = HEADERS | headers
-            if buyer.cookies:
+            if buyer.cookies and origin == self._shop:
                 sent["Cookie"] = "; ".join(map("=".join, buyer.cookies.items()))
             request: LoadRequest = "GET", url.removeprefix(origin), None, sent
             if form is not None:
@@ -199,9 +282,10 @@ class Visitors:
             if not (location := response.header("Location")):
                 if response.status not in (HTTPStatus.OK, HTTPStatus.CONFLICT):
                     self.wrong.append(f"{target.path} has the status {response.status}")
-                return url, _page(connection.body())
-            if (url := urljoin(url, location)).startswith(self._stripe) or buyer.closes_tab:
-                return url, _page(b"")
+                return url, _page(connection.body()), response.header("Refresh")
+            url = urljoin(url, location)
+            if buyer.closes_tab:
+                return url, _page(b""), ""
             form = form if response.status == HTTPStatus.TEMPORARY_REDIRECT else None
 
     def _exchange(self, connection: LoadConnection, request: LoadRequest) -> Steps[LoadResponse]:
@@ -212,5 +296,6 @@ class Visitors:
                 return response
             self.retries[response.status] += 1
             connection.close()
-            yield from sleep(self._random.uniform(*RETRY_S))
+            delay_s = response.header("Refresh").partition(";")[0]
+            yield from sleep(float(delay_s or self._random.uniform(*RETRY_S)))
         raise TimeoutError(f"the sale stalled before {request[0]} {request[1]}")
