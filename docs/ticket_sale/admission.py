@@ -102,9 +102,7 @@ def hold_slot(buyer: str) -> Iterator[bool]:
     with closing(sqlite3.connect(HOLDS_FILE, isolation_level=None)) as db:
         db.executescript(SCHEMA)
         db.execute("DELETE FROM slots WHERE done < ?", [time() - HOLD_SECONDS - 24 * 3600])
-        rows = db.execute(
-            "SELECT id, buyer, done FROM slots WHERE address = :address", slot
-        ).fetchall()
+        rows = list(db.execute("SELECT id, buyer, done FROM slots WHERE address = :address", slot))
         if len(rows) >= HOLDS_PER_ADDRESS:
             for row, other, done in rows:
                 in_flight = 0 < done - time() <= IN_FLIGHT_SECONDS  # the clock may have gone back

@@ -8,13 +8,12 @@ import os
 import re
 import sys
 from pathlib import Path
-from time import time
 
 import stripe
 from flask import Flask, request
 from flask.typing import ResponseReturnValue
 
-from emporium import Line, Refused, StoreError
+from emporium import Line, Refused
 
 sys.path.insert(0, str(Path(__file__).parent))  # a WSGI server may start in another directory
 
@@ -27,7 +26,6 @@ from storefront import page
 
 WEBHOOK_SECRET = os.environ["WEBHOOK_SECRET"]
 CHECKOUT_SECRET = os.environ.get("CHECKOUT_SECRET")  # without it, the JSON checkout is off
-QUEUE_SECONDS = 150  # less than proxy_read_timeout in nginx.conf
 ABANDONED = ("checkout.session.expired", "checkout.session.async_payment_failed")
 
 app = Flask(__name__, root_path=str(Path(__file__).parent))
@@ -42,17 +40,11 @@ app.config.update(
 app.session_interface = BuyerCookies()
 app.register_blueprint(page)
 app.register_blueprint(commands)
+app.jinja_env.get_template("shop.html")  # or each of the first requests would compile it
 check_currency()
 check_key_secret()
 if not ticket_types():
     app.logger.warning("nothing is sold until an item has the topic %r; see TOPIC", TOPIC)
-
-
-@app.before_request
-def drop_late_request() -> None:
-    """Hold no seats for a buyer who has already been told to try again."""
-    if request.headers.get("X-Request-Start", time(), float) < time() - QUEUE_SECONDS:
-        raise StoreError("the request has waited too long for a worker")
 
 
 @app.post("/checkout/<checkout_id>")

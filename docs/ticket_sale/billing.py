@@ -24,7 +24,6 @@ from offers import Offers
 PAGE_PREFIX = "web:"
 PAY_SECONDS = 2100  # Stripe's minimum of 30 minutes, and 5 for the queue and for retries
 REPLAYED = "Idempotent-Replayed"  # Stripe saves a key's first response, even an error
-OrderReader = Callable[[int], Order | None]
 
 stripe.enable_telemetry = False
 payments = stripe.StripeClient(
@@ -160,7 +159,7 @@ def is_ours(session: Session) -> bool:
     return bool(is_named or order_of(session))
 
 
-def order_of(session: Session, read: OrderReader = store.order) -> Order | None:
+def order_of(session: Session, read: Callable[[int], Order | None] = store.order) -> Order | None:
     """The order that a session pays for now, in any state. Replacements inherit a payment, except
     that a changed cart needs its own."""
     order = read(int(session.metadata["emporium_order"]))

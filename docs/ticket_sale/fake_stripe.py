@@ -10,10 +10,7 @@ import os
 import secrets
 import threading
 import time
-from collections import deque
-from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor, wait
-from functools import wraps
 from typing import Any, NoReturn
 
 import urllib3
@@ -52,7 +49,7 @@ refunds: list[Json] = []
 events: list[Json] = []
 processing: set[str] = set()  # ids of sessions with an undecided debit
 saved: dict[str, tuple[object, bytes, int]] = {}  # idempotency key: request, response, status
-admitted: deque[float] = deque()  # times of the last second's requests
+admitted: list[float] = []  # times of the last second's requests
 lock = threading.Lock()
 senders = ThreadPoolExecutor(48)
 # The retry replaces a connection that the backend has just closed.
@@ -75,39 +72,38 @@ def new(prefix: str, kind: str, **fields: Any) -> Json:
 def is_throttled() -> bool:
     """Count a request, unless it exceeds the rate limit."""
     now = time.monotonic()
-    while admitted and admitted[0] <= now - 1:
-        admitted.popleft()
+    admitted[:] = [each for each in admitted if each > now - 1]
     if 0 <= RATE_LIMIT <= len(admitted):
         return True
     admitted.append(now)
     return False
 
 
-def api(view: Callable[..., Json]) -> Callable[..., ResponseReturnValue]:
-    """Add authentication, the rate limit and idempotency keys to a route."""
+def dispatch() -> ResponseReturnValue:
+    """Run a route. Those of the API get authentication, the rate limit and idempotency keys."""
+    if not request.path.startswith("/v1/"):
+        return Flask.dispatch_request(app)
+    if request.headers.get("Authorization") != f"Bearer {STRIPE_KEY}":
+        fail("Invalid API key.", 401)
+    key, sent = request.headers.get("Idempotency-Key"), (request.path, request.form.to_dict())
+    with lock:
+        if is_throttled():  # as at Stripe, a 429 is not saved under the idempotency key
+            fail("Too many requests.", 429)
+        if request.method != "POST" or not key:
+            return make_response(Flask.dispatch_request(app))
+        headers = {"Idempotent-Replayed": "true"} if key in saved else {}
+        if key not in saved:
+            try:
+                response = make_response(Flask.dispatch_request(app))
+            except HTTPException as error:
+                response = error.get_response()
+            saved[key] = sent, response.data, response.status_code
+        if saved[key][0] != sent:
+            fail("The key was used with other parameters.", kind="idempotency_error")
+        return Response(*saved[key][1:], headers, "application/json")
 
-    @wraps(view)
-    def wrapper(**path: str) -> ResponseReturnValue:
-        if request.headers.get("Authorization") != f"Bearer {STRIPE_KEY}":
-            fail("Invalid API key.", 401)
-        key, sent = request.headers.get("Idempotency-Key"), (request.path, request.form.to_dict())
-        with lock:
-            if is_throttled():  # as at Stripe, a 429 is not saved under the idempotency key
-                fail("Too many requests.", 429)
-            if request.method != "POST" or not key:
-                return make_response(view(**path))
-            headers = {"Idempotent-Replayed": "true"} if key in saved else {}
-            if key not in saved:
-                try:
-                    response = make_response(view(**path))
-                except HTTPException as error:
-                    response = error.get_response()
-                saved[key] = sent, response.data, response.status_code
-            if saved[key][0] != sent:
-                fail("The key was used with other parameters.", kind="idempotency_error")
-            return Response(*saved[key][1:], headers, "application/json")
 
-    return wrapper
+app.dispatch_request = dispatch
 
 
 def page_of(objects: list[Json], field: str) -> Json:
@@ -124,7 +120,6 @@ def page_of(objects: list[Json], field: str) -> Json:
 
 
 @app.post("/v1/checkout/sessions")
-@api
 def create_session() -> Json:
     """Create a session in payment mode."""
     form, now = request.form, int(time.time())
@@ -156,21 +151,18 @@ def create_session() -> Json:
 
 
 @app.get("/v1/checkout/sessions")
-@api
 def list_sessions() -> Json:
     """List the sessions."""
     return page_of(list(sessions.values()), "status")
 
 
 @app.get("/v1/checkout/sessions/<session_id>")
-@api
-def retrieve_session(session_id: str) -> Json:
-    """Return a session."""
-    return find(session_id)
+def find(session_id: str) -> Json:
+    """The session with this id, or a 404."""
+    return sessions.get(session_id) or fail("No such session.", 404)
 
 
 @app.post("/v1/checkout/sessions/<session_id>/expire")
-@api
 def expire_session(session_id: str) -> Json:
     """Expire an open session."""
     if (session := find(session_id))["status"] != "open":
@@ -179,7 +171,6 @@ def expire_session(session_id: str) -> Json:
 
 
 @app.post("/v1/refunds")
-@api
 def create_refund() -> Json:
     """Refund an amount, or whatever is left of the payment."""
     intent = request.form["payment_intent"]
@@ -195,7 +186,6 @@ def create_refund() -> Json:
 
 
 @app.get("/v1/refunds")
-@api
 def list_refunds() -> Json:
     """List the refunds."""
     return page_of(refunds, "payment_intent")
@@ -227,11 +217,6 @@ def pay(session_id: str) -> ResponseReturnValue:
 def resend() -> list[int]:
     """Send all events again, newest first. Returns the backend's status codes."""
     return [deliver(event) for event in events[::-1]]
-
-
-def find(session_id: str) -> Json:
-    """The session with this id, or a 404."""
-    return sessions.get(session_id) or fail("No such session.", 404)
 
 
 def change(session: Json, event: str, **fields: str) -> Json:

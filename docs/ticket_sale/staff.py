@@ -10,19 +10,7 @@ from flask import Blueprint
 
 from emporium import Line, StoreError
 
-from billing import (
-    PAGE_PREFIX,
-    close,
-    is_ours,
-    order_of,
-    payments,
-    read_session,
-    refund_totals,
-    release,
-    replace,
-    sessions,
-    settle,
-)
+import billing
 from carts import Cart
 from common import CURRENCY, money, store
 
@@ -45,20 +33,20 @@ def plain_errors() -> Iterator[None]:
 @plain_errors()
 def refund(session_id: str, keep: tuple[tuple[str, int], ...]) -> None:
     """Refund all tickets of a payment except those to keep. It is safe to repeat."""
-    session, kept = read_session(session_id), Counter()
+    session, kept = billing.read_session(session_id), Counter()
     for item, quantity in keep:
         kept[item] += quantity
-    if not is_ours(session) or session.payment_status != "paid":
+    if not billing.is_ours(session) or session.payment_status != "paid":
         raise click.ClickException("this session has not paid for tickets of this store")
-    order, _ = settle(session)
+    order, _ = billing.settle(session)
     owned = {line.item: line.quantity for line in order.lines} if order else {}
     if any(quantity > owned.get(item, 0) for item, quantity in kept.items()):
         raise click.ClickException(f"the customer has only {owned}")
     if order and not kept:
         store.cancel(order.number, order.request_id).unwrap()
     elif order and kept != owned:
-        replace(order, [Line(*each) for each in kept.items()])
-    order, difference = settle(session)
+        billing.replace(order, [Line(*each) for each in kept.items()])
+    order, difference = billing.settle(session)
     if kept != ({line.item: line.quantity for line in order.lines} if order else {}):
         raise click.ClickException("the order has changed meanwhile; run the command again")
     if difference:
@@ -73,20 +61,20 @@ def reconcile() -> None:
     # Read the orders first, so that an order that is paid during the run does not look unpaid.
     orders = {each.number: each for each in store.orders(LIST_SECONDS)}
     refunds, paid_orders, problems = defaultdict(list), Counter(), []
-    for each in payments.refunds.list({"limit": 100}).auto_paging_iter():
+    for each in billing.payments.refunds.list({"limit": 100}).auto_paging_iter():
         refunds[each.payment_intent].append(each)
-    paid = [each for each in sessions(status="complete") if each.payment_status == "paid"]
-    ours = list(filter(is_ours, paid))
+    paid = [x for x in billing.sessions(status="complete") if x.payment_status == "paid"]
+    ours = list(filter(billing.is_ours, paid))
     click.echo(f"payments: {len(ours)} to check, {len(paid) - len(ours)} of other stores")
     for session in ours:
-        refunded, failed = refund_totals(refunds[session.payment_intent])
+        refunded, failed = billing.refund_totals(refunds[session.payment_intent])
         kept, problem = session.amount_total - refunded + failed, ""
-        if not (order := order_of(session, orders.get)) and not kept:
+        if not (order := billing.order_of(session, orders.get)) and not kept:
             click.echo(f"{session.id}: refunded, but no order {session.metadata['emporium_order']}")
         worth = order.total if order and order.state == "confirmed" else 0
         if kept != worth or (kept and session.currency != CURRENCY):
             try:
-                order, problem = settle(session)
+                order, problem = billing.settle(session)
             except (StoreError, stripe.StripeError) as error:
                 problem = f"not settled: {error}"
         paid_orders.update([order.number] if order and kept else [])
@@ -106,16 +94,17 @@ def reconcile() -> None:
 def release_holds() -> None:
     """Close the payment pages of unpaid holds, and release their seats. It is safe to repeat."""
     orders = {each.number: each for each in store.orders(LIST_SECONDS)}
-    found = {order.number: each for each in sessions() if (order := order_of(each, orders.get))}
+    sessions = billing.sessions()
+    found = {order.number: x for x in sessions if (order := billing.order_of(x, orders.get))}
     for hold in (each for each in orders.values() if each.state == "held"):
         if session := found.get(hold.number):
             # Only Stripe knows whether a payment has come first.
-            if (session := close(session)).status == "expired":
-                release(hold)
-        elif hold.customer.startswith(PAGE_PREFIX):
+            if (session := billing.close(session)).status == "expired":
+                billing.release(hold)
+        elif hold.customer.startswith(billing.PAGE_PREFIX):
             session = Cart(hold.customer, store.orders(customer=hold.customer)).release()
         if session and session.payment_status == "paid":
-            settle(session)
+            billing.settle(session)
         if (state := store.order(hold.number).state) == "held":
             state += ", because " + ("its payment is pending" if session else "it has no session")
         click.echo(f"order {hold.number}: {state}")

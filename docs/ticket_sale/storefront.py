@@ -24,7 +24,8 @@ from common import SHOP_URL, money, store, timestamp
 from offers import MAX_QUANTITY, Offers
 
 MAX_PRICE = 100_000_000  # the store's limit
-RENEW_SECONDS = 300  # longer than a wait in the queue of nginx.conf
+QUEUE_SECONDS = 150  # less than proxy_read_timeout in nginx.conf
+RENEW_SECONDS = 300  # longer than a wait in nginx's queue for /pay
 STALE = "Your orders have changed since you opened the page. Check them before you continue."
 RETURNING = "Check your earlier orders. To place a new order, check out again below."
 RELEASE = "Release your tickets to order at the new price."
@@ -137,6 +138,8 @@ def orders() -> str:
 @page.post("/cart")
 def order() -> ResponseReturnValue:
     """Hold the chosen tickets, and say so before the buyer queues for the payment page."""
+    if request.headers.get("X-Request-Start", time(), float) < time() - QUEUE_SECONDS:
+        raise StoreError("the form has waited so long that its buyer may have left")
     chosen = selection()
     if not chosen or not {*chosen.values()} <= {str(n + 1) for n in range(MAX_QUANTITY)}:
         return reject(load_cart(), f"Choose 1 to {MAX_QUANTITY} tickets of at least one type.")

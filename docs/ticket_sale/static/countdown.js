@@ -3,6 +3,12 @@ const timers = document.querySelectorAll("[data-end]");
 let edited = false;
 addEventListener("change", () => (edited = true));
 
+// Set the cookie of admission.sign_in, which saves a new buyer its redirect.
+addEventListener("submit", () => {
+  if (!isSecureContext || document.cookie.includes("new-buyer-")) return;
+  document.cookie = `new-buyer-${crypto.randomUUID()}=1; Max-Age=6000; Path=/; SameSite=Lax; Secure`;
+});
+
 // Offer only the quantities that fit a shared limit, given the other selections.
 function applyLimits() {
   const selects = [...document.querySelectorAll("select")];

@@ -67,6 +67,7 @@ def test_a_buyer_changes_the_cart_and_pays_during_failovers(browser, demo):
         inspect(page, "tickets", "select")
         page.get_by_text("Check out").dblclick()
         inspect(page, "payment", "text=pay by card")
+        assert url + "cart?again" not in requested  # as the benchmark's buyers assume
         first = page.url
         page.go_back()
         page.get_by_label("Early bird").select_option("4")

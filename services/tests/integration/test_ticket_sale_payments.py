@@ -199,12 +199,12 @@ def test_only_unpaid_holds_are_released(store, shop):
         assert shop.deploy().staff("release-holds") == 1
     assert states(store) == ["held"] * 7
 
-    def pay_and_close(session):
+    def pay_and_close(session, close=shop.billing.close):
         if session.id == racing["id"]:
             shop.pay(racing)
-        return shop.billing.close(session)
+        return close(session)
 
-    with mock.patch("staff.close", pay_and_close):
+    with mock.patch("billing.close", pay_and_close):
         assert [shop.staff("release-holds") for _ in range(2)] == [0, 0]
     assert states(store)[:4] == ["confirmed", "confirmed", "held", "cancelled"]
     assert states(store)[4:] == ["confirmed", "cancelled", "held"]

@@ -12,6 +12,7 @@ import math
 import random
 import re
 import time
+import uuid
 from collections import Counter
 from collections.abc import Callable
 from contextlib import closing
@@ -35,6 +36,7 @@ VIEW: Final = ("GET", "/", None, HEADERS)
 COOKIE: Final = re.compile(r"(?i)\r\nset-cookie: *([^=]+)=([^;\r]*)")
 BUSY: Final = {0, HTTPStatus.TOO_MANY_REQUESTS, HTTPStatus.SERVICE_UNAVAILABLE}
 CLOSE_TAB: Final = 0.05  # the fraction of paying buyers who close the tab on the payment page
+NO_SCRIPT: Final = 0.05  # the fraction of buyers without JavaScript
 TIMEOUT_S: Final = 200.0
 RETRY_S: Final = (3.0, 10.0)  # the range of delays after which the "busy" page reloads itself
 RELOAD_S: Final = (1.0, 3.0)  # the range of a late buyer's pauses
@@ -48,7 +50,7 @@ class Arrivals:
 
     forms_per_s: int = 80
     seconds: float = 30
-    views_per_s: int = 2_000
+    views_per_s: int = 1_000
 
     @property
     def start_s(self) -> float:
@@ -175,7 +177,8 @@ class Visitors:
         with self._connect() as connection:
             for number in self._arriving:
                 if self._undecided and plan.views_per_s:
-                    yield from sleep(number / plan.views_per_s - self.now())
+                    # Views go in batches, 100 a second, because waking for each costs CPU time.
+                    yield from sleep(round(number / plan.views_per_s, 2) - self.now())
                 began = self.now()
                 response = yield from self._exchange(connection, VIEW)
                 self._progress_s = now = self.now()
@@ -225,6 +228,8 @@ class Visitors:
     def _order(self, buyer: Buyer, page: Page, planned_s: float) -> Steps[str]:
         """Send the page's form. Returns the answer's Refresh header."""
         form = page.forms.get("/cart", {}) | {TICKET: str(buyer.quantity)}
+        if self._random.random() >= NO_SCRIPT:  # the page's script sets this cookie on submit
+            buyer.cookies[f"new-buyer-{uuid.uuid4()}"] = "1"
         _, answer, refresh = yield from self._open(buyer, f"{self._shop}/cart", form)
         buyer.states = answer.states
         if HELD in answer.states or answer.has_alert:
