@@ -18,7 +18,7 @@ from flask.typing import ResponseReturnValue
 from emporium import Line, Refused, StoreError
 
 from admission import customer, hold_slot, passes_challenge, sign_in
-from billing import fulfil, is_ours, order_of, read_session
+from billing import fulfil, is_ours, order_of, payments, read_session
 from carts import Cart
 from common import SHOP_URL, money, store, timestamp
 from offers import MAX_QUANTITY, Offers
@@ -196,6 +196,9 @@ def place(cart: Cart, quantities: dict[str, int]) -> str:
         if not admitted:
             return CROWDED
         if not isinstance(outcome := cart.place(lines, cookie.setdefault("attempt", 0)), Refused):
+            if outcome.replaces in cookie.get("checkout", {}).values():
+                with suppress(stripe.StripeError):  # /pay closes that page too, after its queue
+                    payments.checkout.sessions.expire(next(iter(cookie["checkout"])))
             return ""
     advice = RELEASE if outcome.item in cart.quantities else "Please check it."
     message = REJECTIONS.get(outcome.reason, "We cannot hold those tickets now.")

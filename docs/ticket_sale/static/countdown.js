@@ -11,11 +11,10 @@ addEventListener("submit", () => {
 
 // Offer only the quantities that fit a shared limit, given the other selections.
 function applyLimits() {
-  const selects = [...document.querySelectorAll("select")];
   for (const option of document.querySelectorAll("option")) option.disabled = false;
   for (const { dataset } of document.querySelectorAll("[data-allowance]")) {
     const units = JSON.parse(dataset.units);
-    const sharing = selects.filter(({ name }) => units[name] > 0);
+    const sharing = [...document.querySelectorAll("select")].filter(({ name }) => units[name] > 0);
     const left = sharing.reduce((rest, { name, value }) => rest - value * units[name], dataset.allowance);
     for (const { name, value, options } of sharing) {
       for (const option of options) option.disabled ||= (option.value - value) * units[name] > Math.max(left, 0);

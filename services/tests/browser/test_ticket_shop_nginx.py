@@ -170,11 +170,12 @@ def test_a_crowd_at_stripe_blocks_no_seat_payment_or_page(shop, browser, scripts
 
 
 def test_a_full_queue_keeps_the_hold_and_spares_stripe(tmp_path):
-    """Buyers from different addresses and the JSON route share the queue."""
+    """All buyers and the JSON route share the queue, but visitors without a cookie stay out."""
     edits = ("rate=20r/s", "rate=1r/m"), (" burst=1000", "")
     with TemporaryStore() as store, TicketShop(store, tmp_path) as shop:
         store.client.create_item("regular", topic="tickets", price=100, stock=9)
         with shop_behind_nginx(EXAMPLES, shop.environment | {"no_proxy": "*"}, *edits):
+            assert visit(shop.url + "/pay").status_code == 200
             first, second = (visit(shop.url + "/cart", CART) for _ in range(2))
             assert visit(shop.url + "/checkout/a", CART).status_code == 503
         assert list(shop.stripe.sessions.values()) == [session_of(shop, first)]

@@ -149,9 +149,10 @@ def test_a_first_form_survives_a_lost_response(buyer, store, quantity):
 
 
 def test_changes_in_the_queue_leave_one_payment_page(buyer):
-    """The page that the buyer opened several changes ago is closed too."""
-    buyer.submit(1)
-    assert continues(buyer.send(2)) and continues(buyer.send(3))
+    """The replaced cart cannot be paid while the buyer queues again."""
+    first = buyer.submit(1)
+    assert continues(buyer.send(2)) and first["status"] == "expired"
+    assert continues(buyer.send(3))
     buyer.submit(4)
     assert buyer.outcome() == ([("held", 4)], [400], 0)
 
