@@ -31,7 +31,7 @@ class _Session(requests.Session):
             ready.prepare_cookies(self.cookies)
         return ready
 
-    def merge_environment_settings(self, _url: Any, proxies: Any, *_: Any) -> Any:  # type: ignore[override]
+    def merge_environment_settings(self, _url: Any, proxies: Any, *_: Any) -> Any:
         return {"proxies": proxies, "verify": _tls.environment_bundle() or True}
 
     def resolve_redirects(self, *_: Any, **__: Any) -> Any:
