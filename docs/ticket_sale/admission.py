@@ -9,9 +9,12 @@ import secrets
 import sqlite3
 import sys
 from collections.abc import Iterator
-from contextlib import closing, contextmanager, suppress
+from contextlib import contextmanager, suppress
+from functools import lru_cache
 from ipaddress import ip_address, ip_network
+from pathlib import Path
 from tempfile import gettempdir
+from threading import get_ident
 from time import time
 from urllib.parse import urlsplit
 
@@ -32,8 +35,7 @@ HOLDS_PER_ADDRESS = int(setting)
 IN_FLIGHT_SECONDS = 60  # an order with an unknown outcome may still appear
 SCHEMA = """PRAGMA synchronous = OFF; PRAGMA journal_mode = PERSIST;
     CREATE TABLE IF NOT EXISTS slots (id INTEGER PRIMARY KEY AUTOINCREMENT, address, buyer, done);
-    CREATE INDEX IF NOT EXISTS by_address ON slots (address);
-    CREATE INDEX IF NOT EXISTS by_time ON slots (done)"""
+    CREATE INDEX IF NOT EXISTS by_address ON slots (address)"""
 TAKE = """INSERT INTO slots SELECT NULL, :address, :buyer, :done WHERE :most >
     (SELECT count(DISTINCT buyer) FROM slots WHERE address = :address AND buyer != :buyer)"""
 
@@ -92,6 +94,15 @@ def network() -> str | None:
     return None
 
 
+@lru_cache(maxsize=64)
+def database(_thread: int, _inode: int, _hour: float) -> sqlite3.Connection:
+    """Open the file, and delete old slots. That is too slow to repeat for each form."""
+    db = sqlite3.connect(HOLDS_FILE, isolation_level=None)
+    db.executescript(SCHEMA)
+    db.execute("DELETE FROM slots WHERE done < ?", [time() - HOLD_SECONDS - 24 * 3600])
+    return db
+
+
 @contextmanager
 def hold_slot(buyer: str) -> Iterator[bool]:
     """Yield whether the buyer's address may have another hold. Place that hold in the block."""
@@ -99,15 +110,14 @@ def hold_slot(buyer: str) -> Iterator[bool]:
         yield True
         return
     slot = {"address": key_for(f"address {name}"), "buyer": buyer, "most": HOLDS_PER_ADDRESS}
-    with closing(sqlite3.connect(HOLDS_FILE, isolation_level=None)) as db:
-        db.executescript(SCHEMA)
-        db.execute("DELETE FROM slots WHERE done < ?", [time() - HOLD_SECONDS - 24 * 3600])
-        rows = list(db.execute("SELECT id, buyer, done FROM slots WHERE address = :address", slot))
-        if len(rows) >= HOLDS_PER_ADDRESS:
-            for row, other, done in rows:
-                in_flight = 0 < done - time() <= IN_FLIGHT_SECONDS  # the clock may have gone back
-                if not in_flight and not store.orders(customer=other, state="held"):
-                    db.execute("DELETE FROM slots WHERE id = ?", [row])
-        taken = db.execute(TAKE, slot | {"done": time() + IN_FLIGHT_SECONDS})
-        yield bool(taken.rowcount)
-        db.execute("UPDATE slots SET done = ? WHERE id = ?", [time(), taken.lastrowid])
+    Path(HOLDS_FILE).touch()
+    db = database(get_ident(), Path(HOLDS_FILE).stat().st_ino, time() // 3600)
+    rows = list(db.execute("SELECT id, buyer, done FROM slots WHERE address = :address", slot))
+    if len(rows) >= HOLDS_PER_ADDRESS:
+        for row, other, done in rows:
+            in_flight = 0 < done - time() <= IN_FLIGHT_SECONDS  # the clock may have gone back
+            if not in_flight and not store.orders(customer=other, state="held"):
+                db.execute("DELETE FROM slots WHERE id = ?", [row])
+    taken = db.execute(TAKE, slot | {"done": time() + IN_FLIGHT_SECONDS})
+    yield bool(taken.rowcount)
+    db.execute("UPDATE slots SET done = ? WHERE id = ?", [time(), taken.lastrowid])

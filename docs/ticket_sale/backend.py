@@ -19,7 +19,7 @@ sys.path.insert(0, str(Path(__file__).parent))  # a WSGI server may start in ano
 
 from admission import BuyerCookies
 from billing import check_key_secret, fulfil, hold_key, is_ours, order_of, release, session_of
-from common import HOLD_SECONDS, SHOP_URL, TOPIC, check_currency, decided, key_for, store
+from common import HOLD_SECONDS, SHOP_URL, TOPIC, check_currency, decided, key_for, store, store_id
 from offers import ticket_types
 from staff import commands
 from storefront import page
@@ -43,6 +43,7 @@ app.register_blueprint(commands)
 app.jinja_env.get_template("shop.html")  # or each of the first requests would compile it
 check_currency()
 check_key_secret()
+store_id()  # read the feed now, instead of during the rush
 if not ticket_types():
     app.logger.warning("nothing is sold until an item has the topic %r; see TOPIC", TOPIC)
 

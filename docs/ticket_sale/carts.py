@@ -6,6 +6,7 @@ Each request starts from the buyer's orders, so it continues wherever an earlier
 from collections.abc import Iterable
 from time import time
 
+from stripe import StripeError
 from stripe.checkout import Session
 
 from emporium import Line, Order, Refused
@@ -28,7 +29,6 @@ class Cart:
         self.orders = orders
         self.version = key_for(f"orders {[(each.number, each.state) for each in orders]}")
         self.paid = str(sum(each.state == "confirmed" for each in orders))
-        self.bought = [line for each in orders if each.state == "confirmed" for line in each.lines]
         held = next((each for each in orders if each.state == "held"), None)
         # The hold and its predecessors, newest first. Orders by staff have no payment page.
         self.checkouts: list[Order] = []
@@ -80,6 +80,8 @@ class Cart:
         # Stripe may have saved an error, or a long wait has left too little time for a session.
         if not session and may_renew and self.renew():
             session = session_of(self.checkouts[0])
+            if not session and len(self.checkouts) < MAX_CHECKOUTS:
+                raise StripeError("Stripe has made no payment page; the seats stay held")
         return session if session and session.status != "expired" else release(self.hold)
 
     def release(self) -> Session | None:

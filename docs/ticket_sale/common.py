@@ -5,6 +5,7 @@ import os
 import re
 import sys
 from datetime import datetime
+from threading import Lock
 
 from emporium import Client, Order, Refused, StoreError, Unknown
 
@@ -28,7 +29,7 @@ THREE_DECIMALS = "bhd jod kwd omr tnd"
 DECIMALS = 0 if CURRENCY in NO_DECIMALS else 3 if CURRENCY in THREE_DECIMALS else 2
 
 store = Client(FRONTENDS, token=SELL_TOKEN, ca_file=CA_FILE, deadline_s=10)
-_store_id = ""
+_store_id, _reading = "", Lock()
 
 
 def check_currency() -> None:
@@ -51,7 +52,8 @@ def check_currency() -> None:
 def store_id() -> str:
     """The time of the store's first change, which a restore keeps. It is empty until then."""
     global _store_id  # noqa: PLW0603
-    _store_id = _store_id or next((event.at for event in store.events() if event.at), "")
+    with _reading:
+        _store_id = _store_id or next((event.at for event in store.events() if event.at), "")
     return _store_id
 
 

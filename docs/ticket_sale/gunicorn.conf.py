@@ -15,7 +15,7 @@ bind = [f"unix:{sockets}/shop.sock", f"unix:{sockets}/cart.sock"]
 preload_app = True  # a wrong setting stops the start
 workers = 2  # one for each core, and at least one for each socket
 threads = 196  # the sum of max_conns for shop.sock in nginx.conf
-cart_threads = 16  # enough to keep a core busy while some wait for the store
+cart_threads = 32  # enough to keep a core busy while some wait for the store
 control_socket_disable = True  # it needs a home directory
 
 

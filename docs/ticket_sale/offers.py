@@ -3,7 +3,7 @@
 import threading
 from time import monotonic
 
-from emporium import Line, ReadItem
+from emporium import ReadItem, StoreError
 
 from common import TOPIC, store
 
@@ -41,10 +41,14 @@ class Offers:
         """The offers of a moment ago, or the previous offers while another request reads them."""
         if cls.latest and cls._lock.locked() and not wait:
             return cls.latest
-        with cls._lock:
+        if not cls._lock.acquire(timeout=10):
+            raise StoreError("the offers are not available")
+        try:
             if not cls.latest or monotonic() >= cls.latest.read_at + KEEP_SECONDS:
                 cls.latest = cls()
             return cls.latest
+        finally:
+            cls._lock.release()
 
     def title(self, item: str) -> str:
         """An item's name for buyers."""
@@ -55,17 +59,12 @@ class Offers:
         available = {item: offer.available for item, offer in self.tickets.items()}
         return any(units > available.get(item, 0) for item, units in quantities.items())
 
-    def allowance(self, item: str, bought: list[Line]) -> int:
-        """The units that remain of an item's customer limit."""
-        used = sum(line.quantity * self.limits[item].get(line.item, 0) for line in bought)
-        return self.items[item].limit_per_customer - used
-
-    def most(self, ticket: str, held: dict[str, int], bought: list[Line]) -> int:
+    def most(self, ticket: str, held: dict[str, int]) -> int:
         """The largest quantity to offer. The store checks each order again."""
         offer, most = self.tickets[ticket], MAX_QUANTITY
         for item, units in self.limits.items():
             if ticket in units:
-                most = min(most, self.allowance(item, bought) // units[ticket])
+                most = min(most, self.items[item].limit_per_customer // units[ticket])
         # The buyer's own hold counts as taken, but a change can reuse its seats.
         if not (held and (offer.available or offer.may_return)):
             most = min(most, offer.available)

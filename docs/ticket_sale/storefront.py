@@ -6,8 +6,9 @@ import sqlite3
 from base64 import b64encode
 from contextlib import nullcontext, suppress
 from hashlib import sha256
+from multiprocessing import RawValue
 from pathlib import Path
-from time import time
+from time import monotonic, time
 from urllib.parse import urlencode, urlsplit
 
 import stripe
@@ -25,13 +26,15 @@ from offers import MAX_QUANTITY, Offers
 
 MAX_PRICE = 100_000_000  # the store's limit
 QUEUE_SECONDS = 150  # less than proxy_read_timeout in nginx.conf
-RENEW_SECONDS = 300  # longer than a wait in nginx's queue for /pay
+LATE_SECONDS, RUSH_SECONDS = 0.1, 3  # a form that waits for a thread signals a rush
+MAX_TURNS = 3  # through nginx's queue for /pay, so that a lasting rush cannot stop payments
+RENEW_SECONDS = 300  # longer than those turns
 STALE = "Your orders have changed since you opened the page. Check them before you continue."
 RETURNING = "Check your earlier orders. To place a new order, check out again below."
 RELEASE = "Release your tickets to order at the new price."
 CROWDED = "Your network has too many unpaid orders. Try again when one is paid or released."
 REJECTIONS = {
-    "out_of_stock": "There are not enough tickets on sale for that selection.",
+    "out_of_stock": "Those tickets are not on sale now, or too few are left.",
     "customer_limit": "That exceeds the limit of {limit} per buyer, including earlier orders.",
     "not_on_sale": "One of those tickets is not on sale now.",
     "price_changed": "A price has changed. {advice}",
@@ -47,6 +50,7 @@ POLICY = "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'" + ""
     for kind, text in INLINE.items()
 )
 
+rush_ends = RawValue("d")  # shared with the other workers
 page = Blueprint("page", __name__)
 page.context_processor(lambda: {"inline": INLINE, "shop_url": SHOP_URL, "now": int(time())})
 page.add_app_template_global(money)
@@ -99,6 +103,11 @@ def load_cart() -> Cart:
     return Cart(buyer, store.orders(customer=buyer) if buyer else [])
 
 
+def opened_order() -> int:
+    """The number of the order whose payment page this browser opened last, or 0."""
+    return max(cookie.get("checkout", {}).values(), default=0)
+
+
 def selection() -> dict[str, str]:
     """The request's quantities by ticket type."""
     fields = sorted((request.form or request.args).items())
@@ -138,7 +147,9 @@ def orders() -> str:
 @page.post("/cart")
 def order() -> ResponseReturnValue:
     """Hold the chosen tickets, and say so before the buyer queues for the payment page."""
-    if request.headers.get("X-Request-Start", time(), float) < time() - QUEUE_SECONDS:
+    if (waited := time() - request.headers.get("X-Request-Start", time(), float)) > LATE_SECONDS:
+        rush_ends.value = monotonic() + RUSH_SECONDS
+    if waited > QUEUE_SECONDS:
         raise StoreError("the form has waited so long that its buyer may have left")
     chosen = selection()
     if not chosen or not {*chosen.values()} <= {str(n + 1) for n in range(MAX_QUANTITY)}:
@@ -147,8 +158,9 @@ def order() -> ResponseReturnValue:
     # The previous offers may predate the start of the sale, so they alone reject nobody.
     lacking = Offers.recent().lacks(quantities) and Offers.recent(wait=True).lacks(quantities)
     # A first form needs no read: if it is a repetition, its key finds the order.
-    is_first = customer() and "customer" in cookie and "buyer" not in request.cookies
-    cart = Cart(customer(), []) if is_first and not lacking else load_cart()
+    buyer = customer()  # sets the cookie's "customer", unless the shop has a login
+    is_first = "customer" in cookie and "buyer" not in request.cookies
+    cart = Cart(buyer, []) if is_first and not lacking else load_cart()
     if quantities != cart.quantities:
         if lacking and (not cart.orders or quantities.keys() - Offers.latest.tickets.keys()):
             return reject(cart, REJECTIONS["out_of_stock"])
@@ -173,7 +185,7 @@ def objection(cart: Cart) -> str:
     if cart.hold:  # a form may change the hold that it has placed, but nothing after a payment
         if not cart.can_change():
             return "It is too late to change this order. Pay for it, or release the tickets."
-        had_page = max(cookie.get("checkout", {}).values(), default=0) >= cart.checkouts[-1].number
+        had_page = opened_order() >= cart.checkouts[-1].number
         is_unpaid = not had_page or payment_url(cart)  # the webhook may be late
         return "" if request.form.get("_paid", "0") == cart.paid and is_unpaid else STALE
     may_have_paid = any(each.state != "cancelled" for each in cart.orders)
@@ -196,7 +208,7 @@ def place(cart: Cart, quantities: dict[str, int]) -> str:
         if not admitted:
             return CROWDED
         if not isinstance(outcome := cart.place(lines, cookie.setdefault("attempt", 0)), Refused):
-            if outcome.replaces in cookie.get("checkout", {}).values():
+            if opened_order() and outcome.replaces == opened_order():
                 with suppress(stripe.StripeError):  # /pay closes that page too, after its queue
                     payments.checkout.sessions.expire(next(iter(cookie["checkout"])))
             return ""
@@ -215,7 +227,6 @@ def payment_url(cart: Cart) -> str | None:
     if session.payment_status == "paid":
         fulfil(session)
     cookie["checkout"] = {session.id: cart.hold.number}
-    cookie["page"] = {cart.checkouts[0].committed_at: session.url}
     return session.url
 
 
@@ -223,15 +234,17 @@ def payment_url(cart: Cart) -> str | None:
 @page.get("/waiting")  # nginx asks for this instead when its queue for /pay is full
 def pay() -> ResponseReturnValue:
     """Go to the payment page. While Stripe is busy, keep the seats and retry."""
+    turn = request.args.get("turn", 1, int)
+    if request.path == "/pay" and turn < MAX_TURNS and monotonic() < rush_ends.value:
+        return redirect(f"/pay?turn={turn + 1}", 303)  # which leaves the CPU to the forms
     cart = load_cart()
     if request.path == "/pay":
         try:
             return redirect(payment_url(cart) or "/orders", 303)
         except stripe.StripeError as error:
             current_app.logger.warning("%s: %s", type(error).__name__, error)
-    if cart.hold and (url := cookie.get("page", {}).get(cart.checkouts[0].committed_at)):
-        return redirect(url, 303)
-    if cart.hold and timestamp(cart.hold.expires_at) < time() + RENEW_SECONDS:
+    is_unpaid = cart.hold and opened_order() < cart.checkouts[0].number
+    if is_unpaid and timestamp(cart.hold.expires_at) < time() + RENEW_SECONDS:
         cart.renew()
     return show_hold(cart, 503, random.randint(3, 15))
 

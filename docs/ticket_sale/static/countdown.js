@@ -9,20 +9,6 @@ addEventListener("submit", () => {
   document.cookie = `new-buyer-${crypto.randomUUID()}=1; Max-Age=6000; Path=/; SameSite=Lax; Secure`;
 });
 
-// Offer only the quantities that fit a shared limit, given the other selections.
-function applyLimits() {
-  for (const option of document.querySelectorAll("option")) option.disabled = false;
-  for (const { dataset } of document.querySelectorAll("[data-allowance]")) {
-    const units = JSON.parse(dataset.units);
-    const sharing = [...document.querySelectorAll("select")].filter(({ name }) => units[name] > 0);
-    const left = sharing.reduce((rest, { name, value }) => rest - value * units[name], dataset.allowance);
-    for (const { name, value, options } of sharing) {
-      for (const option of options) option.disabled ||= (option.value - value) * units[name] > Math.max(left, 0);
-    }
-  }
-}
-for (const event of ["change", "pageshow"]) addEventListener(event, applyLimits);
-
 // If the times differ, either the page comes from a cache or the visitor's clock is wrong.
 let offset = document.body.dataset.now * 1000 - Date.now();
 if (Math.abs(offset) < 4000) offset = Math.max(offset, 0);

@@ -34,12 +34,15 @@ FIRST_ADDRESS: Final = IPv4Address("127.1.0.1")
 HEADERS: Final = {"Accept-Encoding": "gzip"}
 VIEW: Final = ("GET", "/", None, HEADERS)
 COOKIE: Final = re.compile(r"(?i)\r\nset-cookie: *([^=]+)=([^;\r]*)")
+USED_TAGS: Final = re.compile(r"<(?:section|form|input|select|option)\b[^>]*>")
+SOLD_OUT: Final = "too few are left"
 BUSY: Final = {0, HTTPStatus.TOO_MANY_REQUESTS, HTTPStatus.SERVICE_UNAVAILABLE}
 CLOSE_TAB: Final = 0.05  # the fraction of paying buyers who close the tab on the payment page
 NO_SCRIPT: Final = 0.05  # the fraction of buyers without JavaScript
 TIMEOUT_S: Final = 200.0
 RETRY_S: Final = (3.0, 10.0)  # the range of delays after which the "busy" page reloads itself
 RELOAD_S: Final = (1.0, 3.0)  # the range of a late buyer's pauses
+PACED_CONNECTIONS: Final = 100  # a connection in frequent use need not parse the page again
 LOAD_SHARE: Final = 0.2  # the time in which buyers open the page, as a fraction of the forms' time
 
 
@@ -66,15 +69,15 @@ class Page(HTMLParser):
         self.forms: dict[str, dict[str, str]] = {}
         self.options: Counter[str] = Counter()
         self.states: list[str] = []
-        self.has_alert = False
         self._form: dict[str, str] = {}
         self._select = ""
-        self.feed((gzip.decompress(body) if body.startswith(b"\x1f\x8b") else body).decode())
+        text = (gzip.decompress(body) if body.startswith(b"\x1f\x8b") else body).decode()
+        self.says_sold_out = SOLD_OUT in text
+        self.feed("".join(USED_TAGS.findall(text)))  # parsing all tags would take the shop's CPU
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        """Record the tag if it is part of a form, or shows an order's state or an alert."""
+        """Record the tag if it is part of a form, or shows an order's state."""
         values = {name: value or "" for name, value in attrs}
-        self.has_alert |= values.get("role") == "alert"
         if "data-state" in values:
             self.states.append(values["data-state"])
         elif tag == "form":
@@ -145,7 +148,7 @@ class Visitors:
         clients = [
             *map(self._buy_on_schedule, range(len(self.scheduled))),
             *(self._buy_late() for _ in range(min(_crowd.LATE_CONNECTIONS, self.size.connections))),
-            *(self._browse() for _ in range(self.size.connections)),
+            *map(self._browse, range(self.size.connections)),
         ]
         self._serving = len(clients)
         event_loop.run([self._supervise(tick), *map(self._serve, clients)])
@@ -171,14 +174,16 @@ class Visitors:
     def _connect(self) -> closing[LoadConnection]:
         return closing(LoadConnection(urlsplit(self._shop).netloc, TIMEOUT_S))
 
-    def _browse(self) -> Steps[None]:
+    def _browse(self, index: int) -> Steps[None]:
         """Simulate visitors who only view the page, one after another."""
         seen, plan = None, self._arrivals
+        if plan.views_per_s and index >= PACED_CONNECTIONS:
+            yield from sleep(plan.start_s + plan.seconds)
         with self._connect() as connection:
             for number in self._arriving:
                 if self._undecided and plan.views_per_s:
-                    # Views go in batches, 100 a second, because waking for each costs CPU time.
-                    yield from sleep(round(number / plan.views_per_s, 2) - self.now())
+                    # Views go in batches, 10 a second, because waking for each costs CPU time.
+                    yield from sleep(round(number / plan.views_per_s, 1) - self.now())
                 began = self.now()
                 response = yield from self._exchange(connection, VIEW)
                 self._progress_s = now = self.now()
@@ -232,10 +237,10 @@ class Visitors:
             buyer.cookies[f"new-buyer-{uuid.uuid4()}"] = "1"
         _, answer, refresh = yield from self._open(buyer, f"{self._shop}/cart", form)
         buyer.states = answer.states
-        if HELD in answer.states or answer.has_alert:
+        if HELD in answer.states or answer.says_sold_out:
             buyer.answer_s = buyer.checkout_s = self.now() - planned_s
         else:
-            self.wrong.append(f"{buyer.address} saw neither a hold nor a rejection")
+            self.wrong.append(f"{buyer.address} saw neither a hold nor that too few are left")
         return refresh
 
     def _check_out(self, buyer: Buyer, refresh: str, planned_s: float) -> Steps[None]:
