@@ -73,9 +73,11 @@ def session_parameters(order: Order, reference: str) -> dict:
     return parameters
 
 
-def session_of(order: Order, reference: str = "", suffix: str = "") -> Session | None:
+def session_of(
+    order: Order, reference: str = "", suffix: str = "", *, strict: bool = False
+) -> Session | None:
     """Create an order's only session, or find it again. None means that Stripe will never show it.
-    A session may exist behind a saved 500, but no buyer has its URL."""
+    A session may exist behind a saved 500, but no buyer has its URL. `strict` raises that 500."""
     reference = reference or order.request_id.rpartition(".")[0]
     if order.request_id != hold_key(reference):
         raise StoreError(f"order {order.number} was placed with another KEY_SECRET")
@@ -89,7 +91,8 @@ def session_of(order: Order, reference: str = "", suffix: str = "") -> Session |
         found = next((each for each in sessions(created=created) if is_for(each, order)), None)
         return found if found or suffix else session_of(order, reference, f" {order.committed_at}")
     except stripe.StripeError as error:
-        if not isinstance(error, stripe.InvalidRequestError) and REPLAYED not in error.headers:
+        may_pass = strict or REPLAYED not in error.headers
+        if may_pass and not isinstance(error, stripe.InvalidRequestError):
             raise
         logging.getLogger(__name__).warning("order %d: %s", order.number, error)
         return None

@@ -6,7 +6,6 @@ Each request starts from the buyer's orders, so it continues wherever an earlier
 from collections.abc import Iterable
 from time import time
 
-from stripe import StripeError
 from stripe.checkout import Session
 
 from emporium import Line, Order, Refused
@@ -79,9 +78,7 @@ class Cart:
         session = session_of(self.checkouts[0])
         # Stripe may have saved an error, or a long wait has left too little time for a session.
         if not session and may_renew and self.renew():
-            session = session_of(self.checkouts[0])
-            if not session and len(self.checkouts) < MAX_CHECKOUTS:
-                raise StripeError("Stripe has made no payment page; the seats stay held")
+            session = session_of(self.checkouts[0], strict=True)
         return session if session and session.status != "expired" else release(self.hold)
 
     def release(self) -> Session | None:

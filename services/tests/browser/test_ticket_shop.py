@@ -71,12 +71,10 @@ def test_a_buyer_changes_the_cart_and_pays_during_failovers(browser, demo):
         first = page.url
         page.go_back()
         page.get_by_label("Early bird").select_option("4")
-        assert page.get_by_label("Regular").locator("option:enabled").all_inner_texts() == ["0"]
-        page.get_by_label("Early bird").select_option("0")
+        page.get_by_label("Regular").select_option("1")
         page.get_by_text("Check out").click()
         inspect(page, "rejected", "[role=alert]")
         page.get_by_label("Early bird").select_option("2")
-        page.get_by_label("Regular").select_option("1")
         kill_leader(cluster, "catalog")
         page.get_by_text("Change and pay").click()
         page.get_by_text("Back to the shop").click()

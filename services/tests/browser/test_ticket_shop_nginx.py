@@ -154,7 +154,7 @@ def test_a_crowd_at_stripe_blocks_no_seat_payment_or_page(shop, browser, scripts
         with crowded(shop):
             with page.expect_response(lambda each: each.status == 503):
                 page.get_by_text("Check out").click()
-            page.wait_for_url("**/pay")
+            page.wait_for_url("**/pay*")
             page.wait_for_selector("[data-state=held]")
             assert TITLE in page.inner_text("main")
             picture(page, "buyer-queued")

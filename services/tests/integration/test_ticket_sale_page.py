@@ -11,6 +11,7 @@ from datetime import datetime
 from unittest import mock
 
 import pytest
+import stripe
 
 from emporium import Client, StoreError
 from emporium.testing import TemporaryStore
@@ -191,7 +192,8 @@ def test_waiting_forms_delay_a_payment_but_never_stop_it(buyer):
 def test_failures_of_stripe_keep_the_seats(buyer):
     """It has saved an error for both the hold and its renewal."""
     buyer.send(1)
-    with mock.patch("carts.session_of", return_value=None):
+    saved = stripe.APIError(http_status=500, headers={"Idempotent-Replayed": "true"})
+    with mock.patch("billing.session_parameters", side_effect=saved):
         assert continues(buyer.browser.get("/pay"))
     buyer.browser.get("/pay")
     assert buyer.outcome() == ([("held", 1)], [100], 0)
