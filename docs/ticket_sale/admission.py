@@ -94,10 +94,16 @@ def network() -> str | None:
     return None
 
 
+class Connection(sqlite3.Connection):
+    """Closes when it leaves the cache below."""
+
+    __del__ = sqlite3.Connection.close
+
+
 @lru_cache(maxsize=64)
 def database(_thread: int, _inode: int, _hour: float) -> sqlite3.Connection:
     """Open the file, and delete old slots. That is too slow to repeat for each form."""
-    db = sqlite3.connect(HOLDS_FILE, isolation_level=None)
+    db = Connection(HOLDS_FILE, isolation_level=None, check_same_thread=False)
     db.executescript(SCHEMA)
     db.execute("DELETE FROM slots WHERE done < ?", [time() - HOLD_SECONDS - 24 * 3600])
     return db

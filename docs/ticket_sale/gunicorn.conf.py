@@ -13,9 +13,9 @@ sockets = os.environ.get("RUNTIME_DIRECTORY", "/run/ticket-shop")
 # The shop trusts X-Forwarded-For only on a Unix socket.
 bind = [f"unix:{sockets}/shop.sock", f"unix:{sockets}/cart.sock"]
 preload_app = True  # a wrong setting stops the start
-workers = 2  # one for each core, and at least one for each socket
+workers = 4  # two for each core, so that forms alone can use every core
 threads = 196  # the sum of max_conns for shop.sock in nginx.conf
-cart_threads = 32  # enough to keep a core busy while some wait for the store
+cart_threads = 16  # enough to keep a core busy while some wait for the store
 control_socket_disable = True  # it needs a home directory
 
 
