@@ -19,10 +19,12 @@ KEY: Final = "-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes"
 class Authority:
     """Signs certificates; its own is `ca`."""
 
-    def __init__(self, folder: Path, days: int = 2) -> None:
-        """A new one, in a new folder."""
+    def __init__(self, folder: Path, days: int = 2, *, strict: bool = False) -> None:
+        """A new one, in a new folder. From Python 3.13, a CA in a bundle must be `strict`."""
         folder.mkdir()
         self._folder, self._request = folder, f"req -x509 {KEY} -days {days}"
+        if strict:
+            self._request += " -addext keyUsage=keyCertSign,digitalSignature"
         self.ca = folder / "ca.pem"
         _openssl(f"{self._request} -subj /CN=authority -keyout {folder}/ca.key -out {self.ca}")
 

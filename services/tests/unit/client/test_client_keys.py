@@ -47,7 +47,7 @@ def test_a_uuid_names_an_existing_order():
     key, seen = uuid.uuid4(), []
 
     def record(request):
-        seen.append(f"{request.url} {request.get_data()} {request.headers}")
+        seen.append(f"{request.url} {request.get_data()} {dict(request.headers)}")
         return respond(502)(request)
 
     with serve(record) as url, Client(url, deadline_s=0) as client:

@@ -112,8 +112,9 @@ def test_the_callers_exception_does_not_hide_a_bad_certificate(serve, ours, othe
                 shop.lookup("1")
 
 
-def test_a_client_follows_its_ca_file_or_else_the_bundle(serve, ours, other, monkeypatch):
+def test_a_client_follows_its_ca_file_or_else_the_bundle(serve, tmp_path, other, monkeypatch):
     """It keeps its connection while the file is unchanged."""
+    ours = Authority(tmp_path / "ours", strict=True)
     server = serve(ours)
     with Client(server.url, ca_file=other.ca) as shop:
         with pytest.raises(emporium.CertificateError):
@@ -217,8 +218,9 @@ def test_the_archiver_follows_its_ca_file_and_keeps_its_connection(
     assert (server.tokens, len(server.peers)) == (["own"] * 3, connections)
 
 
-def test_all_connections_and_clients_share_one_parsed_bundle(serve, ours, monkeypatch):
+def test_all_connections_and_clients_share_one_parsed_bundle(serve, tmp_path, monkeypatch):
     """The public bundle takes longer to parse than many requests."""
+    ours = Authority(tmp_path / "ours", strict=True)
     server, loads, load = serve(ours, detail="hang up"), [], ssl.SSLContext.load_verify_locations
     monkeypatch.setenv("REQUESTS_CA_BUNDLE", str(ours.ca))
     monkeypatch.setattr(ssl.SSLContext, "load_verify_locations", lambda *a: loads.append(load(*a)))
