@@ -79,7 +79,7 @@ def test_a_buyer_changes_the_cart_and_pays_during_failovers(browser, demo):
         page.get_by_text("Change and pay").click()
         page.get_by_text("Back to the shop").click()
         inspect(page, "held", "[data-state=held]")
-        page.get_by_text("Pay now").click()
+        page.get_by_role("link", name="Pay now").click()
         kill_leader(cluster, "order")
         page.get_by_text("pay by card").click()
         inspect(page, "confirmed", "[data-state=confirmed]")
@@ -97,7 +97,7 @@ def test_a_buyer_changes_the_cart_and_pays_during_failovers(browser, demo):
         page.get_by_label("Regular").select_option("1")
         page.get_by_text("Check out").click()
         page.get_by_text("Back to the shop").click()
-        page.get_by_text("Pay now").click()
+        page.get_by_role("link", name="Pay now").click()
         page.get_by_text("pay by card").click()
         page.wait_for_selector("[data-state=confirmed]")
     with Client(cluster.frontends(), token=cluster.operator_token()) as store:

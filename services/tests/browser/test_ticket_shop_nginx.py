@@ -4,6 +4,7 @@ import itertools
 import signal
 import sys
 import threading
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from unittest import mock
@@ -46,14 +47,14 @@ def shop(tmp_path_factory):
             yield made
 
 
-def visit(url, form=None, source=None, **options):
+def visit(url, form=None, source=None, *, refresh=True, **options):
     """Send a request from a new browser, by default at a new address, and follow where it leads."""
     with requests.Session() as session:
         session.trust_env = False
         address = source or next(ADDRESSES), 0
         session.get_adapter(url).init_poolmanager(2, 1, source_address=address)
         page = session.request("POST" if form else "GET", url, data=form, timeout=60, **options)
-        path = page.headers.get("Refresh", "").partition("url=")[2]
+        path = page.headers.get("Refresh", "").partition("url=")[2] if refresh else ""
         return session.get(urljoin(url, path), timeout=60, **options) if path else page
 
 
@@ -115,10 +116,12 @@ def test_concurrent_buyers_of_one_address_get_ten_holds(shop):
 
     def check_out(n):
         forged = {"X-Forwarded-For": f"192.0.2.{n}"}
-        return session_of(shop, visit(shop.url + "/cart", CART, "127.0.0.3", headers=forged))
+        # With the turns at /pay, this address would exceed the fixture's request limit.
+        page = visit(shop.url + "/cart", CART, "127.0.0.3", refresh=False, headers=forged)
+        return page.status_code, 'data-state="held"' in page.text
 
     with ThreadPoolExecutor(CROWD) as pool:
-        assert sum(map(bool, pool.map(check_out, range(16)))) == 10
+        assert Counter(pool.map(check_out, range(16))) == {(200, True): 10, (409, False): 6}
     assert session_of(shop, visit(shop.url + "/cart", CART))
 
 
