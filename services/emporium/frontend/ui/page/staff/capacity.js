@@ -11,6 +11,9 @@ export const UNCHECKED =
 export const isChecked = ({ revision }) => typeof revision === "string";
 
 export const hasCapacity = ({ capacity }) => Number.isInteger(capacity);
+/** The capacity of an item that only the items it uses limit. */
+export const NO_OWN_LIMIT = 999000000;
+export const hasOwnLimit = ({ capacity }) => capacity !== NO_OWN_LIMIT;
 /** Without a capacity, this is every unit that staff have supplied. */
 export const capacityOf = ({ item, sold }) => item.capacity ?? item.stock + item.held + sold + (item.deducted_units ?? 0);
 export const excessOf = ({ stock, uncounted_units: units = 0 }) => Math.max(0, units - stock);
