@@ -22,6 +22,9 @@ from emporium.contracts._rules.text import ITEM_ID_PATTERN, NO_TEXT, PATTERN, RU
 EXTENDED_LEVEL: Final = 5
 """The first feature level whose records can end with an `attributes` field (see `extended.py`)."""
 MAX_COUNT: Final = 1_000_000_000
+NO_OWN_LIMIT: Final = 999_000_000
+"""The capacity of an item that only the items in its `uses` limit. It is below MAX_COUNT, because
+the catalog rejects a new capacity that exceeds MAX_COUNT together with the item's held units."""
 MAX_LABEL: Final = 128
 MAX_USES: Final = 8
 MAX_USED_UNITS: Final = 1_000_000
@@ -106,13 +109,16 @@ class _Total(_Count):
 
 class _Size(_Count):
     json_type = Annotated[int, Meta(ge=0, le=MAX_COUNT)]
-    empty, hint, sparse = None, "; empty for none", True
+    empty, sparse = None, True
+    hint = "; empty for none, or `unlimited` if only the items in --uses limit it"
 
     def parse(self, text: str) -> int | None:
+        if text.lower() == "unlimited":
+            return NO_OWN_LIMIT
         return super().parse(text) if text else None
 
     def cell(self, value: int | None) -> str:
-        return "" if value is None else str(value)
+        return "" if value in {None, NO_OWN_LIMIT} else str(value)
 
     def shown(self, value: int | None) -> str:
         return self.cell(value) or "-"
@@ -201,7 +207,7 @@ class _Uses(Kind):
         Meta(max_length=MAX_USES, extra={"rule": f"must be an object of {_limits}"}),
     ]
     empty, metavar, sparse = (), "ITEM:UNITS", True
-    hint = ', such as "hall:1 lunch:2"; empty for none'
+    hint = ', such as "hall lunch:2"; empty for none'
 
     def to_json(self, value: tuple[tuple[str, int], ...]) -> dict[str, int] | None:
         return dict(value) or None
@@ -211,13 +217,14 @@ class _Uses(Kind):
 
     def parse(self, text: str) -> tuple[tuple[str, int], ...]:
         text = ":".join(map(str.strip, text.split(":")))
-        parts = [each.partition(":")[::2] for each in re.findall(r"[^\s,;]+", text)]
+        words = (each if ":" in each else f"{each}:1" for each in re.findall(r"[^\s,;]+", text))
+        parts = [each.partition(":")[::2] for each in words]
         with suppress(ValueError):  # includes msgspec's ValidationError
             if len(units := msgspec.convert(dict(parts), self.json_type, strict=False)) == len(
                 parts
             ):
                 return self.from_json(units)
-        raise ValueError(f"must have the form hall:1 lunch:2, with {self._limits}")
+        raise ValueError(f"must have the form hall lunch:2, with {self._limits}")
 
     def cell(self, value: tuple[tuple[str, int], ...]) -> str:
         # Escape the cell, because a spreadsheet would read a value such as 1:2 as a time of day.

@@ -1,12 +1,13 @@
-"""Checks that a request sets an item's units in only one way: stock, restock or capacity."""
+"""Checks that an item's units are set in exactly one way: by a stock, a capacity or its `uses`."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import Final
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
 
 from emporium.contracts._messages.events import ItemState
 from emporium.contracts._messages.shop_requests import ItemEdit
+from emporium.contracts._rules.attribute_kinds import NO_OWN_LIMIT as NO_OWN_LIMIT  # noqa: PLC0414
 from emporium.contracts._rules.extended import attributes_of
 
 NOT_WITH_CAPACITY: Final = "cannot be combined with capacity"
@@ -22,3 +23,30 @@ def supply_problems(item: ItemState | ItemEdit) -> Iterator[tuple[str, str]]:
         yield "stock", "cannot be combined with restock"
     elif capacity is not None and (item.stock, item.restock) != (None, None):
         yield "restock" if item.stock is None else "stock", NOT_WITH_CAPACITY
+
+
+def with_defaults(new: Mapping[str, Any]) -> dict[str, Any]:
+    """Complete the fields of a new item, which are in the API's JSON form. A ticket without a
+    number is limited only by the items that it uses, and a room without a price is not on sale."""
+    fields = {name: value for name, value in new.items() if value is not None}
+    if fields.get("uses"):
+        return fields if "stock" in fields else {"capacity": NO_OWN_LIMIT} | fields
+    if "capacity" in fields and "price" not in fields and not fields.get("on_sale"):
+        return fields | {"price": 0, "on_sale": False}
+    return fields
+
+
+def limit_problem(before: Mapping[str, Any], change: Mapping[str, Any]) -> tuple[str, str] | None:
+    """The field and the violated constraint if a change would leave an item without any limit, or
+    treats NO_OWN_LIMIT as a real number. Both arguments are in the API's JSON form."""
+    after = {**before, **change}
+    if after.get("capacity") == NO_OWN_LIMIT:
+        if not after.get("uses"):
+            return "capacity", "must be a number for an item without uses, or nothing limits it"
+        if "restock" in change:
+            return "restock", "needs a number of its own; resize the item that it uses instead"
+    elif before.get("capacity") == NO_OWN_LIMIT and {after["capacity"], change.get("stock")} == {
+        None
+    }:
+        return "stock", "is required to give the item a stock of its own"
+    return None
