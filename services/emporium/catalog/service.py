@@ -79,7 +79,12 @@ from emporium.contracts._messages.ledger_rows import ROWS_LEVEL, RowTaken
 from emporium.contracts._messages.level_preparation import CountProgress, PrepareCount
 from emporium.contracts._messages.missing_orders import ResumeSales
 from emporium.contracts._messages.offers import ReadOffers, offers_of
-from emporium.contracts._messages.reports import FindCurrentSales, ReadFigures, ReadOccupancy
+from emporium.contracts._messages.reports import (
+    FindCurrentSales,
+    ListUsers,
+    ReadFigures,
+    ReadOccupancy,
+)
 from emporium.contracts._rules import limits, shop_limits
 from emporium.contracts._rules.extended import released_type
 from emporium.contracts._rules.limits import LINEARIZABLE, LOCAL, TAKE_LIFE_MS
@@ -117,7 +122,8 @@ _MAX_USED_LINES = 4_096
 
 ItemWrite = shop.CreateItems | shop.EditItems
 PushedWrite = RequestTake | shop.SubmitOrder
-Query = QueryItem | QueryTopic | shop.SearchItems | FindOutcome | AskLedgerLength | ReadFigures
+ListQuery = QueryTopic | shop.SearchItems | ListUsers
+Query = QueryItem | ListQuery | FindOutcome | AskLedgerLength | ReadFigures
 _stock_checked = lru_cache(1_024)(StockChecked)
 
 
@@ -204,6 +210,7 @@ class CatalogService:
             QueryTopic: self._read,
             FindOutcome: self._read,
             AskLedgerLength: self._read,
+            ListUsers: self._read,
             ReadFigures: self._read,
             ReadOccupancy: self._read,
             FindCurrentSales: self._find_current_sales,
@@ -731,16 +738,8 @@ class CatalogService:
                 if item is None:
                     return ItemMissing(name, applied)
                 return self._item_found(item, applied)
-            case QueryTopic() | shop.SearchItems():
-                inventory, scope = self.state.inventory, (query.topic, query.after, query.limit)
-                if isinstance(query, QueryTopic):
-                    page = inventory.page(*scope)
-                else:
-                    page = inventory.search(query.text, *scope)
-                if page is None:
-                    return Malformed("after", f"item {query.after} is not in this list")
-                views = [self.state.view(item, applied) for item in page[0]]
-                return ItemList(query.topic, tuple(views), applied, page[1])
+            case QueryTopic() | shop.SearchItems() | ListUsers():
+                return self._list(query, applied)
             case FindOutcome(request_id=request_id):
                 return self._with_row(self.state.outcome(request_id)) or NoOutcome(request_id)
             case ReadFigures(items=names):
@@ -748,6 +747,19 @@ class CatalogService:
                 return figures_of(self.state.inventory, names, applied, occupancy=occupancy)
             case AskLedgerLength():
                 return LedgerLength(self.state.ledger.length)
+
+    def _list(self, query: ListQuery, applied: int) -> ItemList | Malformed:
+        inventory, topic = self.state.inventory, "" if isinstance(query, ListUsers) else query.topic
+        if isinstance(query, ListUsers):
+            page = inventory.users(query.used, query.after, query.limit)
+        elif isinstance(query, QueryTopic):
+            page = inventory.page(topic, query.after, query.limit)
+        else:
+            page = inventory.search(query.text, topic, query.after, query.limit)
+        if page is None:
+            return Malformed("after", f"item {query.after} is not in this list")
+        views = [self.state.view(item, applied) for item in page[0]]
+        return ItemList(topic, tuple(views), applied, page[1])
 
     def _export(self, context: Context, request: Request) -> HeldReply:
         query = QueryTopic("", LOCAL, request.payload.after)

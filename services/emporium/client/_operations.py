@@ -423,7 +423,7 @@ class Operations(Call):
         self,
         item: str,
         *,
-        price: int,
+        price: int | None = None,
         stock: int | None = None,
         title: str | None = None,
         topic: str | None = None,
@@ -433,9 +433,10 @@ class Operations(Call):
         deadline_s: float | None = None,
         **attributes: Unpack[ItemKeywords],
     ) -> ReadItem:
-        """Add an item with either a `stock` or, for seats, a `capacity`. `price` is in cents.
-        `uses` is a dict such as `{"hall": 1}`. A sale time is an RFC 3339 string or a `datetime`,
-        with an offset. Tokens, retries and errors work as in `change`."""
+        """Add goods with a `stock`, a room with a `capacity`, or a ticket with `uses`, such as
+        `{"hall": 1}`. A ticket needs no number of its own. `price` is in cents, and a room without
+        a price is not on sale. A sale time is an RFC 3339 string or a `datetime`, with an offset.
+        Tokens, retries and errors work as in `change`."""
         fields = _given(item=item, price=price, stock=stock, title=title, topic=topic)
         named = {**attributes, "on_sale": on_sale, "limit_per_customer": limit_per_customer}
         body = request_item(fields | keywords(named, ITEM_ATTRIBUTES))

@@ -22,6 +22,7 @@ from emporium.contracts._messages.reports import ItemFigures
 from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
 from emporium.contracts._rules.extended import item_values
 from emporium.contracts._rules.prices import format_price
+from emporium.contracts._rules.supply_rules import NO_OWN_LIMIT
 from emporium.contracts.csv_table import csv_lines
 from emporium.ledger.tables import ITEM_COLUMNS
 
@@ -102,6 +103,8 @@ def _row(item: ItemFigures, columns: Sequence[str], decimals: int) -> list[objec
         "price": format_price(view.price, decimals),
         RECORD_COLUMN: f"{record}-{_crc(record)}",
     }
+    if fields["capacity"] == NO_OWN_LIMIT:
+        cells["stock"] = ""
     return [cells[name] if name in cells else ITEM_COLUMNS[name](view) for name in columns]
 
 

@@ -12,6 +12,8 @@ import sys
 from bisect import bisect_left, insort
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from heapq import merge
+from itertools import groupby
 from typing import Any
 
 from msgspec.structs import replace
@@ -137,6 +139,7 @@ class Inventory:
         self._column_names = list(_COLUMNS)
         self._extended_items = 0
         self.use_counts: Counter[str] = Counter()  # how many items use an item; never 0
+        self._users: dict[str, list[int]] = {}  # the positions of those items, in ascending order
         # The items whose stock cannot cover their `uncounted_units`: the units that existing orders
         # need but have not taken from the stock.
         self.overfull: set[str] = set()
@@ -248,11 +251,15 @@ class Inventory:
     ) -> None:
         is_set = attributes != NO_ITEM_ATTRIBUTES
         self._extended_items += is_set - (former is not NO_ITEM_ATTRIBUTES)
-        self.use_counts.update([used for used, _ in attributes.uses])
-        for used, _ in former.uses:
-            self.use_counts[used] -= 1
-            if not self.use_counts[used]:
-                del self.use_counts[used]
+        if attributes.uses != former.uses:
+            for used, _ in attributes.uses:
+                insort(self._users.setdefault(used, []), item.place)
+                self.use_counts[used] += 1
+            for used, _ in former.uses:
+                del self._users[used][bisect_left(self._users[used], item.place)]
+                self.use_counts[used] -= 1
+                if not self.use_counts[used]:
+                    del self.use_counts[used], self._users[used]
         item.attributes = attributes if is_set else NO_ITEM_ATTRIBUTES
         self._column_names[len(_COLUMNS) :] = [_ATTRIBUTES] if self._extended_items else []
         self.moved.update(item.item, former, attributes)
@@ -323,6 +330,15 @@ class Inventory:
         items = self.topic(topic)
         first = bisect_left(items, start, key=lambda item: item.place)
         return _page_of((items[place] for place in range(first, len(items))), limit)
+
+    def users(self, used: Iterable[str], after: str, limit: int) -> tuple[list[Item], str] | None:
+        """Like `page`, for the items that use any of the items `used`."""
+        start = self._place_after(after)
+        if start is None:
+            return None
+        lists = (self._users.get(name, []) for name in used)
+        places = merge(*(each[bisect_left(each, start) :] for each in lists))
+        return _page_of((self._all[place] for place, _ in groupby(places)), limit)
 
     def search(
         self, text: str, topic: str, after: str, limit: int

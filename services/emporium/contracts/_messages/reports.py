@@ -136,6 +136,18 @@ class OccupancyReport(FiguresReport, frozen=True):
     occupied: dict[str, int]
 
 
+class ListUsers(Record, frozen=True):
+    """Like QueryTopic, for the items whose `uses` name any of the items `used`. Response:
+    ItemList."""
+
+    min_version = 12
+
+    used: tuple[str, ...]
+    read: str
+    after: str = ""
+    limit: Int64 = 0
+
+
 class FindCurrentSales(Record, frozen=True):
     """Ask the catalog which items need the staff's attention now. Response: CurrentSales."""
 

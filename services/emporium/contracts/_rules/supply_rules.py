@@ -43,8 +43,8 @@ def limit_problem(before: Mapping[str, Any], change: Mapping[str, Any]) -> tuple
     if after.get("capacity") == NO_OWN_LIMIT:
         if not after.get("uses"):
             return "capacity", "must be a number for an item without uses, or nothing limits it"
-        if "restock" in change:
-            return "restock", "needs a number of its own; resize the item that it uses instead"
+        for name in change.keys() & {"stock", "restock"}:
+            return name, "cannot be used, because only its uses limit the item; set a capacity"
     elif before.get("capacity") == NO_OWN_LIMIT and {after["capacity"], change.get("stock")} == {
         None
     }:

@@ -31,7 +31,7 @@ from emporium.contracts._messages.catalog_requests import (
 from emporium.contracts._messages.offers import Offers, ReadOffers
 from emporium.contracts._messages.order_requests import OrderPage, OrdersSince
 from emporium.contracts._messages.order_selection import SelectOrders
-from emporium.contracts._messages.reports import ListNewest, ListOrdersAt, ReadSales
+from emporium.contracts._messages.reports import ListNewest, ListOrdersAt, ListUsers, ReadSales
 from emporium.contracts._messages.shop_requests import ListOrders, SearchItems
 from emporium.contracts._rules.limits import LINEARIZABLE, LOCAL, PRIMARY
 from emporium.frontend.routing import feature_level
@@ -50,7 +50,7 @@ CATALOG = "catalog"
 LEADER_FIRST = "leader first"  # try the leader, then route like LINEARIZABLE
 
 _Lookup = LookupCache | SearchCache | ReadOffers
-_Query = QueryItem | QueryTopic | SearchItems | ReadOffers
+_Query = QueryItem | QueryTopic | SearchItems | ListUsers | ReadOffers
 
 
 @dataclass(slots=True)
@@ -127,10 +127,10 @@ class Reader:
         query = QueryTopic(topic, level, after, limit)
         return await self._read(key, SearchCache(topic), query, level)
 
-    async def search(self, query: SearchItems) -> ReadResult:
+    async def search(self, query: SearchItems | ListUsers) -> ReadResult:
         """Read a page of search results, which are never cached. Raises the same errors as
         `item`."""
-        return await self._read("", SearchCache(query.topic), query, query.read)
+        return await self._read("", SearchCache(""), query, query.read)
 
     def drop_copies(self, item: str) -> bool:
         """Drop the cache entries that contain the item, and return whether there were any. A later
@@ -272,7 +272,5 @@ class Reader:
 def _is_list(query: object) -> bool:
     if isinstance(query, ListOrders):
         return query.limit != 1
-    return isinstance(
-        query,
-        (SearchItems, QueryTopic, OrdersSince, ListNewest, ListOrdersAt, ReadSales, SelectOrders),
-    )
+    of_orders = (OrdersSince, ListNewest, ListOrdersAt, ReadSales, SelectOrders)
+    return isinstance(query, (SearchItems, QueryTopic, ListUsers, *of_orders))

@@ -38,6 +38,7 @@ _SELLING: Final = frozenset(
 )
 """The routes of ordinary selling, which is not audited. A shop's backend calls them thousands of
 times per second, and the ledger already records the orders."""
+_READ_ONLY: Final = "/v1/item-preview"  # it uses POST only for its body
 
 
 @dataclass(slots=True)
@@ -64,7 +65,7 @@ def begin_write(limits: Limits, *, cancels: bool = False) -> None:
     route. Raises NotServing if the audit log cannot be written."""
     environ = current_request().environ
     holder, route = access.caller(limits, environ), environ.get(ROUTE)
-    if not (limits.audit and holder.role and route) or _WRITE in environ:
+    if not (limits.audit and holder.role and route) or _WRITE in environ or route == _READ_ONLY:
         return
     if (holder.role == "sell" or holder.name == ANONYMOUS) and route in _SELLING and not cancels:
         return

@@ -136,8 +136,10 @@ class Cancellation(Struct, forbid_unknown_fields=True):
 
 @with_fields(ITEM_ATTRIBUTES)
 class NewItem(Struct, forbid_unknown_fields=True):
-    """An item to create, with its price in cents. It needs either a `stock` or a `capacity`.
-    The title defaults to the id."""
+    """An item to create, with its price in cents. It needs either a `stock` or a `capacity`, unless
+    it has `uses`: its capacity then defaults to 999000000, which means that it has no limit of its
+    own. An item with a capacity and without `uses` needs no price, and is then not on sale. The
+    title defaults to the id."""
 
     item: ItemId
     price: Price

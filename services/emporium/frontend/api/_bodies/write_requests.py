@@ -26,11 +26,18 @@ from emporium.contracts._rules.attributes import (
 )
 from emporium.contracts._rules.extended import (
     batch_of,
+    edited_values,
     editing,
+    item_values,
     with_item_values,
     with_order_values,
 )
-from emporium.contracts._rules.supply_rules import NOT_WITH_CAPACITY, supply_problems
+from emporium.contracts._rules.supply_rules import (
+    NOT_WITH_CAPACITY,
+    limit_problem,
+    supply_problems,
+    with_defaults,
+)
 from emporium.frontend.api._bodies import fields
 from emporium.http._server import batch_bodies
 from emporium.http._web import validation, web
@@ -40,6 +47,7 @@ from emporium.ops import errors
 
 Document = dict[str, Any]
 R = TypeVar("R", PlaceOrder, CreateItems, EditItems)
+_OWN_FIELDS: Final = ("item", "title", "topic", "price", "stock", "restock")
 _LATER_FIELDS: Final = tuple(each.name for each in LATER_CART_ATTRIBUTES)
 CART_FIELDS: Final = ("lines", "customer", "hold_seconds", *_LATER_FIELDS)
 """An order request with any of these fields is a cart."""
@@ -81,18 +89,47 @@ def cart(key: str, document: Document) -> PlaceOrder:
 def new_items(key: str, document: Document) -> CreateItems:
     """Parse a `NewItem` or `NewItems` body."""
     if is_batch := "items" in document:
+        if isinstance(given := document["items"], list):
+            document = document | {"items": [_completed(each) for each in given]}
         items = validation.convert(document, fields.NewItems).items
     else:
-        items = [validation.convert(document, fields.NewItem)]
+        items = [validation.convert(with_defaults(document), fields.NewItem)]
     states = (_state(each, f"items[{at}]." if is_batch else "") for at, each in enumerate(items))
     return _within_limits(batch_of(CreateItems(key, tuple(states))))
+
+
+def _completed(new: object) -> object:
+    return with_defaults(new) if isinstance(new, dict) else new
+
+
+def check_limit(before: Document, change: Document, prefix: str) -> None:
+    """Reject a change that would leave an item without any limit (see `limit_problem`)."""
+    if problem := limit_problem(before, change):
+        name, rule = problem
+        raise errors.BadRequest(prefix + name, f"{prefix}{name} {rule}")
+
+
+def json_of(write: ItemState | ItemEdit) -> Document:
+    """The fields that a new item or an edit sets, in the API's JSON form."""
+    values = edited_values(write) if isinstance(write, ItemEdit) else item_values(write)
+    own = {name: getattr(write, name, None) for name in _OWN_FIELDS}
+    return without_nulls(own) | {
+        each.name: each.kind.to_json(values[each.name])
+        for each in ITEM_ATTRIBUTES
+        if each.name in values
+    }
 
 
 def _state(new: fields.NewItem, prefix: str) -> ItemState:
     values = _item_values(new, prefix)
     if (new.stock is UNSET) == (values["capacity"] is None):
-        rule = "or capacity is required" if new.stock is UNSET else NOT_WITH_CAPACITY
+        rule = (
+            "or capacity is required for an item without uses"
+            if new.stock is UNSET
+            else NOT_WITH_CAPACITY
+        )
         raise errors.BadRequest(f"{prefix}stock", f"{prefix}stock {rule}")
+    check_limit({}, values, prefix)
     stock = values["capacity"] if new.stock is UNSET else new.stock
     state = ItemState(new.item, new.title or new.item, new.topic, new.price, stock)
     return with_item_values(state, values)

@@ -32,7 +32,7 @@ from emporium.frontend.api._openapi.blocks import (
     ref,
     with_headers,
 )
-from emporium.frontend.api._routes import order_lists
+from emporium.frontend.api._routes import items, order_lists
 from emporium.http._server import malformed
 from emporium.http._web import documents
 from emporium.http._web.private_store import OPEN_ROUTES
@@ -182,6 +182,7 @@ def _items() -> Document:
                 "AfterItem",
                 "Limit",
                 "Search",
+                "Uses",
                 description=_PAGES_TEXT,
             ),
             "post": create,
@@ -314,6 +315,7 @@ def _parameters() -> Document:
         "Item": declared(fields.ITEM),
         "Topic": declared(fields.TOPIC),
         "Search": declared(fields.SEARCH),
+        "Uses": declared(items.USES),
         "Customer": declared(fields.CUSTOMER),
         "OrderedItem": declared(order_lists.ITEM),
         "State": declared(order_lists.STATE),
@@ -369,8 +371,7 @@ def _schemas(sides: Sequence[str]) -> Document:
     pairs = [_having(*pair) for pair in combinations(("stock", "restock", "capacity"), 2)]
     for name, count in (("ItemChange", 1), ("BatchedItemChange", 2)):
         found[name] |= {"minProperties": count, "not": {"anyOf": pairs}}
-    neither = {"properties": {name: {"type": "null"} for name in ("stock", "capacity")}}
-    found["NewItem"]["not"] = {"anyOf": [neither, _having("stock", "capacity")]}
+    _describe_new_item(found["NewItem"])
     # Wrap the `anyOf` in `allOf`. Otherwise openapi-typescript generates a type that allows any
     # value.
     present = [{"required": [name]} for name in CART_FIELDS if name != "lines"]
@@ -381,6 +382,25 @@ def _schemas(sides: Sequence[str]) -> Document:
         _allow_nulls(found[name])
         _describe_defaults(found[name])
     return found
+
+
+def _describe_new_item(schema: Document) -> None:
+    """Add the rules of `with_defaults`, which completes a body before it is validated."""
+
+    def absent(*names: str) -> Document:
+        return {"properties": {name: {"type": "null"} for name in names}}
+
+    no_uses = {"properties": {"uses": {"maxProperties": 0}}}
+    closed = {"properties": {"on_sale": {"enum": [False, None]}}}
+    is_room = {"allOf": [_having("capacity"), no_uses, closed]}
+    schema["required"].remove("price")
+    schema["not"] = {
+        "anyOf": [
+            {"allOf": [absent("stock", "capacity"), no_uses]},
+            _having("stock", "capacity"),
+            absent("price") | {"not": is_room},
+        ]
+    }
 
 
 def _having(*names: str) -> Document:

@@ -54,6 +54,8 @@ def _definition(generated: Schema, inlined: Mapping[str, Schema]) -> Schema:
             schema["type"] = "boolean"
         case {"propertyNames": names}:
             schema["propertyNames"] = _use(names, inlined)
+        case {"additionalProperties": {"$ref": _} as values}:
+            schema["additionalProperties"] = _use(values, inlined)
         case {"type": "object"}:  # otherwise openapi-typescript allows no fields
             schema.setdefault("additionalProperties", True)
         case {"anyOf": options}:

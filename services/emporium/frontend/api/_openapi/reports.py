@@ -1,7 +1,8 @@
-"""The reports in the OpenAPI document: availability, sales, the CSV export and order histories."""
+"""The reports in the OpenAPI document: availability, sales, previews, exports and histories."""
 
 from __future__ import annotations
 
+from emporium.contracts._preview.records import Effect, Preview, PreviewedItem, ValueChange
 from emporium.frontend.api._bodies import responses
 from emporium.frontend.api._openapi import json_schemas
 from emporium.frontend.api._openapi.blocks import (
@@ -10,10 +11,18 @@ from emporium.frontend.api._openapi.blocks import (
     answers,
     body,
     declared,
+    json_request,
     operation,
+    ref,
     with_headers,
 )
-from emporium.frontend.api._routes import availability, item_export, order_reports, sales
+from emporium.frontend.api._routes import (
+    availability,
+    item_export,
+    item_preview,
+    order_reports,
+    sales,
+)
 from emporium.frontend.api._routes.order_reports import OrderHistory
 
 
@@ -62,7 +71,23 @@ def paths() -> Document:
         description="Join the `csv` of all pages. `emporium import` applies only edited cells.",
         security=READER,
     )
+    preview = operation(
+        "previewItems",
+        "Predict the result of item writes, and write nothing (read token)",
+        answers({200: body("The changes and their effects", "Preview")}, 401, 404, 415),
+        requestBody=json_request("ProposedItems"),
+        security=READER,
+    )
+    write = operation(
+        "findItemWrite",
+        "Find out whether a batch of item writes has used an idempotency key (read token)",
+        answers({200: body("The write's position", "ItemWriteState")}, 401),
+        "RequestId",
+        security=READER,
+    )
     return {
+        item_preview.ROUTE: {"post": preview},
+        "/v1/item-writes/{request_id}": {"get": write},
         item_export.ROUTE: {"get": items},
         availability.ROUTE: {"get": get_availability},
         "/v1/sales": {"get": get_sales},
@@ -73,7 +98,13 @@ def paths() -> Document:
 
 def schemas() -> Document:
     """The schemas of the response bodies, by name."""
-    return json_schemas.components(
+    batches = {
+        name: {"type": ["array", "null"], "items": ref("schemas", entry)}
+        for name, entry in (("create", "NewItem"), ("change", "BatchedItemChange"))
+    }
+    proposed = {"type": "object", "properties": batches, "additionalProperties": False}
+    return {"ProposedItems": proposed} | json_schemas.components(
+        *(Preview, PreviewedItem, Effect, ValueChange, item_preview.ItemWriteState),
         item_export.ItemExportPage,
         sales.Sales,
         responses.Item,

@@ -17,6 +17,7 @@ from emporium.contracts._messages.catalog_requests import (
     TakeConflict,
     TakeRefused,
 )
+from emporium.contracts._messages.reports import ListUsers
 from emporium.contracts._messages.shop_requests import (
     CreateItems,
     EditItems,
@@ -25,20 +26,27 @@ from emporium.contracts._messages.shop_requests import (
     SearchItems,
 )
 from emporium.contracts._rules.extended import without_resets
+from emporium.contracts._rules.supply_rules import NO_OWN_LIMIT
 from emporium.frontend.api._bodies import fields, rejections, responses, write_requests
 from emporium.frontend.api._bodies.read_responses import read_reply
 from emporium.frontend.api._bodies.representations import item_of
 from emporium.frontend.api._bodies.response_headers import write_headers
+from emporium.frontend.api._routes.sales import ItemIds
 from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.routing.permits import single_permit
 from emporium.http._web import audit, documents, logged_keys, validation, web
 from emporium.http._web.access import require_manager
 from emporium.http._web.loop_routes import async_route
 from emporium.http._web.replies import Reply
 from emporium.http._web.web import KEY_HEADER
 from emporium.ops import errors
+from emporium.ops.coroutines import run_blocking
 from emporium.ops.random_ids import new_request_id
 
 FORM = "v1"
+USES = validation.Parameter[str](
+    "uses", "query", ItemIds, "Lists the items that use any of these comma-separated items"
+)
 
 
 def shown(view: ItemView) -> dict[str, object]:
@@ -65,10 +73,16 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     @async_route
     async def list_items() -> Reply:
         started = clock.now_ms()
-        query = web.parameters("topic", "read", "after", "limit", "q")
+        query = web.parameters("topic", "read", "after", "limit", "q", "uses")
         topic, level = fields.TOPIC.read(query), fields.READ.read(query)
         after, limit = fields.AFTER_ITEM.read(query), fields.ITEM_LIMIT.read(query)
-        if text := fields.SEARCH.read(query).strip():
+        text = fields.SEARCH.read(query).strip()
+        if used := USES.read(query):
+            if text or topic:
+                raise errors.BadRequest(USES.name, "uses cannot be combined with q or topic")
+            users = ListUsers(tuple(used.split(",")), level, after, limit)
+            read = await dependencies.reader.search(users)
+        elif text:
             read = await dependencies.reader.search(SearchItems(text, topic, level, after, limit))
         else:
             read = await dependencies.reader.topic_async(topic, level, after=after, limit=limit)
@@ -105,6 +119,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         started, key = clock.now_ms(), _authorized_key(limits)
         document = write_requests.batch_document(limits, "items", "items")
         changes = write_requests.item_changes(key, document)
+        _check_limits(dependencies, changes, is_batch=True)
         items, _, headers = _write(dependencies, changes, started, is_batch=True)
         return web.answer(responses.WrittenItems(items), 200, headers)
 
@@ -112,6 +127,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     def change_item(item: str) -> Response:
         started, key = clock.now_ms(), _authorized_key(limits)
         change = write_requests.item_change(key, item, validation.body(fields.ItemChange))
+        if isinstance(change, EditItems):
+            _check_limits(dependencies, change, is_batch=False)
         items, _, headers = _write(dependencies, change, started)
         return web.answer(items[0], 200, headers)
 
@@ -125,6 +142,23 @@ def _authorized_key(limits: web.Limits) -> str:
     web.parameters()
     key = request.headers.get(KEY_HEADER)
     return new_request_id() if key is None else fields.KEY.parse(key)
+
+
+def _check_limits(dependencies: FrontendDependencies, edits: EditItems, *, is_batch: bool) -> None:
+    """Reject an edit after which nothing would limit an item. The catalog cannot check that,
+    because it treats NO_OWN_LIMIT as an ordinary capacity, as earlier releases do."""
+
+    async def check() -> None:
+        async with single_permit():
+            for at, change in enumerate(map(write_requests.json_of, edits.items)):
+                lifts = change.get("capacity", 0) in {None, NO_OWN_LIMIT}
+                if lifts or not change.get("uses", True):
+                    answer = (await dependencies.reader.item_async(change["item"])).answer
+                    if answer and isinstance(answer.value, ItemFound):
+                        prefix = f"items[{at}]." if is_batch else ""
+                        write_requests.check_limit(shown(answer.value.view), change, prefix)
+
+    run_blocking(check())
 
 
 def _write(

@@ -169,8 +169,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
                 names = list(dict.fromkeys([*report.notable, *names]))
                 del names[max(MIN_ITEMS, len(report.notable)) :]
             names = [*leading, *names]
-            views, occupied = await _figures(dependencies, names, first)
-            # `_figures` adds used items, which the first report may not cover.
+            views, occupied = await read_figures(dependencies, names, first)
+            # `read_figures` adds used items, which the first report may not cover.
             if report is None or views.keys() - report.items.keys():
                 report = await report_on(views)
         sales = _document(report, views.values(), occupied, all_items=whole)
@@ -196,7 +196,7 @@ async def _current_sales(reader: Reader) -> CurrentSales:
     return found
 
 
-async def _figures(
+async def read_figures(
     dependencies: FrontendDependencies, names: list[str], known: dict[str, ItemView]
 ) -> tuple[Mapping[str, ItemFigures | ItemView], dict[str, int]]:
     """Read the items in `names` and the items that they use. From feature level 6, they are read

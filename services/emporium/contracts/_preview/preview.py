@@ -1,0 +1,41 @@
+"""Judges proposed changes of items."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from emporium.contracts._preview.prediction import DEFAULTS, Fields, Item, Prediction, available
+from emporium.contracts._preview.records import Preview, PreviewedItem, ValueChange
+from emporium.contracts._preview.sale_effects import sale_effects
+from emporium.contracts._preview.seat_effects import seat_effects
+
+
+def preview(
+    items: Mapping[str, Item], changes: Iterable[Fields], now_ms: int, level: int
+) -> Preview:
+    """Predict the result of the `changes` in a store at the feature level `level`.
+
+    Each change is an entry of a batch for `/v1/items`, and creates its item if that is not in
+    `items`. Besides the changed items, `items` must have those that they use before or after the
+    change, the users of all these, and the items that those users use. Changes are not validated.
+    """
+    result = Prediction(items, changes)
+    effects = [*seat_effects(result, now_ms, level), *sale_effects(result, now_ms)]
+    effects.sort(key=lambda each: not each.harmful)
+    changed = [each for name in result.changes if (each := _changed(result, name)).values]
+    units = {}
+    for name in result.after:
+        old, new = available(items, name) if name in items else None, available(result.after, name)
+        if old != new or name in result.changes:
+            units[name] = ValueChange(old, new)
+    return Preview(changed, effects, units)
+
+
+def _changed(result: Prediction, name: str) -> PreviewedItem:
+    old, new = result.before.get(name), result.written[name]
+    values = {
+        field: ValueChange(old[field] if old else None, new[field])
+        for field, default in DEFAULTS.items()
+        if new[field] != (old[field] if old else default)
+    }
+    return PreviewedItem(name, old is None, values)

@@ -1,0 +1,68 @@
+"""The result of a preview. Class names and docstrings are published in the OpenAPI document."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, Final, Literal
+
+from msgspec import Struct
+
+_MAX_NAMED: Final = 20
+Kind = Literal[
+    "seats_lost",
+    "seats_resold",
+    "seats_missing",
+    "seats_kept",
+    "units_resold",
+    "overfull",
+    "occupancy",
+    "limits_room",
+    "unchecked",
+    "free_to_order",
+    "price_jump",
+    "sale_opens",
+    "sale_closes",
+    "still_selling",
+    "retitled",
+]
+
+
+class ValueChange(Struct):
+    """A value before and after a write. `old` is null for a new item."""
+
+    old: Any
+    new: Any
+
+
+class PreviewedItem(Struct):
+    """The fields of an item that change. A `restock` appears as `stock` or `capacity`."""
+
+    item: str
+    is_new: bool
+    values: dict[str, ValueChange]
+
+
+class Effect(Struct):
+    """A consequence of a write for these `items`. A person should confirm a `harmful` effect.
+    `command` is a remedy, or empty. Later releases may add kinds."""
+
+    kind: Kind
+    harmful: bool
+    items: list[str]
+    text: str
+    command: str = ""
+
+
+class Preview(Struct):
+    """What a write would do now. Harmful effects come first. `available` has the units that stock
+    and rooms allow, for the changed items and for other items whose number changes."""
+
+    changes: list[PreviewedItem]
+    effects: list[Effect]
+    available: dict[str, ValueChange]
+
+
+def listed(names: Sequence[str]) -> str:
+    """Join item ids for an effect's text, and truncate a long list."""
+    more = f" and {len(names) - _MAX_NAMED:,} more" if names[_MAX_NAMED:] else ""
+    return ", ".join(names[:_MAX_NAMED]) + more

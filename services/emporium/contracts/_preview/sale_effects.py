@@ -1,0 +1,92 @@
+"""Describes how a write changes what customers can order, and at what price."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from emporium.contracts._preview.prediction import Item, Prediction
+from emporium.contracts._preview.records import Effect, Kind, listed
+from emporium.contracts._rules.attribute_kinds import time_text
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES, ItemAttributes
+from emporium.contracts._rules.still_selling import RULES, still_selling
+
+_JUMP: Final = 100  # the factor of a lost decimal mark
+_KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES if each.name in RULES}
+_ABSENT: Final = Item({"on_sale": False, "price": 0}, ordered=0)  # an item before its creation
+_Applies = Callable[[Item, Item], object]
+
+
+def sale_effects(result: Prediction, now_ms: int) -> Iterator[Effect]:
+    """Yield each effect once, with all items that have it."""
+    now = time_text(now_ms)
+
+    def opens(old: Item, new: Item) -> bool:
+        return new.is_open(now) and not old.is_open(now)
+
+    def becomes_free(old: Item, new: Item) -> bool:
+        return new.sells(now) and not new["price"] and (old["price"] or not old.sells(now))
+
+    def jumps(old: Item, new: Item) -> bool:
+        low, high = sorted((old.count("price"), new.count("price")))
+        return low > 0 and high >= _JUMP * low
+
+    def effect(kind: Kind, text: str, applies: _Applies, *, harmful: bool) -> Iterator[Effect]:
+        pairs = ((x, result.before.get(x, _ABSENT), result.after[x]) for x in result.changes)
+        if names := [name for name, old, new in pairs if applies(old, new)]:
+            yield Effect(kind, harmful, names, text.format(listed(names)))
+
+    yield from effect(
+        "free_to_order",
+        "customers can order {} for free; a room need not be on sale for its tickets to sell",
+        lambda old, new: becomes_free(old, new) and not new["uses"],
+        harmful=True,
+    )
+    yield from effect(
+        "free_to_order",
+        "customers can order {} for free from now on",
+        lambda old, new: becomes_free(old, new) and new["uses"] and old["price"],
+        harmful=True,
+    )
+    yield from effect(
+        "price_jump", "the price of {} changes by a factor of 100 or more", jumps, harmful=True
+    )
+    # Setting `on_sale` states the intent, but a new or cleared time can open a sale by accident.
+    yield from effect(
+        "sale_opens",
+        "the new sale window opens the sale of {} at once",
+        lambda old, new: opens(old, new) and old["on_sale"],
+        harmful=True,
+    )
+    yield from effect(
+        "sale_opens",
+        "customers can order {} at once",
+        lambda old, new: opens(old, new) and not old["on_sale"],
+        harmful=False,
+    )
+    yield from effect(
+        "sale_closes", "the sale of {} closes", lambda old, new: opens(new, old), harmful=False
+    )
+    yield from effect(
+        "retitled",
+        "existing orders of {} show the new title too; a new event needs a new id",
+        lambda old, new: old["title"] != new["title"] and old.ordered != 0,
+        harmful=False,
+    )
+    yield from _still_selling(result, now_ms)
+
+
+def _still_selling(result: Prediction, now_ms: int) -> Iterator[Effect]:
+    changed = {name for name in result.changes if result.sets(name, *RULES)}
+    closed = {
+        x for x in changed & result.before.keys() if result.changes[x].get("on_sale") is False
+    }
+    items = {
+        name: ItemAttributes(
+            **{field: kind.from_json(item[field]) for field, kind in _KINDS.items()}
+        )
+        for name, item in result.after.items()
+        if item["uses"] or name in result.users
+    }
+    for names, text in still_selling(items, changed, closed, now_ms):
+        yield Effect("still_selling", True, names, text)

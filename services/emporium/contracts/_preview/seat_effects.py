@@ -1,0 +1,168 @@
+"""Describes how a write changes the units that existing orders have, and those that are free."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+
+from emporium.contracts._preview.prediction import DEDUCT, Item, Prediction
+from emporium.contracts._preview.records import Effect, listed
+from emporium.contracts._rules.attribute_kinds import time_text
+from emporium.contracts._rules.attributes import OCCUPANCY_LEVEL
+
+
+def seat_effects(result: Prediction, now_ms: int, level: int) -> Iterator[Effect]:
+    """Yield the effects on the tickets that move, and on every item whose units change."""
+    now, explained = time_text(now_ms), set()
+    for name in result.changes:
+        if name in result.before and result.before[name].uses != result.after[name].uses:
+            for effect in _of_move(result, name):
+                explained.update(effect.items)
+                yield effect
+    for name in result.resupplied():
+        old, new = result.before.get(name), result.after[name]
+        if new.is_room:
+            if name not in explained:
+                yield from _resold_seats(result, name, now)
+            yield from _occupancy(name, old, new)
+            yield from _limiting_tickets(result, name, now)
+        elif new["capacity"] is None:
+            yield from _earlier_sales(result, name, level)
+        if old and old["capacity"] is None:
+            yield from _resold_units(result, name)
+
+
+def _of_move(result: Prediction, name: str) -> Iterator[Effect]:
+    ordered = result.before[name].ordered
+    rooms = {x for x in result.moved if x in result.after and result.after[x].is_room}
+    before, after = (
+        Counter({used: units for used, units in items[name].uses.items() if used in rooms})
+        for items in (result.before, result.after)
+    )
+    if ordered is None:
+        text = f"the orders of {name} could not be counted, so their seats may be sold again"
+        yield Effect("unchecked", True, [name], text)
+    elif ordered and (seats := before.total() - after.total()) > 0:
+        left = [*before - after]
+        text = (
+            f"the orders of {name} lose {seats * ordered:,} of their seats in {listed(left)}, which"
+            " can then be sold again"
+        )
+        yield Effect("seats_lost", True, [name, *left], text)
+
+
+def _resold_seats(result: Prediction, room: str, now: str) -> Iterator[Effect]:
+    """Orders leave a room that keeps selling. That is right for a real move, but oversells if their
+    new `uses` names another kind of capacity, such as a lunch."""
+    staying = [
+        x for x in result.users[room] if x in result.before and room in result.before[x].uses
+    ]
+    sellers = [name for name in (room, *staying) if result.after[name].sells(now)]
+    if sellers and (seats := -result.moved[room]) > 0:
+        text = (
+            f"orders leave {seats:,} of the seats in {room}, which {listed(sellers)} can sell again"
+        )
+        yield Effect("seats_resold", True, [room], text)
+
+
+def overfull(name: str, capacity: int, occupied: int) -> str:
+    """The warning about a room whose orders exceed its capacity."""
+    return (
+        f"{name} is overfull by {occupied - capacity:,} (capacity {capacity:,}, occupied"
+        f" {occupied:,}); it sells nothing until enough orders are cancelled or moved"
+    )
+
+
+def _occupancy(name: str, old: Item | None, new: Item) -> Iterator[Effect]:
+    if excess := new["uncounted_units"]:
+        grows = not (old and old.is_room) or excess > old.count("uncounted_units")
+        yield Effect("overfull", grows, [name], overfull(name, new["capacity"], new.guests))
+    elif old or new.guests:
+        text = (
+            f"{name} has {new.guests:,} of {new['capacity']:,} occupied, and {new['stock']:,} free"
+        )
+        yield Effect("occupancy", False, [name], text)
+
+
+def _limiting_tickets(result: Prediction, room: str, now: str) -> Iterator[Effect]:
+    """Free seats that cannot be sold because of the ticket types' own numbers."""
+    old, new = result.before.get(room), result.after[room]
+    tickets = {x: result.after[x] for x in result.users[room] if not result.after[x].has_ended(now)}
+    seats = {name: each["stock"] * each.uses[room] for name, each in tickets.items()}
+    names = [x for x in tickets if seats[x] + tickets[x].uses[room] <= new["stock"]]
+    if stale := [name for name in names if _is_outgrown(result, name, room)]:
+        names, harmful = stale, True
+    elif names and sum(seats.values()) < new["stock"] and len(names) == len(tickets):
+        # A room's first ticket type may be a quota, so only a new or larger room gets a warning.
+        harmful = not new["on_sale"] and (not old or new["capacity"] > old.count("capacity"))
+    else:
+        return
+    limits = listed([f"{name} ({tickets[name]['stock']:,} left)" for name in names])
+    text = f"{room} has {new['stock']:,} free, but the ticket type's own number limits {limits}"
+    command = f"emporium edit-item {names[0]} --capacity unlimited"
+    yield Effect("limits_room", harmful, [*names, room], text, command)
+
+
+def _is_outgrown(result: Prediction, ticket: str, room: str) -> bool:
+    """Whether a ticket type's own number covered a whole room before the write, but is less than
+    `room` now. Such a number was a copy of the room's size, not a quota."""
+    old = result.before.get(ticket)
+    if old is None or result.sets(ticket, "stock", "restock", "capacity"):
+        return False
+    total = old["capacity"] if old.is_room else old["stock"] + (old.ordered or 0)
+
+    def covers(item: Item | None, units: int) -> bool:
+        return item is not None and item.is_room and total >= item["capacity"] // units
+
+    covered = any(covers(result.before.get(used), units) for used, units in old.uses.items())
+    rooms = result.after[ticket].uses.items()
+    return (
+        covered
+        and room in dict(rooms)
+        and not any(covers(result.after.get(x), n) for x, n in rooms)
+    )
+
+
+def _earlier_sales(result: Prediction, name: str, level: int) -> Iterator[Effect]:
+    """The effects on a used item that has a stock, and so does not follow moves of orders."""
+    new = result.after[name]
+    old = result.before.get(name, Item({}))
+    advice, command = "", f"emporium edit-item {name} --deduct-earlier-sales"
+    if level >= OCCUPANCY_LEVEL:
+        advice = f"; if {name} is a room, give it a capacity that counts all its seats, sold or not"
+        command = f"emporium edit-item {name} --capacity N"
+    deducted = new["deducted_units"] - old.count("deducted_units")
+    if deducted < 0:
+        text = f"earlier orders lose {-deducted:,} of the units of {name}, which can be sold again"
+        yield Effect("seats_lost", True, [name], text)
+    elif lacking := new["uncounted_units"] + deducted:
+        excess = new["uncounted_units"] - new["stock"]
+        text = f"earlier orders have not taken {lacking:,} of the units of {name} that they need"
+        text += f", which is {excess:,} more than its stock" if excess > 0 else ""
+        text += "; the store deducts them" if new[DEDUCT] else "; they can be sold again"
+        remedy = command if advice or not new[DEDUCT] else ""
+        yield Effect("seats_missing", bool(new["uncounted_units"]), [name], text + advice, remedy)
+    if kept := result.kept[name]:
+        text = (
+            f"earlier orders still occupy {kept:,} of the units of {name} that they no longer need;"
+            f" do not restock those, because a refund returns them too{advice}"
+        )
+        yield Effect("seats_kept", True, [name], text, command if advice else "")
+
+
+def _resold_units(result: Prediction, name: str) -> Iterator[Effect]:
+    """A new number for an item with a stock, which may count units that are sold or do not exist."""
+    old, new, change = result.before[name], result.after[name], result.changes.get(name, {})
+    rise = f"the stock of {name} rises from {old['stock']:,} to {new['stock']:,}"
+    if new["stock"] <= old["stock"]:
+        return
+    if new.is_room and new["stock"] + result.moved[name] > old["stock"]:
+        text = f"with a capacity, {rise}; check that {new['capacity']:,} units exist"
+    elif "stock" in change and old.ordered != old.count("held"):
+        orders = f"{old.ordered:,} are" if old.ordered else "some may be"
+        text = f"{rise}, and {orders} sold or held already; an outdated count sells them again"
+    elif "restock" in change and (old["uncounted_units"] or old["deducted_units"]):
+        text = f"{rise}, but a restock does not move earlier orders; the new units must exist"
+    else:
+        return
+    yield Effect("units_resold", True, [name], text)

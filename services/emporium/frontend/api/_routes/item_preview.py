@@ -1,0 +1,141 @@
+"""The read-only routes that tell what item writes would do, and whether they have been applied.
+
+Class names and docstrings are published in the OpenAPI document.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, Final
+
+from flask import Blueprint
+from msgspec import Struct
+
+from emporium.contracts._messages.catalog_requests import (
+    FindOutcome,
+    ItemList,
+    NoOutcome,
+    StockTaken,
+    TakeRefused,
+)
+from emporium.contracts._messages.reports import ItemFigures, ListUsers, ReadSales, SalesReport
+from emporium.contracts._preview.prediction import Item
+from emporium.contracts._preview.preview import preview
+from emporium.contracts._rules.limits import LINEARIZABLE
+from emporium.contracts.roles import GROUPS
+from emporium.frontend.api._bodies import fields, write_requests
+from emporium.frontend.api._bodies.response_headers import NO_STORE
+from emporium.frontend.api._routes.item_export import PAGE_ITEMS
+from emporium.frontend.api._routes.items import shown
+from emporium.frontend.api._routes.sales import read_figures
+from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.routing.permits import single_permit
+from emporium.frontend.routing.reading import LEADER_FIRST, Reader
+from emporium.http._web import access, web
+from emporium.http._web.loop_routes import async_route
+from emporium.http._web.nulls import without_nulls
+from emporium.http._web.replies import Reply, json_reply
+from emporium.ledger._received_rows import rows_in
+from emporium.ledger.records import places_order
+from emporium.ops import errors
+from emporium.replication import levels
+
+ROUTE: Final = "/v1/item-preview"
+_Changes = list[dict[str, Any]]
+
+
+class ItemWriteState(Struct):
+    """`position` is the write's place in the ledger, or null if no batch has succeeded with this
+    key. A later write has a higher position."""
+
+    position: int | None
+
+
+def blueprint(dependencies: FrontendDependencies) -> Blueprint:
+    """Build the routes, which require the read token."""
+    routes = Blueprint("item_preview", __name__)
+    reader, cluster = dependencies.reader, dependencies.cluster
+
+    @routes.post(ROUTE)
+    @async_route
+    async def preview_items() -> Reply:
+        access.require(dependencies.limits, access.READ)
+        web.parameters()
+        created, edits = _proposed()
+        beats = (each for role in GROUPS for each in cluster.heartbeats(role))
+        level = max(map(levels.of_heartbeat, beats), default=0)
+        new = {each["item"] for each in created}
+        used = {name for each in created + edits for name in each.get("uses") or ()}
+        async with single_permit(reader.list_gate):
+            items = await _read(dependencies, used - new | {x["item"] for x in edits}, level)
+            users = await _users(reader, items)
+            items |= await _read(dependencies, users - items.keys(), level)
+        if repeated := new & items.keys():
+            raise errors.BadRequest("create", f"item {min(repeated)} exists or is also changed")
+        for at, change in enumerate(edits):
+            write_requests.check_limit({**items[change["item"]].fields}, change, f"items[{at}].")
+        result = preview(items, created + edits, dependencies.clock.stamp_ms(), level)
+        return json_reply(result, 200, NO_STORE)
+
+    @routes.get("/v1/item-writes/<request_id>")
+    @async_route
+    async def find_item_write(request_id: str) -> Reply:
+        access.require(dependencies.limits, access.READ)
+        web.parameters()
+        query = FindOutcome(fields.KEY_IN_PATH.parse(request_id))
+        found, position = await reader.ask_async("catalog", query, LEADER_FIRST), None
+        if isinstance(found, StockTaken):
+            row = rows_in(found)[0][0]
+            position = None if places_order(row) else row.number
+        elif not isinstance(found, NoOutcome | TakeRefused):
+            raise errors.NotServing("the catalog returned no result")
+        return json_reply(ItemWriteState(position), 200, NO_STORE)
+
+    return routes
+
+
+def _proposed() -> tuple[_Changes, _Changes]:
+    """Parse the body's new items and edits as their own routes would. Raises BadRequest."""
+    body = without_nulls(web.json_fields(web.body(web.JSON), "create", "change"))
+    created, edits = (
+        [] if body.get(name, []) == [] else parse("preview", {"items": body[name]}).items
+        for name, parse in (
+            ("create", write_requests.new_items),
+            ("change", write_requests.item_changes),
+        )
+    )
+    return [*map(write_requests.json_of, created)], [*map(write_requests.json_of, edits)]
+
+
+async def _read(
+    dependencies: FrontendDependencies, wanted: Iterable[str], level: int
+) -> dict[str, Item]:
+    """Read these items and the items that they use. Raises NotFound."""
+    items, names = {}, sorted(wanted)
+    for start in range(0, len(names), PAGE_ITEMS):
+        found, occupied = await read_figures(dependencies, names[start : start + PAGE_ITEMS], {})
+        sold: dict[str, tuple[int, int]] = {}
+        if level == ReadSales.min_level:  # only the order group has the figures at this level
+            query = ReadSales(dependencies.clock.stamp_ms(), 0, 0, tuple(found))
+            report = await dependencies.reader.ask_async("order", query, LEADER_FIRST)
+            sold = report.items if isinstance(report, SalesReport) else {}
+        for name, each in found.items():
+            if isinstance(each, ItemFigures):
+                ordered = each.sold + each.view.held
+                items[name] = Item(shown(each.view), ordered, each.taken, occupied.get(name))
+            else:
+                item = Item(shown(each))
+                items[name] = Item(item.fields, sold[name][0] + item["held"]) if sold else item
+    return items
+
+
+async def _users(reader: Reader, used: Iterable[str]) -> set[str]:
+    names, users, after = tuple(used), set[str](), ""
+    while names:
+        page = (await reader.search(ListUsers(names, LINEARIZABLE, after))).answer
+        if page is None or not isinstance(page.value, ItemList):
+            raise errors.NotServing("the catalog returned no result")
+        users.update(each.item for each in page.value.items)
+        if not (after := page.next):
+            break
+    return users
