@@ -18,7 +18,10 @@ Fields = Mapping[str, Any]
 DEDUCT: Final = "deduct_earlier_sales"
 _KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES}
 DEFAULTS: Final = {
-    **{"title": None, "topic": "", "price": None, "stock": None},
+    "title": None,
+    "topic": "",
+    "price": None,
+    "stock": None,
     **{each.name: each.kind.to_json(each.default) for each in ITEM_ATTRIBUTES},
 }
 """The fields that staff set, with the values that an omitted field has."""

@@ -47,9 +47,9 @@ class Effect(Struct):
     `command` is a remedy, or empty. Later releases may add kinds."""
 
     kind: Kind
-    harmful: bool
     items: list[str]
     text: str
+    harmful: bool
     command: str = ""
 
 

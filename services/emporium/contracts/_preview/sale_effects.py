@@ -34,7 +34,7 @@ def sale_effects(result: Prediction, now_ms: int) -> Iterator[Effect]:
     def effect(kind: Kind, text: str, applies: _Applies, *, harmful: bool) -> Iterator[Effect]:
         pairs = ((x, result.before.get(x, _ABSENT), result.after[x]) for x in result.changes)
         if names := [name for name, old, new in pairs if applies(old, new)]:
-            yield Effect(kind, harmful, names, text.format(listed(names)))
+            yield Effect(kind, names, text.format(listed(names)), harmful=harmful)
 
     yield from effect(
         "free_to_order",
@@ -89,4 +89,4 @@ def _still_selling(result: Prediction, now_ms: int) -> Iterator[Effect]:
         if item["uses"] or name in result.users
     }
     for names, text in still_selling(items, changed, closed, now_ms):
-        yield Effect("still_selling", True, names, text)
+        yield Effect("still_selling", names, text, harmful=True)

@@ -41,14 +41,14 @@ def _of_move(result: Prediction, name: str) -> Iterator[Effect]:
     )
     if ordered is None:
         text = f"the orders of {name} could not be counted, so their seats may be sold again"
-        yield Effect("unchecked", True, [name], text)
+        yield Effect("unchecked", [name], text, harmful=True)
     elif ordered and (seats := before.total() - after.total()) > 0:
         left = [*before - after]
         text = (
             f"the orders of {name} lose {seats * ordered:,} of their seats in {listed(left)}, which"
             " can then be sold again"
         )
-        yield Effect("seats_lost", True, [name, *left], text)
+        yield Effect("seats_lost", [name, *left], text, harmful=True)
 
 
 def _resold_seats(result: Prediction, room: str, now: str) -> Iterator[Effect]:
@@ -62,7 +62,7 @@ def _resold_seats(result: Prediction, room: str, now: str) -> Iterator[Effect]:
         text = (
             f"orders leave {seats:,} of the seats in {room}, which {listed(sellers)} can sell again"
         )
-        yield Effect("seats_resold", True, [room], text)
+        yield Effect("seats_resold", [room], text, harmful=True)
 
 
 def overfull(name: str, capacity: int, occupied: int) -> str:
@@ -76,12 +76,12 @@ def overfull(name: str, capacity: int, occupied: int) -> str:
 def _occupancy(name: str, old: Item | None, new: Item) -> Iterator[Effect]:
     if excess := new["uncounted_units"]:
         grows = not (old and old.is_room) or excess > old.count("uncounted_units")
-        yield Effect("overfull", grows, [name], overfull(name, new["capacity"], new.guests))
+        yield Effect("overfull", [name], overfull(name, new["capacity"], new.guests), harmful=grows)
     elif old or new.guests:
         text = (
             f"{name} has {new.guests:,} of {new['capacity']:,} occupied, and {new['stock']:,} free"
         )
-        yield Effect("occupancy", False, [name], text)
+        yield Effect("occupancy", [name], text, harmful=False)
 
 
 def _limiting_tickets(result: Prediction, room: str, now: str) -> Iterator[Effect]:
@@ -100,7 +100,7 @@ def _limiting_tickets(result: Prediction, room: str, now: str) -> Iterator[Effec
     limits = listed([f"{name} ({tickets[name]['stock']:,} left)" for name in names])
     text = f"{room} has {new['stock']:,} free, but the ticket type's own number limits {limits}"
     command = f"emporium edit-item {names[0]} --capacity unlimited"
-    yield Effect("limits_room", harmful, [*names, room], text, command)
+    yield Effect("limits_room", [*names, room], text, command=command, harmful=harmful)
 
 
 def _is_outgrown(result: Prediction, ticket: str, room: str) -> bool:
@@ -134,24 +134,30 @@ def _earlier_sales(result: Prediction, name: str, level: int) -> Iterator[Effect
     deducted = new["deducted_units"] - old.count("deducted_units")
     if deducted < 0:
         text = f"earlier orders lose {-deducted:,} of the units of {name}, which can be sold again"
-        yield Effect("seats_lost", True, [name], text)
+        yield Effect("seats_lost", [name], text, harmful=True)
     elif lacking := new["uncounted_units"] + deducted:
         excess = new["uncounted_units"] - new["stock"]
         text = f"earlier orders have not taken {lacking:,} of the units of {name} that they need"
         text += f", which is {excess:,} more than its stock" if excess > 0 else ""
         text += "; the store deducts them" if new[DEDUCT] else "; they can be sold again"
         remedy = command if advice or not new[DEDUCT] else ""
-        yield Effect("seats_missing", bool(new["uncounted_units"]), [name], text + advice, remedy)
+        yield Effect(
+            "seats_missing",
+            [name],
+            text + advice,
+            command=remedy,
+            harmful=bool(new["uncounted_units"]),
+        )
     if kept := result.kept[name]:
         text = (
             f"earlier orders still occupy {kept:,} of the units of {name} that they no longer need;"
             f" do not restock those, because a refund returns them too{advice}"
         )
-        yield Effect("seats_kept", True, [name], text, command if advice else "")
+        yield Effect("seats_kept", [name], text, command=command if advice else "", harmful=True)
 
 
 def _resold_units(result: Prediction, name: str) -> Iterator[Effect]:
-    """A new number for an item with a stock, which may count units that are sold or do not exist."""
+    """A new number for an item with a stock, which may count sold or absent units."""
     old, new, change = result.before[name], result.after[name], result.changes.get(name, {})
     rise = f"the stock of {name} rises from {old['stock']:,} to {new['stock']:,}"
     if new["stock"] <= old["stock"]:
@@ -165,4 +171,4 @@ def _resold_units(result: Prediction, name: str) -> Iterator[Effect]:
         text = f"{rise}, but a restock does not move earlier orders; the new units must exist"
     else:
         return
-    yield Effect("units_resold", True, [name], text)
+    yield Effect("units_resold", [name], text, harmful=True)

@@ -97,14 +97,10 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 def _proposed() -> tuple[_Changes, _Changes]:
     """Parse the body's new items and edits as their own routes would. Raises BadRequest."""
     body = without_nulls(web.json_fields(web.body(web.JSON), "create", "change"))
-    created, edits = (
-        [] if body.get(name, []) == [] else parse("preview", {"items": body[name]}).items
-        for name, parse in (
-            ("create", write_requests.new_items),
-            ("change", write_requests.item_changes),
-        )
-    )
-    return [*map(write_requests.json_of, created)], [*map(write_requests.json_of, edits)]
+    new, edits = ({"items": body.get(name, [])} for name in ("create", "change"))
+    created = write_requests.new_items("preview", new).items if new["items"] != [] else ()
+    changed = write_requests.item_changes("preview", edits).items if edits["items"] != [] else ()
+    return [*map(write_requests.json_of, created)], [*map(write_requests.json_of, changed)]
 
 
 async def _read(
