@@ -15,6 +15,7 @@ from emporium.contracts._rules.attribute_kinds import EXTENDED_LEVEL
 from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
 from emporium.contracts._rules.extended import in_use, item_values
 from emporium.contracts._rules.spreadsheet import has_formula
+from emporium.contracts._rules.supply_rules import NO_OWN_LIMIT
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.csv_table import csv_lines
 from emporium.contracts.edition import ConfiguredProcess
@@ -83,7 +84,7 @@ def items_as_lines(items: Iterable[InitialItem], decimals: int = 2) -> str:
             for_spreadsheet(each.title),
             for_spreadsheet(each.topic),
             cents_as_text(each.price, decimals),
-            each.stock,
+            "" if values["capacity"] == NO_OWN_LIMIT else each.stock,
             *(column.kind.cell(values[column.name]) for column in columns),
         )
         for each, values in zip(items, map(item_values, items), strict=True)

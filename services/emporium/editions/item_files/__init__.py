@@ -10,7 +10,7 @@ by the same rules.
 | `init_lines` | `init,number,stock,cost,topic,title` |
 | `sheet`, `columns` | the header and rows of a CSV file; which column holds which field |
 | `plain_table`, `shopify`, `woocommerce`, `shop_values` | the kinds of CSV file |
-| `_foreign_columns` | columns that are named like an item attribute but mean something else |
+| `_rule_columns`, `sale_rules`, `_times` | the columns and values of rules, such as a limit |
 | `_stock_columns`, `_quantities` | the column and the value of a stock, delivery or capacity |
 | `_column_names` | the kind of price that a column's name suggests |
 | `_offers` | whether a row is for sale (`_status`), and at what price (`_prices`) |
@@ -22,6 +22,6 @@ by the same rules.
 | `decoration` | the notes and totals among the rows |
 | `amounts`, `ids` | numbers as spreadsheets format them; ids derived from names |
 
-The result depends only on the file and the options, never on the date or locale: every catalog
-replica must read the same items.
+The result depends only on the file and the options, never on the date, the locale or the machine's
+time zone: every catalog replica must read the same items.
 """

@@ -53,3 +53,4 @@ class Draft(NamedTuple):
     # The cells of the attributes that have no field above, such as `capacity` and `uses`.
     attributes: tuple[tuple[Attribute, FileCell], ...] = ()
     currency: str = ""  # the value of the currency column, if the file has one
+    shares_number: bool = False  # the row's parent has a stock or capacity, which is not inherited

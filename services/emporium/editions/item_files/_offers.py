@@ -13,39 +13,40 @@ from emporium.contracts._rules.still_selling import WINDOW
 from emporium.editions.item_files._column_names import is_nonzero, is_reduction
 from emporium.editions.item_files._prices import Prices
 from emporium.editions.item_files._quantities import with_one_quantity
-from emporium.editions.item_files._status import SOLD_OUT, UNKNOWN, Status, word_of
+from emporium.editions.item_files._status import (
+    SOLD_OUT,
+    UNKNOWN,
+    UNKNOWN_STOCK,
+    Status,
+    meaning_of_empty,
+    word_of,
+)
 from emporium.editions.item_files._stock_columns import is_ours
 from emporium.editions.item_files.columns import may_mean_discounted
 from emporium.editions.item_files.drafts import CellError, Draft, FileCell
 from emporium.editions.item_files.ids import ids_of
 from emporium.editions.item_files.sheet import Sheet, SheetRow
-from emporium.editions.item_files.shop_values import is_published
 
 _NO_STOCK: Final = SOLD_OUT | {"no", "false", "unavailable", "notstocked", "notinstock"}
 _PRODUCT_RULES: Final = ("limit_per_customer", "uses", *WINDOW)
 
 
 class Offers:
-    """Reads the price and sales status of a table's rows. `is_shop` marks a Shopify or WooCommerce
-    export, in which an unknown value in the `Published` column makes the row invalid."""
+    """Reads the price and sales status of a table's rows."""
 
-    def __init__(self, sheet: Sheet, *, is_shop: bool = False, zero_is_free: bool = False) -> None:
+    def __init__(self, sheet: Sheet, *, zero_is_free: bool = False) -> None:
         self._sheet = sheet
         # The store's own export gives both an item's stock and its capacity. In other tables, only
         # one of the two is kept for each row.
         self._has_both = is_ours(sheet.header) and "stock" in sheet.report.columns
-        # At this point, the only invalid rows are those in which an unquoted separator has shifted
-        # values into the wrong columns.
-        self._shifted = set(sheet.report.invalid)
         self._prices = Prices(sheet, zero_is_free=zero_is_free)
-        published = (sheet.keys.get(key) for key in ("published", "publishedononlinestore"))
-        self._published = [at for at in published if is_shop and at in sheet.unused()]
         self._status = Status(sheet)
-        sheet.used.update(self._published)
+        on_sale = sheet.fields.get("on_sale")
+        self._empty_on_sale = "" if on_sale is None else meaning_of_empty(sheet.distinct(on_sale))
         has_reductions = any(map(is_reduction, sheet.header))
         for field in ("on_sale", *WINDOW):
             name = "" if field in sheet.options.columns else sheet.report.columns.get(field)
-            if name and (has_reductions or may_mean_discounted(name)):
+            if name and (has_reductions or (may_mean_discounted(name) and name != "On sale")):
                 sheet.report.warnings[
                     f"{name} decides whether an item can be bought; if it is about a discount,"
                     f" pass --ignore-column {shlex.quote(name)}"
@@ -73,28 +74,28 @@ class Offers:
         CellError.
         """
         report = self._sheet.report
-        if product.line in self._shifted:
+        if product.line in self._sheet.shifted:
             cause = (
                 f"the row takes values from its product on line {product.line}, which is invalid"
             )
             raise CellError(FileCell("", row.line, ""), cause)
-        cell = self._status.find("inactive", row, product)
-        if cell is None and is_parent and product is not row:
-            cell = self._status.find("inactive", product, product)
-        for each in (row, product) if cell is None else ():
-            cells = (self._sheet.cell(each, index) for index in self._published)
-            cell = cell or next(
-                (one for one in cells if not is_published(one._replace(line=row.line))), None
-            )
-        if cell is not None:
+        rows = (row, product) if is_parent and product is not row else (row,)
+
+        def find(meaning: str) -> FileCell | None:
+            return next(filter(None, (self._status.find(meaning, x, product) for x in rows)), None)
+
+        if cell := find("inactive"):
             report.skipped[f"not for sale according to {cell.column}"].append(row.line)
             # Ignore numeric alternative names, which could equal the id of an unrelated item.
             distinctive = [names[0], *(name for name in names[1:] if not name.isdigit())]
             report.inactive.update(dict.fromkeys(ids_of(distinctive), row.line))
             return True
-        if unknown := self._status.find(UNKNOWN, row, product):
-            cause = f"{unknown.column} is empty or has an unknown value, so the item is sold"
-            report.warnings[cause].append(row.line)
+        unknown = find(UNKNOWN)
+        # A count or a delivery without prices cannot put an item on sale.
+        if unknown and ("price" in self._sheet.fields or not self._sheet.options.stock_use):
+            raise _unclear(unknown._replace(line=row.line))
+        if cell := unknown or find(UNKNOWN_STOCK):
+            report.warnings[f"{cell.column} has an unknown value"].append(row.line)
         return False
 
     def completed(
@@ -106,9 +107,14 @@ class Offers:
         sheet = self._sheet
         draft = sheet.completed(row, draft, *names)
         draft = self._prices.priced(row, product if is_parent else row, draft)
-        if product is not row and not draft.on_sale.text:
-            inherited = sheet.field(product, "on_sale").text
-            draft = draft._replace(on_sale=draft.on_sale.holding(inherited))
+        on_sale = draft.on_sale.text or sheet.field(product, "on_sale").text
+        if not on_sale and self._empty_on_sale == "inactive":
+            on_sale = "no"
+        # Under the exact name `on_sale`, an empty cell is the default. A room has no price.
+        is_unclear = self._empty_on_sale == UNKNOWN and draft.on_sale.column != "on_sale"
+        if not on_sale and is_unclear and draft.price.text:
+            raise _unclear(draft.on_sale)
+        draft = draft._replace(on_sale=draft.on_sale.holding(on_sale))
         if is_parent:
             draft = self.with_rules_of(product, draft)
         stock = draft.stock
@@ -118,7 +124,7 @@ class Offers:
                 cause = f"sold out according to {cell.column}, so the stock is 0"
                 sheet.report.warnings[cause].append(row.line)
             draft = draft._replace(sold_out=True)
-        return draft if self._has_both else with_one_quantity(draft)
+        return draft if self._has_both else with_one_quantity(draft, sheet.options)
 
     def check_rules(self, row: SheetRow, first: SheetRow) -> None:
         """Warn if a variant lacks a limit, `uses` or sale window that the product's `first` row
@@ -142,10 +148,20 @@ class Offers:
                 return cell
             return cell.holding(cell.text or self._sheet.field(parent, field).text)
 
+        numbers = (self._sheet.field(parent, field).text for field in ("stock", "capacity"))
         return draft._replace(
+            shares_number=any(numbers),
             limit_per_customer=filled("limit_per_customer", draft.limit_per_customer),
             attributes=tuple((each, filled(each.name, cell)) for each, cell in draft.attributes),
         )
+
+
+def _unclear(cell: FileCell) -> CellError:
+    return CellError(
+        cell,
+        f"{cell.text[:40]!r} does not say whether the item is for sale; enter yes or no, or pass"
+        f" --ignore-column {shlex.quote(cell.column)}",
+    )
 
 
 def without_entities(text: str) -> str:

@@ -29,3 +29,4 @@ class ReadOptions:
     # Whether the store supports capacities; otherwise, a `Capacity` column is read as the stock.
     capacities: bool = False
     stock_use: Literal["", "set", "add"] = ""  # what an import does with existing items' stock
+    time_zone: str = ""  # an IANA name or an offset, for times that have no offset

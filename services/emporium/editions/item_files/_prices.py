@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shlex
 from decimal import ROUND_HALF_UP, Decimal
 from functools import partial
 from typing import Final
@@ -13,7 +14,7 @@ from emporium.editions.item_files._column_names import (
     price_role,
     words_of,
 )
-from emporium.editions.item_files._foreign_columns import attribute_named
+from emporium.editions.item_files._rule_columns import NO_VALUE, rule_named
 from emporium.editions.item_files._status import truth_of
 from emporium.editions.item_files.amounts import CURRENCY, price_of, readings
 from emporium.editions.item_files.drafts import NO_CELL, CellError, Draft, FileCell
@@ -27,7 +28,7 @@ _DISCOUNT: Final = re.compile(
 )
 _MODE: Final = re.compile(rf"{_OFF} (mode|type|unit)")
 _SCHEDULE: Final = re.compile(
-    rf"(?=.*\b(sale|special|promo\w*|offer|{_OFF})\b)"
+    rf"(?=.*\b(sales?|special|promo\w*|offer|{_OFF})\b)"
     r".*\b(date|from|to|starts?|ends?|until|expir\w+)\b.*"
 )
 _FLAG: Final = re.compile(r"(variant |product )?(is )?on ?sale")
@@ -90,10 +91,10 @@ class Prices:
                 for at in self._named(_DISCOUNT):
                     self._add_discount(at)
         reducing = [at for at in (*self._sales, *self._discounts) if self._has_amounts(at)]
+        self._dates = self._named(_SCHEDULE)
         if self._sales or self._discounts:
-            self._dates = self._named(_SCHEDULE)
             self._flags = self._named(_FLAG) if self._sales else []
-            dates = (at for at in self._dates if not attribute_named(sheet.header[at]))
+            dates = (at for at in self._dates if not rule_named(sheet.header[at]))
             modes = self._modes if self._discounts else ()
             sheet.used.update(self._sales, self._discounts, dates, self._flags, modes)
         if reducing and self._regular is not None:
@@ -145,10 +146,22 @@ class Prices:
                     unit = _unit_of(discount.text) or _unit_of(mode) or named
                     adjustments.append((unit, discount))
         if self._dates and not sale and all(kind == "surcharge" for kind, _ in adjustments):
-            # This row has no discount, so a date in it cannot be a discount period. Mark such date
-            # columns as unused, so that the user is warned about them.
-            sheet.used -= {x for x in self._dates if _NONZERO_DIGIT.search(sheet.cell(row, x).text)}
+            self._check_undiscounted(row)
         return draft._replace(price=price, adjustments=tuple(adjustments))
+
+    def _check_undiscounted(self, row: SheetRow) -> None:
+        """A date in a row without a discount cannot be a discount period. Reject it if it may be
+        the sale window, and otherwise have its column reported as unused."""
+        for at in self._dates:
+            if _NONZERO_DIGIT.search((cell := self._sheet.cell(row, at)).text):
+                self._sheet.used.discard(at)
+                if rule := rule_named(cell.column):
+                    name = shlex.quote(cell.column)
+                    raise CellError(
+                        cell,
+                        f"{cell.text[:40]!r} could limit the sale or a discount; pass --column"
+                        f" {rule}={name} or --ignore-column {name}",
+                    )
 
     def _first(self, rows: tuple[SheetRow, ...], indexes: list[int]) -> FileCell:
         """The first nonempty cell of these rows and columns, with the line number of `rows[0]`."""
@@ -173,7 +186,7 @@ class Prices:
 
     def _is_price(self, text: str) -> bool:
         """Whether the text is a sale price. Most shops write 0 for "no sale price"."""
-        if text.lower() in {"", "-", "n/a", "none", "null", "no", "false"}:
+        if text.lower() in {*NO_VALUE, "no", "false"}:
             return False
         return self._zero_is_free or is_nonzero(text) or not readings(text)
 

@@ -6,8 +6,11 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from emporium.contracts._rules.supply_rules import NO_OWN_LIMIT
 from emporium.editions.item_files import amounts
+from emporium.editions.item_files._column_names import words_of
 from emporium.editions.item_files._stock_columns import NO_NUMBER
+from emporium.editions.item_files.columns import LOCAL_STOCK
 from emporium.editions.item_files.drafts import CellError, Draft, FileCell, ItemFile, ReadOptions
 
 _NEGATIVE: Final = re.compile(r"[-\u2212\u2013] ?(.+)|\((.+)\)|([0-9]+)-")
@@ -30,19 +33,26 @@ def repeated_lines(file: ItemFile) -> set[int]:
 def capacity_of(cell: FileCell, mark: str) -> int:
     """Parse a capacity, which must be a total, not an increment such as "+5". `mark` is the file's
     decimal mark, if known. Raises CellError."""
+    if cell.text.lower() == "unlimited":
+        return NO_OWN_LIMIT
     if cell.text.lstrip().startswith("+"):
         raise CellError(cell, f"{cell.text[:40]!r} is a change; enter the whole capacity")
     return amounts.stock_of(cell, mark)
 
 
-def with_one_quantity(draft: Draft) -> Draft:
+def with_one_quantity(draft: Draft, options: ReadOptions) -> Draft:
     """Keep only one of the draft's two quantities: the capacity if the row has one and is not sold
-    out, and otherwise the stock."""
+    out, and otherwise the stock. Raises CellError if they differ, unless the user has decided."""
     for each, cell in draft.attributes:
         if each.name == "capacity":
-            if not draft.sold_out and cell.text.strip().lower() not in NO_NUMBER:
-                return draft._replace(stock=draft.stock.holding(""))
-            return draft._replace(attributes=tuple(x for x in draft.attributes if x[0] is not each))
+            if draft.sold_out or cell.text.strip().lower() in NO_NUMBER:
+                others = tuple(x for x in draft.attributes if x[0] is not each)
+                return draft._replace(attributes=others)
+            differs = draft.stock.text.lower() not in {*NO_NUMBER, cell.text.lower()}
+            if differs and "capacity" not in options.columns:
+                cause = "the row has another stock too; empty one cell, or choose the capacity with"
+                raise CellError(cell, f"{cause} --column capacity=NAME")
+            return draft._replace(stock=draft.stock.holding(""))
     return draft
 
 
@@ -80,8 +90,10 @@ class Stocks:
                 advice = "leave the cell empty"
             cause = f"{stock.text[:40]!r} is not a quantity; enter a number, or {advice}"
             raise CellError(stock, cause)
-        negative = options.stock_use == "set" and _NEGATIVE.fullmatch(stock.text)
-        if negative and amounts.readings("".join(negative.groups(""))):
+        # A count, or a till's stock at one location, is negative if the item was oversold.
+        negative = options.stock_use != "add" and _NEGATIVE.fullmatch(stock.text)
+        is_count = negative and (options.stock_use or LOCAL_STOCK.fullmatch(words_of(stock.column)))
+        if negative and is_count and amounts.readings("".join(negative.groups(""))):
             self._report.warnings["negative stock is read as 0"].append(stock.line)
             return 0
         return amounts.stock_of(stock, self._mark)

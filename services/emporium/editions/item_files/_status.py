@@ -24,7 +24,7 @@ _FOR_SALE: Final = frozenset(
 )
 ACTIVE: Final = _FOR_SALE | frozenset(
     "publish public live online onsale approved current both catalog search catalogsearch"
-    " notvisibleindividually".split()
+    " notvisibleindividually unlisted".split()
 )
 INACTIVE: Final = frozenset(
     "draft archived archive hidden inactive disabled unpublished notpublished notactive notvisible"
@@ -33,16 +33,16 @@ INACTIVE: Final = frozenset(
     " notforsale cancelled canceled inaktiv entwurf archiviert gesperrt nichtlieferbar inactif"
     " brouillon archivé inactivo borrador archivado inattivo bozza inactief inativo".split()
 )
-IN_STOCK: Final = frozenset("instock lowstock limitedavailability unlimited".split())
+IN_STOCK: Final = frozenset("instock lowstock limitedavailability unlimited ok low reorder".split())
 SOLD_OUT: Final = frozenset(
     "outofstock soldout sold oos nostock ausverkauft épuisé agotado".split()
 )
 
-_WORDS: Final = ACTIVE | INACTIVE | IN_STOCK | SOLD_OUT
 _FILLER: Final = re.compile(r"\b(product|item|variant|listing|post|is|the)\b| ")
 _KINDS: Final = {
     "positive": re.compile(
-        r"(publish(ing)?|publication|sales?)?status|statut|estado|online|publishedononlinestore"
+        r"(publish(ing)?|publication|sales?|lifecycle)?status|statut|estado|state|lifecycle"
+        r"|online|publishedononlinestore"
         r"|.*visibility|sellable|saleable|saleok|canbesold|availablefor(sale|order|purchase)"
         rf"|allowpurchases|purchasable|{'|'.join(_FOR_SALE)}"
     ),
@@ -52,9 +52,12 @@ _KINDS: Final = {
     "in stock": re.compile("instock|(stock|inventory)status|availability(status)?"),
     "sold out": re.compile("soldout|outofstock|sold"),
 }
-_DIGIT: Final = re.compile("[0-9]")
+# Under these names, a number is a count of units. A hint such as "(1/0)" makes it a status.
+_MAY_COUNT: Final = re.compile(r"(?i)(available|sold)( ?[(\[]\D*)?|in stock ?[(\[]\D*")
+_MAY_DESCRIBE: Final = frozenset({"published", "listed", "state"})  # a date or a region
 _MAX_LENGTH: Final = 60
 UNKNOWN: Final = "unknown"
+UNKNOWN_STOCK: Final = "unknown stock"
 
 
 @lru_cache(maxsize=1024)
@@ -70,8 +73,16 @@ def truth_of(text: str) -> bool | None:
     return word in _YES if word in _YES or word in _NO else None
 
 
+def meaning_of_empty(texts: list[str]) -> str:
+    """What an empty cell means among these values of a column such as "Active": "inactive" beside
+    ticks, UNKNOWN if all values say yes, and otherwise "" for the default."""
+    if "x" in map(word_of, texts):
+        return "inactive"
+    return UNKNOWN if texts and all(map(truth_of, texts)) else ""
+
+
 class Status:
-    """The status columns of a table, found by their names or their values."""
+    """The status columns of a table, found by their names."""
 
     def __init__(self, sheet: Sheet) -> None:
         self._sheet = sheet
@@ -80,31 +91,30 @@ class Status:
         # Names that differ only in brackets, such as "Available (North)" and "Available (South)",
         # describe single locations instead of the product, so those columns are skipped.
         counts = Counter(names.values())
+        is_table = sheet.report.kind == "table"  # in a shop's export, an empty cell means yes
         for index, name in names.items():
             texts, bare = sheet.distinct(index), _FILLER.sub("", words_of(name))
             kind = next((kind for kind, named in _KINDS.items() if named.fullmatch(bare)), "")
             # WooCommerce and Magento also write -1 or 2 for a product that is not published.
             codes = ("-1", "2") if bare.startswith(("published", "online")) else ()
-            # "Visibility in catalog" is not a status, because WooCommerce still sells a product
-            # that this column hides from its listings.
-            if not kind and bare != "visibilityincatalog" and _holds_statuses(texts):
-                kind = "positive"
             if not kind or counts[name] > 1:
                 continue
             meanings = {text: _meaning(kind, text, codes) for text in texts}
-            if kind == "positive" and texts and all(map(truth_of, texts)):
-                # All filled cells say yes, so an empty cell could mean either no or a default of
-                # yes.
-                meanings[""] = UNKNOWN
-            if not _holds_counts(bare, meanings):
-                self._meanings[index] = meanings
+            may_count = _MAY_COUNT.fullmatch(sheet.header[index])
+            if may_count or (is_table and bare in _MAY_DESCRIBE):
+                words = (text for text in texts if not (may_count and readings(text)))
+                if all(meanings[text] in {UNKNOWN, UNKNOWN_STOCK} for text in words):
+                    continue
+            if kind == "positive" and is_table and texts:
+                meanings[""] = meaning_of_empty(texts)
+            self._meanings[index] = meanings
         sheet.used.update(self._meanings)
         if used := [sheet.header[at] for at, meanings in self._meanings.items() if meanings]:
             sheet.report.columns["status"] = ", ".join(used)
 
     def find(self, meaning: str, row: SheetRow, fallback: SheetRow) -> FileCell | None:
-        """Return the row's first status cell that has `meaning` ("inactive", "sold out" or
-        UNKNOWN), or None. An empty cell inherits the value in the `fallback` row."""
+        """Return the row's first status cell that has `meaning`, a result of `_meaning`, or None.
+        An empty cell inherits the value in the `fallback` row."""
         for index, meanings in self._meanings.items():
             each = row if any(row.cells[index : index + 1]) else fallback
             if meanings.get("".join(each.cells[index : index + 1])) == meaning:
@@ -112,38 +122,19 @@ class Status:
         return None
 
 
-def _holds_counts(name: str, meanings: dict[str, str]) -> bool:
-    """Whether a column with a status-like name holds numbers instead of statuses, such as the units
-    available or sold, or the date on which a book was published."""
-    numbers = {text for text in meanings if _DIGIT.search(text)}
-    if not numbers or any(meanings[text] != UNKNOWN for text in meanings.keys() - numbers):
-        return False
-    if name == "sold":
-        return all(map(readings, numbers))
-    return any(meanings[text] == UNKNOWN for text in numbers)
-
-
-def _holds_statuses(texts: list[str]) -> bool:
-    """Whether the values alone identify a status column. Pairs such as online and offline, or
-    public and private, are not enough, because they can also describe the product."""
-    if not all(word_of(text) in _WORDS for text in texts):
-        return False
-    words = set(map(word_of, texts))
-    return bool(
-        words & (_FOR_SALE | IN_STOCK | {"publish", "onsale"}) and words & (INACTIVE | SOLD_OUT)
-    )
-
-
 def _meaning(kind: str, text: str, codes: tuple[str, ...]) -> str:
-    """Classify a status value as "inactive", "sold out" or UNKNOWN, or as "" if the product can be
-    sold. `kind` is the column's key in `_KINDS`, and `codes` are numbers that mean inactive."""
+    """Classify a status value as "inactive", "sold out", UNKNOWN or UNKNOWN_STOCK, or as "" if the
+    product can be sold. `kind` is a key of `_KINDS`, and `codes` are numbers that mean inactive."""
+    is_rule = kind in {"positive", "negative"}
     word, truth = word_of(text), truth_of(text)
     if truth is not None:
         if truth == (kind in {"positive", "in stock"}):
             return ""
-        return "inactive" if kind in {"positive", "negative"} else "sold out"
+        return "inactive" if is_rule else "sold out"
     if word in INACTIVE or word in codes or (kind == "positive" and word == "none"):
         return "inactive"
     if word in SOLD_OUT:
         return "sold out"
-    return "" if word in ACTIVE or word in IN_STOCK else UNKNOWN
+    if word in ACTIVE or word in IN_STOCK:
+        return ""
+    return UNKNOWN if is_rule else UNKNOWN_STOCK

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from typing import Final
 
 from emporium.editions.item_files._column_names import price_role, words_of
@@ -29,6 +29,14 @@ _VALUE: Final = re.compile(
 _LABEL: Final = re.compile(
     r"(.+ )?(id|no|nr|number|code|barcode|ean|upc|gtin|isbn|line|pos|position|date|year|percent)"
 )
+# The end of an id column's name in a delivery, unless the name says that it is the supplier's id.
+_PART_NUMBER: Final = re.compile(
+    r"(?!supplier|vendor|manufacturer|mf[gr]|our).+(sku|(part|item|article)(number|no))"
+)
+_IN_STORE: Final = re.compile("stock|inventory|onhand|available|remaining|bestand")
+_MEASURE: Final = re.compile(
+    r"(?i)[0-9] ?([mc]?l|lit\w+|[mgt]b|m?ah|k?wh|k?g|lbs?|(fl )?oz|cups?)\b"
+)
 NO_NUMBER: Final = frozenset({"", "-", "n/a"})
 _OUR_COLUMNS: Final = frozenset("title topic price stock on_sale limit_per_customer".split())
 
@@ -41,7 +49,6 @@ class StockColumns:
     ) -> None:
         self._header, self._values, self._options = list(header), values, options
         self._chosen = dict(options.columns)
-        self.warnings: list[str] = []
 
     def fields(self, synonyms: Synonyms) -> dict[str, int]:
         """The column index of each field. If the table has a capacity column but no stock column,
@@ -51,11 +58,17 @@ class StockColumns:
             chosen.setdefault("stock", chosen.pop("capacity"))
         if options.stock_use == "add":
             return self._of_delivery(synonyms)
-        if options.stock_use == "set" and "stock" not in chosen:
-            self._choose_count(synonyms)
+        if "stock" in options.columns:
+            return self._with_capacity(synonyms)
+        is_count = options.stock_use == "set" and options.stock is None
+        keys = " ".join(synonyms["stock"]).split()
+        if is_count and not self._named(lambda name: key_of(name) in keys):
+            self._choose(self._quantities(LOCAL_STOCK, _COUNTED))
+        if options.is_import:
+            self._reject_delivery()
         found = self._with_capacity(synonyms)
-        if "stock" in found and "capacity" not in found:
-            self._check_stock(found)
+        if is_count and "stock" in found:
+            self._choose(sorted({found["stock"], *self._quantities(_COUNTED)}))
         return found
 
     def may_be_valuation(self, found: dict[str, int]) -> bool:
@@ -108,47 +121,35 @@ class StockColumns:
 
     def _choose(self, candidates: list[int]) -> None:
         if len(set(map(self._values, candidates))) > 1:
-            raise ValueError(self._ambiguity(candidates))
+            names = " or ".join(repr(self._header[at]) for at in candidates)
+            field = "the delivered quantity" if self._options.stock_use == "add" else "stock"
+            raise ValueError(
+                f"{field} is ambiguous: it could be {names}; choose one with --column stock=NAME"
+            )
         if candidates:
             self._chosen["stock"] = self._header[candidates[0]]
 
-    def _ambiguity(self, candidates: list[int]) -> str:
-        names = " or ".join(repr(self._header[at]) for at in candidates)
-        field = "the delivered quantity" if self._options.stock_use == "add" else "stock"
-        return f"{field} is ambiguous: it could be {names}; choose one with --column stock=NAME"
-
-    def _choose_count(self, synonyms: Synonyms) -> None:
-        """Choose the column for `--set-stock` if no column has a standard stock name. A column such
-        as "Counted" or "In stock [Main Street]" qualifies even if some of its values are invalid or
-        negative."""
-        keys = " ".join(synonyms["stock"]).split()
-        if self._options.stock is None and not self._named(lambda name: key_of(name) in keys):
-            self._choose(self._quantities(LOCAL_STOCK, _COUNTED))
-            if not self._chosen.keys() & {"stock", "capacity"}:
-                for at in self._quantities(_DELIVERED):
-                    advice = "pass --add-stock instead of --set-stock"
-                    raise ValueError(f"{self._header[at]!r} is a delivery; {advice}")
-
-    def _check_stock(self, found: dict[str, int]) -> None:
-        """Warn or raise ValueError if another column with different numbers could be the stock."""
-        if "stock" in self._options.columns or self._options.stock is not None:
-            return
-        stock, is_set = found["stock"], self._options.stock_use == "set"
-        patterns = [_COUNTED, _DELIVERED] * is_set
-        patterns += [LOCAL_STOCK] * bool(LOCAL_STOCK.fullmatch(words_of(self._header[stock])))
-        numbers = self._values(stock)
-        if rivals := [at for at in self._quantities(*patterns) if self._values(at) != numbers]:
-            has_prices = "price" in found and price_role(self._header[found["price"]]) != "cost"
-            if is_set and (not has_prices or {*rivals} & {*self._quantities(_COUNTED)}):
-                raise ValueError(self._ambiguity([stock, *rivals]))
-            self.warnings.append(self._ambiguity([stock, *rivals]))
+    def _reject_delivery(self) -> None:
+        """Raise ValueError for a delivery note, whose titles and prices are the supplier's. A table
+        that also has prices and a column such as "In stock" is a catalog."""
+        stocks = self._named(lambda name: _IN_STORE.search(key_of(name)))
+        for at in self._quantities(_DELIVERED):
+            others = [each for each in stocks if each != at and self._has_numbers(each)]
+            if not (others and self._named(price_role)):
+                name = shlex.quote(self._header[at])
+                raise ValueError(
+                    f"{self._header[at]!r} marks a delivery; pass --add-stock to add it to the"
+                    f" stock, or else --ignore-column {name} or --column stock={name}"
+                )
 
     def _of_delivery(self, synonyms: Synonyms) -> dict[str, int]:
         """Find the columns of the id, the title and the delivered quantity for `--add-stock`."""
         if "stock" not in self._chosen:
             self._choose(self._quantities(_DELIVERED))
         hidden = self._named(lambda name: price_role(name) or key_of(name) == "capacity")
-        found = self._positions(synonyms, hidden)
+        keys = [*map(key_of, self._header)]
+        parts = "" if "item" in keys else " ".join(filter(_PART_NUMBER.fullmatch, keys))
+        found = self._positions({**synonyms, "id": (*synonyms["id"], parts)}, hidden)
         if "stock" in found and "stock" not in self._options.columns:
             others = sorted({*self._named(bool)} - {*hidden, *found.values()})
             self._choose([found["stock"], *filter(self._may_be_delivered, others)])
@@ -164,45 +165,36 @@ class StockColumns:
         return bool(_MAY_BE_DELIVERED.fullmatch(words)) or self._has_numbers(column)
 
     def _with_capacity(self, synonyms: Synonyms) -> dict[str, int]:
-        if "capacity" in self._chosen:
-            found = self._positions(synonyms)
-            return {"stock": found["capacity"]} | found
         named = self._named(lambda name: key_of(name) == "capacity")
-        if len(named) != 1 or not (self._options.capacities or is_ours(self._header)):
-            return self._positions(synonyms)
-        others: dict[str, int] = {}
-        # A column named "Capacity" can itself be read as the stock, so hide it to see whether the
-        # table has a separate stock column. If this search fails, the table is searched again below
-        # with that column visible, which raises any error that hiding did not cause.
-        with suppress(ValueError):
-            others = self._positions(synonyms, named)
-        if "stock" in others:
-            is_read = is_ours(self._header) or self._lists_rooms(others["stock"], named[0])
-            return others | {"capacity": named[0]} if is_read else others
+        if len(named) == 1 and (self._options.capacities or is_ours(self._header)):
+            self._chosen.setdefault("capacity", self._header[named[0]])
         found = self._positions(synonyms)
-        is_read = found.get("stock") == named[0] and self._options.stock is None
-        return found | {"capacity": named[0]} if is_read else found
+        if "capacity" not in found:
+            return found
+        if "stock" in found:
+            is_read = is_ours(self._header) or self._counts_seats(found)
+        else:
+            is_read = self._options.stock is None or "uses" in found
+            found["stock"] = found["capacity"]
+        if not is_read and "capacity" not in self._options.columns:
+            del found["capacity"]
+        return found
 
-    def _lists_rooms(self, stock: int, capacity: int) -> bool:
-        """Whether the capacity column counts the seats of rooms, and so replaces the stock.
+    def _counts_seats(self, found: dict[str, int]) -> bool:
+        """Whether a capacity column beside a stock column replaces the stock where it is filled.
 
-        "Capacity" can also describe a product, such as 64 (GB) or 500 ml. Such a row has a separate
-        stock, whereas a room's stock is empty or equals its capacity. Shopify and WooCommerce
-        exports are excluded: they never list rooms, but leave the stock empty if it is untracked.
+        "Capacity" can also describe a product, such as 500 ml or 64 (GB). It does so in a shop's
+        export, if it has units of measure, or if a table without `uses` has a different stock.
         """
-        stocks, sizes = self._values(stock), self._values(capacity)
+        stocks, sizes = self._values(found["stock"]), self._values(found["capacity"])
+        is_shop = self._named(lambda name: key_of(name) in {"variantprice", "regularprice"})
+        if is_shop or any(map(_MEASURE.search, sizes)):
+            return False
         filled = [at for at, size in enumerate(sizes) if size.lower() not in NO_NUMBER]
         if filled and _is_total(stocks, filled[-1]) and _is_total(sizes, filled[-1]):
             filled.pop()
-        rows = {(stocks[at], sizes[at]) for at in filled}
-        return (
-            not self._named(lambda name: key_of(name) in {"variantprice", "regularprice"})
-            and any(size != "0" or not units for units, size in rows)
-            and all(
-                (units == size or units.lower() in NO_NUMBER)
-                and any(value == int(value) for value in readings(size).values())
-                for units, size in rows
-            )
+        return "uses" in found or all(
+            stocks[at].lower() in NO_NUMBER or stocks[at] == sizes[at] != "0" for at in filled
         )
 
 

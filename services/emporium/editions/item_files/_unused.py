@@ -7,14 +7,14 @@ import shlex
 from collections.abc import Sequence
 from typing import Final
 
-from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
 from emporium.contracts._rules.text import in_a_line
-from emporium.editions.item_files._column_names import SAMPLE, is_reduction
-from emporium.editions.item_files._foreign_columns import attribute_named, is_valid
+from emporium.editions.item_files._column_names import is_reduction
+from emporium.editions.item_files._rule_columns import rule_named
 from emporium.editions.item_files.columns import key_of, may_mean_limit
 from emporium.editions.item_files.sheet import Sheet
 
 _MAX_NAME: Final = 80
+_SIMILAR: Final = {"capacity": "capacity", "room": "uses", "venue": "uses"}
 # The standard columns of each shop's export that affect neither what is sold nor its price, and so
 # need no warning. Names are normalized by `key_of`. A pattern `key=value` matches a column only if
 # all its filled cells have that value.
@@ -52,6 +52,9 @@ class Unused:
             if at not in sheet.used and any(map(str.strip, sheet.distinct(at)))
         }
         sheet.report.unread_capacity = left.get(sheet.keys.get("capacity", -1), "")
+        if (uses := sheet.keys.get("uses")) in left:
+            cells = (sheet.cell(row, uses) for row in sheet.rows)
+            sheet.report.unread_uses = [cell for cell in cells if cell.text]
         names = [
             f"{name[:_MAX_NAME] or f'column {at + 1}'!r}{_hint(sheet, at)}"
             for at, name in left.items()
@@ -60,7 +63,7 @@ class Unused:
         if count := len(left) - len(names):
             sheet.report.skipped[f"{count} descriptive column{'s' * (count > 1)}"] = []
         if names:
-            expected = ("stock",) if sheet.options.stock_use else ("title", "stock")
+            expected = ("stock",) if sheet.options.stock_use else ("title", "price", "stock")
             missing = " or ".join(each for each in expected if each not in sheet.fields)
             lack = f"; no column was found for the {missing}" if missing else ""
             advice = "pass --column FIELD=NAME to read a column, or --ignore-column NAME"
@@ -84,29 +87,15 @@ def _is_harmless(sheet: Sheet, index: int) -> bool:
 
 
 def _hint(sheet: Sheet, index: int) -> str:
-    """Suggest the option that would read an unused column, judging by its name or values."""
-    name, texts = sheet.header[index], sheet.distinct(index)[:SAMPLE]
+    """Suggest the option that would read an unused column, judging by its name."""
+    name = sheet.header[index]
     if sheet.options.stock_use == "add":
         # `--add-stock` changes only the stock, so there is no other field to suggest.
         return ""
-    cause = ""
-    if attribute := attribute_named(name):
-        fields = [attribute.name]
-        invalid = (text for text in sheet.distinct(index) if not is_valid(attribute, text))
-        cause = next((f"{text[:_MAX_NAME]!r} is invalid; " for text in invalid), "")
-    elif key_of(name) == "capacity" and sheet.options.capacities:
-        fields, cause = ["capacity"], "if it counts seats and replaces the stock, "
-    elif may_mean_limit(name):
-        fields = ["limit_per_customer"]
-    else:
-        # Guess from the values only if they are distinctive, such as "hall:2" or a timestamp. A
-        # number, a boolean or a time of day could belong to any field.
-        fields = [
-            each.name
-            for each in ITEM_ATTRIBUTES
-            if all(re.match(r"\d*[^\d:].*:", text) and is_valid(each, text) for text in texts)
-        ]
-    options = [f"--column {x}={shlex.quote(name)}" for x in fields if x not in sheet.fields]
+    similar = "limit_per_customer" if may_mean_limit(name) else _SIMILAR.get(key_of(name))
+    field = rule_named(name) or similar
+    is_open = field and field not in sheet.fields
+    options = [f"--column {field}={shlex.quote(name)}"] if is_open else []
     if is_reduction(name) and not sheet.options.apply_discounts:
         options.append("--apply-discounts")
-    return f" ({cause}see {' or '.join(options)})" if options and 0 < len(name) <= _MAX_NAME else ""
+    return f" (see {' or '.join(options)})" if options and 0 < len(name) <= _MAX_NAME else ""

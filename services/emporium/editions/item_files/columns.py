@@ -23,11 +23,15 @@ space-separated string of names as `key_of` normalizes them. The first rank with
 wins, and two matches in one rank are ambiguous."""
 
 _OTHER_NAMES: Final = {"limit_per_customer": "maxpercustomer maximumpercustomer"}
-_SHORT_LABELS: Final = {"limit_per_customer": "limit"}  # as in the CLI's output
+_OTHER_LABELS: Final = {
+    "limit_per_customer": "limit limitperperson maxperperson",
+    "sale_starts_at": "salestart salesstart",
+    "sale_ends_at": "saleend salesend",
+}
 SALE_RULES: Final[Synonyms] = {
     each.name: (
         f"{each.name.replace('_', '')} {_OTHER_NAMES.get(each.name, '')}",
-        f"{words_of(each.label).replace(' ', '')} {_SHORT_LABELS.get(each.name, '')}",
+        f"{words_of(each.label).replace(' ', '')} {_OTHER_LABELS.get(each.name, '')}",
     )
     for each in ITEM_ATTRIBUTES
     if each.name != "capacity"  # `_stock_columns` finds the capacity column
@@ -93,7 +97,8 @@ _MEASURE_NAME: Final = re.compile(r"unity|base unit.*|unit pric.* (measure|unit)
 _MEASURE_VALUE: Final = re.compile(MEASURE)
 LOCAL_STOCK: Final = re.compile(
     r"(current quantity|(in|current) stock|inventory|on hand)"
-    r"(?!.*\b(value|cost|id|alert|min|max|low|date|track\w*|policy|account)\b) .+"
+    r"(?!.*\b(value|cost|id|code|alert|min|max|low|date|track\w*|policy|account)\b)"
+    r"(?! (location|number|no|type|status|0 1|1 0)$) .+"
     r"|(product|variant) (quantity|qty|stock|inventory quantity)|.+ warehouse quantity"
 )
 
@@ -143,10 +148,7 @@ def positions(
     found = {
         field: _one(header, field, _named(header, name), name) for field, name in chosen.items()
     }
-    rest = [
-        "" if index in found.values() or may_mean_discounted(name) else name
-        for index, name in enumerate(header)
-    ]
+    rest = ["" if index in found.values() else name for index, name in enumerate(header)]
     for field, ranks in {**synonyms, **SALE_RULES}.items():
         is_general = ranks is SYNONYMS["price"]
         if field not in found and not is_general and (matches := _matches(rest, ranks)):
@@ -162,7 +164,7 @@ def positions(
     # Fall back to a stock column that names a location, such as "In stock [Main Street]".
     if "stock" not in found:
         local = [at for at, name in enumerate(rest) if LOCAL_STOCK.fullmatch(words_of(name))]
-        if len(local := [at for at in local if _holds_quantities(values(at))]) == 1:
+        if len(local := [at for at in local if any(map(readings, values(at)))]) == 1:
             found["stock"], rest[local[0]] = local[0], ""
     if "price" not in found and (matches := _price_candidates(rest, values)):
         found["price"] = _one(header, "price", matches)
@@ -177,10 +179,6 @@ def positions(
             f"{header[found['price']]}: prices must be amounts such as 10.50, not cents"
         )
     return ordered
-
-
-def _holds_quantities(texts: tuple[str, ...]) -> bool:
-    return any(texts) and all(readings(text) for text in set(texts) if text)
 
 
 def _price_candidates(names: Sequence[str], values: Callable[[int], tuple[str, ...]]) -> list[int]:

@@ -96,6 +96,6 @@ def _is_totals_row(sheet: Sheet, row: SheetRow, above: Sequence[_Sums], *, is_la
     is_product = len(names) >= len(cells) or sum(bool(_MENTION.search(n)) for n in names) > 1
     if adds_up and not is_product and (mentioned or not texts):
         return True
-    if (adds_up or labelled) and not is_product:
+    if (adds_up or labelled) and has_price and not is_product:
         sheet.report.warnings["read as an item, but resembles a totals row"].append(row.line)
     return False

@@ -54,6 +54,8 @@ class ItemFile:
     exported: dict[int, ExportCells] = field(default_factory=dict)  # by line
     may_be_valuation: bool = False  # the prices may be inventory costs instead of selling prices
     unread_capacity: str = ""  # the name of a column `Capacity` whose values were not used
+    # The cells of a column `Uses` that was taken for prose, although they may name a store's items.
+    unread_uses: list[FileCell] = field(default_factory=list)
 
     def summary(self) -> list[str]:
         """Return lines that report the item count, the columns used, skipped rows and warnings."""

@@ -7,6 +7,7 @@ rows.
 from __future__ import annotations
 
 import csv
+import shlex
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace
@@ -21,13 +22,15 @@ from emporium.contracts._rules.attributes import NO_ITEM_ATTRIBUTES, ItemAttribu
 from emporium.contracts._rules.item_rules import first_problem
 from emporium.contracts._rules.limits import ITEM_ID, LONGEST_TITLE, LONGEST_TOPIC
 from emporium.contracts._rules.price_decimals import price_rule
-from emporium.contracts._rules.still_selling import still_selling
+from emporium.contracts._rules.still_selling import WINDOW, still_selling
+from emporium.contracts._rules.supply_rules import NO_OWN_LIMIT
 from emporium.contracts._rules.text import RULE, in_a_line, is_text
 from emporium.contracts.activity import InitialItem
 from emporium.editions.item_files import (
     _currency,
     _invalid_rows,
     _prices,
+    _times,
     _workbook,
     amounts,
     init_lines,
@@ -42,8 +45,9 @@ from emporium.editions.item_files._quantities import (
     capacity_of,
     repeated_lines,
 )
+from emporium.editions.item_files._rule_columns import NO_VALUE
 from emporium.editions.item_files._unused import Unused
-from emporium.editions.item_files.columns import fields_in
+from emporium.editions.item_files.columns import SALE_RULES, fields_in
 from emporium.editions.item_files.drafts import (
     CellError,
     Draft,
@@ -218,35 +222,40 @@ def _validated(
         line = draft.item.line
         try:
             _check_id(draft.item, {} if is_delivery else first_lines)
-            quantity, attributes = stocks.of(draft), _attributes(draft, mark)
+            quantity = stocks.of(draft)
+            attributes = _attributes(draft, mark, options, has_stock=quantity is not None)
             # An item with a capacity starts with that much stock. An import keeps the row's stock
             # instead, because it detects edits by comparing it with the stock at export time.
             is_compared = options.is_import and draft.stock.text
             if attributes and attributes.capacity is not None and not is_compared:
                 quantity = attributes.capacity
+            on_sale = _is_on_sale(draft, attributes)
+            has_price = draft.price.text or (
+                draft.price.column and (on_sale or not _is_room(attributes))
+            )
             item = InitialItem(
                 draft.item.text,
                 quantity or 0,
-                _price(draft, options, mark, report) if draft.price.column else 0,
+                _price(draft, options, mark, report) if has_price else 0,
                 _text(draft.topic.holding(draft.topic.text or options.topic), LONGEST_TOPIC),
                 _text(draft.title, LONGEST_TITLE),
-                sale_rules.on_sale_of(draft.on_sale),
+                on_sale,
                 sale_rules.limit_of(draft.limit_per_customer, mark),
                 attributes,
             )
             if options.is_import:
                 report.sources.append(_source(draft, options, mark, report))
         except CellError as error:
-            report.invalid[line] = error
+            report.invalid[line] = _with_remedy(error, report)
             continue
         if quantity is None and not options.is_import:
             report.warnings[NO_STOCK].append(line)
-        if report.columns and draft.price.column and not item.price:
+        if report.columns and item.on_sale and not item.price and not options.is_import:
             report.warnings["the price is 0"].append(line)
         titles[line] = item.title
         yield line, item
     counts = Counter(titles.values())
-    if report.columns and len(counts) < len(titles) and not is_delivery:
+    if report.columns and len(counts) < len(titles) and not (is_delivery or report.exported):
         lines = [line for line, title in titles.items() if counts[title] > 1]
         report.warnings["several items have the same title"] = lines
 
@@ -268,10 +277,18 @@ def _consistent(
         for line, each in items.items():
             if each.attributes and (found := first_problem({each.item: each.attributes}, stored)):
                 cell = FileCell("", line, report.columns[found.field])
-                report.invalid[line] = CellError(cell, found.rule)
+                report.invalid[line] = _with_remedy(CellError(cell, found.rule), report)
         items = {line: each for line, each in items.items() if line not in report.invalid}
     report.sources = [each for each in report.sources if each.line in items]
     return tuple(items.values())
+
+
+def _with_remedy(error: CellError, report: ItemFile) -> CellError:
+    """If the invalid cell holds a rule, add the option that loads the file without that rule."""
+    column = error.cell.column
+    if column in map(report.columns.get, (*SALE_RULES, "capacity")):
+        error.args = (f"{error}; --ignore-column {shlex.quote(column)} drops the column",)
+    return error
 
 
 def _check_windows(report: ItemFile) -> None:
@@ -308,18 +325,42 @@ def _price(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> i
     return rounded
 
 
-def _attributes(draft: Draft, mark: str) -> ItemAttributes | None:
+def _attributes(
+    draft: Draft, mark: str, options: ReadOptions, *, has_stock: bool
+) -> ItemAttributes | None:
     values: dict[str, Any] = {}
     for each, cell in draft.attributes:
-        if each.name == "capacity" and cell.text.strip():
+        if (text := cell.text.strip()).lower() in NO_VALUE:
+            continue
+        if each.name == "capacity":
             values[each.name] = capacity_of(cell, mark)
+            if values[each.name] == NO_OWN_LIMIT and not (options.is_import or "uses" in values):
+                raise CellError(cell, f"{text!r} needs `uses`, or nothing limits the item")
             continue
         try:
-            if (text := cell.text.strip()) and (value := each.kind.parse(text)) != each.default:
+            if each.name in WINDOW:
+                is_end = each.name == "sale_ends_at"
+                text = _times.with_offset(text, options.time_zone, is_end=is_end)
+            if (value := each.kind.parse(text)) != each.default:
                 values[each.name] = value
         except ValueError as error:
             raise CellError(cell, f"{cell.text[:40]!r} {error}") from None
+    # `parse_items` does not ask for capacities, but must read the column in our own files.
+    has_column = not options.is_import and any(x.name == "capacity" for x, _ in draft.attributes)
+    is_unlimited = "uses" in values and not has_stock and not draft.shares_number
+    if is_unlimited and (options.capacities or has_column):
+        values.setdefault("capacity", NO_OWN_LIMIT)
     return ItemAttributes(**values) if values else None
+
+
+def _is_room(attributes: ItemAttributes | None) -> bool:
+    return attributes is not None and attributes.capacity is not None and not attributes.uses
+
+
+def _is_on_sale(draft: Draft, attributes: ItemAttributes | None) -> bool:
+    """A room without a price is closed, unless its row says otherwise."""
+    is_closed = _is_room(attributes) and not (draft.price.text or draft.on_sale.text)
+    return not is_closed and sale_rules.on_sale_of(draft.on_sale)
 
 
 def _source(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> ItemSource:
@@ -330,7 +371,7 @@ def _source(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> 
     given = {
         "title": in_title_column and draft.title != draft.item,
         "topic": draft.topic.text,
-        "price": draft.price.column,
+        "price": draft.price.text,
         "stock": options.stock is not None or draft.stock.text.strip() or draft.sold_out,
         "on_sale": draft.on_sale.text.strip(),
         "limit_per_customer": draft.limit_per_customer.column,

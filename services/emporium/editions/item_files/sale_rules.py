@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from emporium.editions.item_files import amounts
+from emporium.editions.item_files._rule_columns import NO_VALUE
 from emporium.editions.item_files._status import ACTIVE, INACTIVE, word_of
 from emporium.editions.item_files.drafts import FileCell
 from emporium.editions.item_files.shop_values import is_published
@@ -10,10 +11,7 @@ from emporium.editions.item_files.shop_values import is_published
 
 def on_sale_of(cell: FileCell) -> bool:
     """Parse whether an item can be bought. An empty cell means yes. Raises CellError."""
-    word = cell.text.strip().lower()
-    if word in {"", "y", "n"}:
-        return word != "n"
-    if (status := word_of(word)) in ACTIVE or status in INACTIVE:
+    if (status := word_of(cell.text)) in ACTIVE or status in INACTIVE:
         return status in ACTIVE
     return is_published(cell.holding(cell.text.strip()))
 
@@ -21,6 +19,6 @@ def on_sale_of(cell: FileCell) -> bool:
 def limit_of(cell: FileCell, mark: str) -> int:
     """Parse a limit per customer. `mark` is the file's decimal mark, if known. Returns 0 if the
     item has no limit. Raises CellError."""
-    if cell.text.strip().lower() in {"", "-", "n/a", "none", "null", "unlimited"}:
+    if cell.text.strip().lower() in {*NO_VALUE, "unlimited"}:
         return 0
     return amounts.stock_of(cell, mark)

@@ -11,17 +11,11 @@ from typing import Final, NamedTuple
 
 from emporium.contracts._rules.attributes import LATER_ITEM_ATTRIBUTES
 from emporium.editions.item_files._column_names import is_nonzero, unknown_words
-from emporium.editions.item_files._foreign_columns import foreign_columns
+from emporium.editions.item_files._rule_columns import rule_header
 from emporium.editions.item_files._stock_columns import StockColumns
 from emporium.editions.item_files._workbook_script import MAX_ROWS
 from emporium.editions.item_files.amounts import could_be_one_number, readings
-from emporium.editions.item_files.columns import (
-    SYNONYMS,
-    Synonyms,
-    fields_in,
-    key_of,
-    may_mean_discounted,
-)
+from emporium.editions.item_files.columns import SYNONYMS, Synonyms, fields_in, key_of
 from emporium.editions.item_files.drafts import (
     NO_CELL,
     CellError,
@@ -85,7 +79,7 @@ class Sheet:
         self.keys = {key_of(name): index for index, name in enumerate(self.header)}
         self.fields: dict[str, int] = {}
         self.used: set[int] = set()  # the columns read so far; the rest are reported as unused
-        self._shifted: set[int] = set()  # the lines of rows whose values are in the wrong columns
+        self.shifted: set[int] = set()  # the lines of rows whose values are in the wrong columns
         self._distinct: dict[int, list[str]] = {}
         self.rows: list[SheetRow] = []
         self.empty_lines: set[int] = set()
@@ -115,7 +109,8 @@ class Sheet:
     def find_columns(self, kind: str, synonyms: Synonyms = SYNONYMS) -> None:
         """Assign the columns to item fields, and mark a row as invalid if an unquoted separator has
         shifted its values into the wrong columns."""
-        columns = StockColumns(self._without_foreign_columns(), self._values, self.options)
+        header = rule_header(self.header, self._values, self.options)
+        columns = StockColumns(header, self._values, self.options)
         try:
             self.fields = columns.fields(synonyms)
         except ValueError as error:
@@ -126,25 +121,21 @@ class Sheet:
         self._check_other_headers()
         if self.fields.get("stock", -1) == self.fields.get("capacity"):
             del self.report.columns["stock"]
-        self.report.warnings.update({each: [] for each in columns.warnings})
         self._check_long_rows()
-        self._shifted = set(self.report.invalid)
+        self.shifted = set(self.report.invalid)
         self._check_currency_column()
         if (held := self.keys.get("held")) is not None and (
             self.options.is_import or not any(map(is_nonzero, self.distinct(held)))
         ):
             self.used.add(held)
-        if "price" not in self.options.columns:
+        if "price" in self.fields and "price" not in self.options.columns:
             stated = {field: self.fields[field] for field in self.report.columns}
             self.report.may_be_valuation = columns.may_be_valuation(stated)
             if doubt := self._doubt_about_price():
                 self.report.warnings[doubt] = []
 
     def _doubt_about_price(self) -> str:
-        name = self.report.columns.get("price")
-        if name is None:
-            kept = "no price column, so prices are kept; see --column price=NAME"
-            return "" if self.options.stock_use else kept
+        name = self.report.columns["price"]
         if key_of(name) == "cost":
             if self.options.is_import and self.report.may_be_valuation:
                 # The import prints its own warning, because only new items get this price, and only
@@ -159,20 +150,6 @@ class Sheet:
             )
         return ""
 
-    def _without_foreign_columns(self) -> list[str]:
-        """Return the header, with blanks for the columns that are named like an item attribute but
-        mean something else. An "On sale" column that means "can be bought", rather than
-        "discounted", is renamed to `on_sale`."""
-        header = list(self.header)
-        chosen = [name.casefold().split() for name in self.options.columns.values()]
-        foreign = set(foreign_columns(self.header, self._values, self.options.columns))
-        for at, name in enumerate(self.header):
-            if name.casefold().split() not in chosen and (
-                at in foreign or may_mean_discounted(name)
-            ):
-                header[at] = "" if at in foreign else "on_sale"
-        return header
-
     def unused(self) -> list[int]:
         """The named columns that nothing has read so far."""
         return [at for at, name in enumerate(self.header) if name and at not in self.used]
@@ -181,7 +158,7 @@ class Sheet:
         """The distinct nonempty values of a column, as written in the file. Rows whose values are
         shifted into the wrong columns are ignored."""
         if index not in self._distinct:
-            rows = (row for row in self.rows if row.line not in self._shifted)
+            rows = (row for row in self.rows if row.line not in self.shifted)
             texts = dict.fromkeys(row.cells[index] for row in rows if index < len(row.cells))
             self._distinct[index] = list(filter(None, texts))
         return self._distinct[index]

@@ -2,24 +2,19 @@
 
 from __future__ import annotations
 
-from typing import Final
-
+from emporium.editions.item_files._status import truth_of
 from emporium.editions.item_files.amounts import readings
 from emporium.editions.item_files.drafts import CellError, FileCell
 from emporium.editions.item_files.sheet import Sheet, SheetRow
 
-# Spreadsheets save true and false in the user's language. In WooCommerce's `Published` column, -1
-# marks a draft, and 2 a product that is pending review.
-_YES: Final = "1 true yes wahr vrai verdadero vero waar verdadeiro".split()
-_NO: Final = "0 -1 2 false no falsch faux falso onwaar".split()
-
 
 def is_published(cell: FileCell) -> bool:
     """Parse a `Published` cell as a boolean. An empty cell means yes. Raises CellError."""
-    word = cell.text.lower().removesuffix(".0") or "true"
-    if word not in _YES + _NO:
+    word = cell.text.removesuffix(".0") or "true"
+    # In WooCommerce, -1 marks a draft, and 2 a product that is pending review.
+    if (truth := word not in {"-1", "2"} and truth_of(word)) is None:
         raise CellError(cell, f"{cell.text[:40]!r} must be true, false, 1 or 0")
-    return word in _YES
+    return truth
 
 
 def without_backorders(sheet: Sheet, row: SheetRow) -> FileCell:

@@ -48,7 +48,7 @@ def drafts(sheet: Sheet) -> Iterator[Draft]:
         products.setdefault(sheet.column(row, *_HANDLE).text, row)
     products.pop("", None)
     skus = Counter(sheet.field(row, "id").text for row in sheet.rows)
-    offers = Offers(sheet, is_shop=True)
+    offers = Offers(sheet)
 
     def draft_of(row: SheetRow) -> Draft | None:
         handle = sheet.column(row, *_HANDLE)

@@ -50,7 +50,7 @@ def drafts(sheet: Sheet) -> Iterator[Draft]:
     parents = {sheet.column(row, "sku").text: row for row in sheet.rows}
     parents |= {f"id:{sheet.column(row, 'id').text}": row for row in sheet.rows}
     parents.pop("", None)
-    offers = Offers(sheet, is_shop=True, zero_is_free=True)
+    offers = Offers(sheet, zero_is_free=True)
 
     def draft_of(row: SheetRow) -> Draft | None:
         parent = parents.get(sheet.column(row, "parent").text, row)

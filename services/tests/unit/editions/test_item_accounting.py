@@ -43,12 +43,10 @@ def test_one_message_names_every_unused_column_that_has_values():
     [
         ("ID;Nome;Preço\n1;Pipa;24,50", "title"),
         ("sku,price,held\na,1,3", "held"),
-        ("sku,price,Limit\na,1,18+", "--column limit_per_customer=Limit"),
-        (f"sku,price,Sale ends\na,1,{TIME}\nb,1,May", "--column sale_ends_at='Sale ends'"),
+        ("sku,price,Order limit\na,1,2", "--column limit_per_customer='Order limit'"),
         ("sku,price,sale price,Sale opens date\na,2,1,\nb,2,,2040-01-01", "Sale opens date"),
         ("sku,price,Compare at price,On sale\na,1,,no", "--column on_sale='On sale'"),
-        (f"sku,price,Sale ends\na,1,{TIME}\nb,1,May", "'May'"),
-        ("sku,price,On Sale\na,1,no", "--column on_sale='On Sale'"),
+        ("sku,price,On Sale\na,1,20%", "--column on_sale='On Sale'"),
         ("sku,title,price,Uses\na,Tea,1,Drink\nb,Mug,1,Tea", "Uses"),
         ("sku,price,Uses\n1,1,2\n2,1,1", "Uses"),
         ("Handle,Title,Variant Price,Vendor,Seats\na,A,1,V,4", "Seats"),
@@ -124,17 +122,18 @@ def test_variants_have_the_rules_of_their_parent(text):
         assert rules(text.format(name, cell), name) == [value] * 2
 
 
-def test_a_time_in_a_row_without_a_discount_is_the_sale_window():
-    """If only reduced rows have times, the user decides."""
+def test_a_time_under_the_field_s_name_is_the_sale_window():
+    """Under another name beside a discount, the user decides."""
     text = "sku,price,discount %,sale_starts_at\nreg,10,,{}\nstud,10,50,{}"
     assert rules(text.format(TIME, ""), "sale_starts_at") == [STAMP, 0]
     assert rules(text.format(TIME, TIME), "sale_starts_at") == [STAMP, STAMP]
-    assert "--column sale_starts_at=" in error_of(text.format("", TIME))
+    assert rules(text.format("", TIME), "sale_starts_at") == [0, STAMP]
+    assert rules(text.format("", TIME), "sale_starts_at", apply_discounts=True) == [0, 0]
     labelled = text.replace("sale_starts_at", "Sale starts")  # other shops' name for a discount
     assert "--column sale_starts_at=" in error_of(labelled.format(TIME, TIME))
 
 
-@pytest.mark.parametrize("cell", ["hall", "Hall x2", "1 hall"])
+@pytest.mark.parametrize("cell", ["Hall", "Hall x2", "1 hall"])
 def test_an_id_of_the_file_in_uses_is_not_prose(cell):
     """The ticket would be sold without its capacity."""
     assert error_of(f"sku,price,uses\nearly,1,{cell}\nhall,1,").startswith("f:2: uses")

@@ -148,7 +148,8 @@ def test_an_inactive_row_is_not_sold(column, active, inactive):
     ("text", "sold"),
     [
         ("sku,price,Product status,Variant status\na,1,active,active\nb,1,active,draft", ["a"]),
-        ("sku,price,Status\na,1,7\nb,1,draft", ["a"]),
+        ("sku,price,State\na,1,active\nb,1,draft", ["a"]),
+        ("sku,price,State\na,1,Oregon\nb,1,Texas", ["a", "b"]),
         ("sku,price,Available for sale [A],Available for sale [B]\na,1,Y,N", ["a"]),
         ("sku,price,Published\na,1,1984", ["a"]),
         ("sku,price,Format\na,1,Online\nb,1,Offline", ["a", "b"]),
@@ -160,11 +161,6 @@ def test_an_inactive_row_is_not_sold(column, active, inactive):
 def test_what_only_resembles_a_status_or_a_parent(text, sold):
     """The values decide together with the name."""
     assert values(text, "item") == sold
-
-
-def test_an_empty_checkbox_has_a_warning():
-    """It could mean yes or no."""
-    assert list(parsed("sku,price,stock,Active\na,1,1,x\nb,1,1,").warnings.values()) == [[3]]
 
 
 def test_the_user_can_overrule_a_status_column():
@@ -189,8 +185,7 @@ def test_an_import_can_consist_of_inactive_rows():
         ("Discount", "10"),
         ("Discount rate", "0.25"),
         ("Surcharge", "2"),
-        ("Status", "on request"),
-        ("Status", "2"),
+        ("Availability", "on request"),
         ("Notes", "discontinued"),
         ("Visibility in catalog", "hidden"),
         ("Enabled Main Street", "N"),

@@ -3,6 +3,7 @@
 import pytest
 
 from emporium.contracts._rules.extended import item_values
+from emporium.contracts._rules.supply_rules import NO_OWN_LIMIT
 from emporium.editions.files import FileError, items_as_lines, parse_items
 from emporium.editions.item_files import reader
 from emporium.editions.item_files.drafts import ReadOptions
@@ -96,3 +97,137 @@ def test_no_error_advises_to_overwrite_the_counted_rows():
     with pytest.raises(FileError) as error:
         read("sku,price,qty\na,1,7\nb,1,some")
     assert "--stock" not in str(error.value)
+
+
+@pytest.mark.parametrize("options", [{}, {"is_import": True}])
+def test_an_oversold_row_does_not_rule_out_the_stock_column(options):
+    """Its own stock is 0."""
+    found = read("SKU,Price,In stock [Kiosk]\ncola,3,24\ngum,1,-2", **options)
+    assert [each.stock for each in found.items] == [24, 0]
+
+
+@pytest.mark.parametrize("name", ["Available (not editable)", "In stock [Depot]", "Sold"])
+@pytest.mark.parametrize("units", [1, 7])
+def test_a_count_of_zero_or_one_is_no_status(name, units):
+    """The column means the same whatever its numbers are."""
+    text = f"SKU,Stock,{name}\nmug,4,{units}\ncap,3,0"
+    found = read(text, is_import=True, stock_use="set")
+    assert [(each.stock, each.on_sale) for each in found.items] == [(4, True), (3, True)]
+
+
+@pytest.mark.parametrize("use", ["", "set"])
+@pytest.mark.parametrize("header", ["Line", "Quantity"])
+def test_a_delivery_note_is_no_price_list(use, header):
+    """The message names the options that get past it."""
+    text = f"SKU,{header},Qty Shipped,Unit Price\nmug,24,24,2.10"
+    with pytest.raises(FileError, match=r"Qty Shipped.*--add-stock.*--ignore-column"):
+        read(text, is_import=True, stock_use=use)
+    assert read(text, is_import=True, stock_use="add").items[0].stock == 24
+    assert read(text, is_import=True, ignored_columns=("Qty Shipped",)).items[0].price == 210
+
+
+def test_a_catalog_may_list_its_last_delivery():
+    """It has a stock and a price of its own."""
+    assert read("sku,price,Stock,Received\na,1,5,9", is_import=True).items[0].stock == 5
+
+
+@pytest.mark.parametrize(
+    ("name", "item"), [("Acme Part #", "mug"), ("Customer SKU", "mug"), ("Vendor SKU", "Cup")]
+)
+def test_a_delivery_finds_its_ids_by_the_end_of_a_name(name, item):
+    """The supplier's own number is not the store's id."""
+    text = f"{name},Description,Quantity\nmug,Cup,24"
+    assert read(text, is_import=True, stock_use="add").items[0].item == item
+
+
+@pytest.mark.parametrize("header", ["stock,uses", "capacity,uses", "Seats left,uses"])
+def test_a_ticket_needs_no_number_of_its_own(header):
+    """An import leaves the number of an existing item alone."""
+    found = read(f"id,price,{header}\nsenior,8,,hall", is_import=True)
+    assert (found.items[0].stock, found.items[0].attributes.capacity) == (NO_OWN_LIMIT,) * 2
+    assert not {"stock", "capacity"} & {*found.sources[0].given}
+
+
+def test_rooms_and_tickets_load_without_a_warning_and_are_written_back():
+    """The written file does not show the number that stands for no limit."""
+    rows = "a,8,,20,hall\nb,8,,20,hall\nsenior,8,,,hall\nchild,4,,Unlimited,hall\nhall,,,40,"
+    found = read(f"id,price,stock,capacity,uses\n{rows}")
+    assert [each.stock for each in found.items] == [20, 20, NO_OWN_LIMIT, NO_OWN_LIMIT, 40]
+    assert (found.items[-1].price, found.items[-1].on_sale) == (0, False)
+    assert not found.warnings
+    assert str(NO_OWN_LIMIT) not in items_as_lines(found.items)
+    assert parse_items(items_as_lines(found.items)) == found.items
+
+
+@pytest.mark.parametrize(
+    ("rows", "options", "stock"),
+    [
+        ("a,,1,,hall", {"stock": 3}, 3),
+        ("a,,1,,hall", {"capacities": False}, 0),
+        ("a,,1,sold out,hall", {}, 0),
+        ("p,,1,90,hall\na,p,,,", {}, 0),
+    ],
+)
+def test_a_ticket_keeps_a_limit_that_is_stated_elsewhere(rows, options, stock):
+    """Variants would otherwise exceed their parent's number."""
+    text = f"sku,parent,price,stock,uses,title\n{rows}".replace("hall", "hall,T")
+    (item,) = read(text, is_import=True, **options).items
+    assert (item.stock, item.attributes.capacity) == (stock, None)
+
+
+def test_only_an_import_can_be_unlimited_without_uses():
+    """The existing item may have them."""
+    text = "id,price,capacity\na,1,unlimited"
+    assert "capacity" in read(text, is_import=True).sources[0].given
+    with pytest.raises(FileError, match="2: capacity"):
+        read(text)
+
+
+@pytest.mark.parametrize(
+    ("text", "given"),
+    [
+        ("id,capacity\nhall,40", {"capacity"}),
+        ("id,price,capacity,on_sale\nhall,,40,", {"capacity"}),
+        ("id,price,capacity,on_sale\nhall,,40,no", {"capacity", "on_sale"}),
+    ],
+)
+def test_a_room_needs_no_price(text, given):
+    """An existing item keeps its price, and stays open or closed."""
+    found = read(text, is_import=True)
+    assert (found.items[0].price, found.items[0].on_sale) == (0, False)
+    assert {*found.sources[0].given} == given
+    assert not found.warnings
+
+
+@pytest.mark.parametrize(
+    ("row", "column"),
+    [
+        ("a,,,40,yes,", "price"),
+        ("a,,,40,,hall", "price"),
+        ("a,,40,,no,", "price"),
+        ("a,1,35,40,,hall", "capacity"),
+        ("a,1,,4O,,hall", "capacity"),
+    ],
+)
+def test_a_row_beside_rooms_is_invalid_if_its_price_or_number_is_unclear(row, column):
+    """It does not rule out the other rows' capacities."""
+    text = f"id,price,stock,capacity,on_sale,uses\n{row}\nhall,,,40,,\nb,1,,,,hall"
+    found = read(text, skip_invalid=True)
+    assert found.invalid[2].cell.column == column
+    assert found.items[0].attributes.capacity == 40
+
+
+def test_a_price_of_zero_has_a_warning_only_if_a_new_store_sells_at_it():
+    """An import has its preview."""
+    text = "id,price,stock,on_sale\na,0,1,yes\nb,0,1,no"
+    assert list(read(text).warnings.values()) == [[2]]
+    assert not read(text, is_import=True).warnings
+
+
+def test_an_export_with_equal_titles_has_no_warning():
+    """The store already has them."""
+    header = "id,title,topic,price,stock,held,on_sale,uses,capacity,exported"
+    rows = "a,Gig,t,5.00,,2,true,hall:1,,was-1\nb,Gig,t,5.00,3,0,true,hall:1,9,was-2"
+    found = read(f"{header}\n{rows}", is_import=True)
+    assert [each.attributes.capacity for each in found.items] == [NO_OWN_LIMIT, 9]
+    assert not found.warnings

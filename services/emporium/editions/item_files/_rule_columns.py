@@ -1,0 +1,75 @@
+"""Decides which columns hold an item's rules, such as its limit, `uses` and sale window.
+
+A column with a rule's name is that rule, and an invalid cell makes its row invalid. Other shops use
+the same names in only two ways: for a discount, and for prose under "Uses".
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from typing import Final
+
+from emporium.contracts._rules.still_selling import WINDOW
+from emporium.editions.item_files._column_names import is_nonzero, is_reduction, price_role
+from emporium.editions.item_files._options import ReadOptions
+from emporium.editions.item_files.columns import SALE_RULES, fields_in, key_of, may_mean_discounted
+
+NO_VALUE: Final = frozenset({"", "-", "n/a", "none", "null"})
+_RULES: Final = {key: rule for rule, ranks in SALE_RULES.items() for key in " ".join(ranks).split()}
+# An id with units, as in "hall:2", or one word that is neither a number nor capitalized like prose.
+_REFERENCE: Final = re.compile(r"([\w.-]+ )*[\w.-]*[a-zA-Z][\w.-]* ?: ?\d.*|\d+:\d+( .+)?")
+_ONE_ID: Final = re.compile(r"(?!\d+$|[A-Z][a-z]+$)[\w.-]+( [x*]?\d+)?")
+
+
+def rule_named(name: str) -> str:
+    """The rule, such as "on_sale", that has this column name; empty if there is none."""
+    return _RULES.get(key_of(name), "")
+
+
+def rule_header(
+    header: Sequence[str], values: Callable[[int], Sequence[str]], options: ReadOptions
+) -> list[str]:
+    """Return the header, with blanks for the columns that only share a rule's name.
+    `values(index)` returns a column's cells."""
+    chosen = [name.casefold().split() for name in options.columns.values()]
+    has_discounts = any(map(is_reduction, header))
+    names = list(header)
+    for at, name in enumerate(header):
+        rule = rule_named(name)
+        if not rule or name.casefold().split() in chosen:
+            continue
+        texts = [text for text in values(at) if text.lower() not in NO_VALUE]
+        if may_mean_discounted(name):
+            has_amounts = any(map(is_nonzero, {*texts} - {"1", "1.0"}))
+            is_other = has_discounts or has_amounts or "reference" in map(price_role, header)
+        elif rule in WINDOW:
+            is_other = has_discounts and (name != rule or options.apply_discounts)
+        else:
+            is_other = rule == "uses" and _is_prose(name, texts, _ids(header, values, options))
+        # In an import, an empty column removes the rule, so its name must leave no doubt.
+        if is_other or not (any(values(at)) or name == rule or key_of(name) == "limitpercustomer"):
+            names[at] = ""
+    return names
+
+
+def _ids(
+    header: Sequence[str], values: Callable[[int], Sequence[str]], options: ReadOptions
+) -> set[str]:
+    field = "id" if "id" in fields_in(header, options.columns) else "title"
+    naming = (at for at, name in enumerate(header) if field in fields_in([name], options.columns))
+    return {text.casefold() for at in naming for text in values(at) if not text.isdigit()}
+
+
+def _is_prose(name: str, texts: list[str], ids: set[str]) -> bool:
+    """Whether a "Uses" column describes products, as in "Cleans floors", instead of naming items.
+    `ids` are the file's own ids. Under the exact name `uses`, one cell that names items decides."""
+
+    def names_items(text: str) -> bool:
+        words = {*re.findall(r"[\w.-]+", text.casefold())}
+        has_only_ids = words & ids and not "".join(words - ids).strip("x0123456789")
+        is_plain = _ONE_ID.fullmatch(text) or (name == "uses" and text.islower())
+        return bool(text.casefold() in ids or has_only_ids or is_plain or _REFERENCE.match(text))
+
+    naming = sum(map(names_items, texts))
+    return bool(texts) and (not naming if name == "uses" else 2 * naming < len(texts))
