@@ -79,6 +79,12 @@ def add_item_options(parser: argparse.ArgumentParser) -> None:
         metavar="NAME",
         help="encoding of the item file, such as cp1251 (default: Unicode or Windows-1252)",
     )
+    group.add_argument(
+        "--time-zone",
+        metavar="NAME",
+        help="time zone of the item file's times without an offset, such as Europe/Berlin or"
+        " UTC-05:00 (default: reject such times)",
+    )
 
 
 def _column(text: str) -> tuple[str, str]:
@@ -120,6 +126,7 @@ def read_item_file(
         price_decimals=decimals,
         capacities=capacities,
         stock_use="add" if adds else "set" if sets else "",
+        time_zone=getattr(arguments, "time_zone", None) or "",
     )
     try:
         return reader.read(arguments.items, options)

@@ -63,7 +63,7 @@ from emporium.ops.files import FORMAT_1_MARKER
 _DECIMALS = "PRICE_DECIMALS"
 _FILE_OPTIONS = (
     "column ignore-column sheet strict round-prices apply-discounts skip-invalid decimal-mark"
-    " encoding".split()
+    " encoding time-zone".split()
 )
 
 
