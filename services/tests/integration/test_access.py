@@ -85,6 +85,8 @@ ROUTES = {
         GET /v1/orders/<number>/history     /v1/orders/1/history
         GET /v1/sales
         GET /v1/item-export
+        GET /v1/item-writes/<request_id>    /v1/item-writes/a-key-that-is-unused
+        POST /v1/item-preview
         GET /v1/events                      /v1/events /v1/events?wait=1
     """,
     "purchase": """

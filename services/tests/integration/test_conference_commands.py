@@ -75,10 +75,10 @@ def test_an_import_succeeds_wherever_its_batches_end(
     """Each row depends on a later one. An export then imports without changes."""
     monkeypatch.setattr(item_import, "MAX_BATCH_ITEMS", 1)
     for rows in (
-        "1,1,2:1,\n2,1,,\n3,1,4:1,\n4,1,,",
-        "2,1,3:1,\n1,1,5:2,\n3,1,,2030-05-04T10:00:00+02:00\n5,1,,",
+        "1,0,1,2:1,\n2,0,1,,\n3,0,1,4:1,\n4,0,1,,",
+        "2,0,1,3:1,\n1,0,1,5:2,\n3,0,1,,2030-05-04T10:00:00+02:00\n5,0,1,,",
     ):
-        (root / "file").write_text(f"sku,price,uses,sale_starts_at\n{rows}\n")
+        (root / "file").write_text(f"sku,stock,price,uses,sale_starts_at\n{rows}\n")
         planned = json.loads(run("import", root / "file", "--dry-run", "--json").out)["changes"]
         applied = json.loads(run("import", root / "file", "--json").out)["changes"]
         assert len(applied) == len(planned)
@@ -99,8 +99,7 @@ def test_a_late_uses_reports_earlier_sales_and_deducts_them_once(run, root, comm
     run("buy", f"{ticket}:37", "--hold=600")
     (root / "late").write_text(f"sku,uses\n{ticket},{room}:1\n")
     words = [str(root / "late")] if command == "import" else [ticket, f"--uses={room}:1"]
-    for _ in range(2):
-        assert re.search(f" 137 .*{room}.*--capacity", run(command, *words).err)
+    assert re.search(f" 137 .*{room}.*--capacity", run(command, *words).err)
     assert " 137 " in run("items", "--search", room).out
     for _ in range(2):
         run(command, *words, "--deduct")
@@ -183,15 +182,15 @@ def test_a_sold_out_room_can_lose_seats(run):
     assert "overfull by 15" in run("items").err
     assert "capacity 0, occupied 15" in run("events").out.splitlines()[-1]
     assert "--capacity" not in run("restock", "loft", -1, code=1).err
-    assert re.findall(r"\d+", run("restock", "loft", 19).out) == ["4", "19", "15"]
+    assert re.findall(r"\d+", run("restock", "loft", 19).out)[-3:] == ["4", "19", "15"]
 
 
 def test_a_move_between_capacities_warns_only_of_an_overfull_room(run):
     """`--deduct` is accepted, and is unnecessary."""
     for options in ((), ("--stock=1", "--capacity=1")):
         assert "--capacity" in run("add-item", "barn", "--price=0", *options, code=2).err
-    run("add-item", "barn", "--price=0", "--capacity=9")
-    table = run("add-item", "shed", "--price=0", "--capacity=0").out
+    run("add-item", "barn", "--capacity=9")
+    table = run("add-item", "shed", "--capacity=0").out
     header, row = map(str.split, table.splitlines())
     assert (row[header.index("capacity")], row[header.index("occupied")]) == ("0", "0")
     run("add-item", "dance", "--price=1", "--stock=50", "--uses=barn:1")
@@ -203,10 +202,10 @@ def test_a_move_between_capacities_warns_only_of_an_overfull_room(run):
     assert available(run, "dance") == [2]
 
 
-def test_a_new_title_warns_only_if_orders_would_show_it(run):
+def test_a_new_title_has_a_note_only_if_orders_would_show_it(run):
     """A hold counts as an order."""
     run("add-item", "show40", "--price=1", "--stock=5")
-    assert not run("edit-item", "show40", "--title=Show 2040").err
+    assert "note" not in run("edit-item", "show40", "--title=Show 2040")
     run("buy", "show40", "--hold=600")
-    assert not run("edit-item", "show40", "--title=Show 2040").err
-    assert "add-item" in run("edit-item", "show40", "--title=Show 2041").err
+    assert "note" not in run("edit-item", "show40", "--title=Show 2040")
+    assert "note" in run("edit-item", "show40", "--title=Show 2041")

@@ -7,7 +7,7 @@ from itertools import count
 import pytest
 
 from emporium import Client, StoreError
-from emporium.admin._importing import item_import, write_order
+from emporium.admin._importing import item_import, store_items, write_order
 from emporium.admin._importing.item_export import exported_pages
 from emporium.cli.main import main
 from emporium.editions.item_files import reader
@@ -119,7 +119,7 @@ def test_all_conflicts_are_listed(shop):
 def test_an_edited_stock_is_added_once(shop, has_revisions, monkeypatch):
     """A new hold is no conflict, and sales can bring back the exported number."""
     if not has_revisions:  # as at an older feature level
-        monkeypatch.setattr(item_import, "sales_of", lambda *_: iter(()))
+        monkeypatch.setattr(store_items, "sales_of", lambda *_: iter(()))
     mug = shop.add("mug")
     shop.export()[mug]["stock"] = "15"
     assert shop.run("buy", f"{mug}:2", "--hold=600") == 0
@@ -192,7 +192,8 @@ def test_only_a_capacity_cell_resizes_a_room(shop):
     shop.export()[seat]["stock"] = "70"
     with pytest.raises(LocalError, match=seat):
         shop.load()
-    shop.export()[seat]["id"] = f"{seat}2"
+    rows = shop.export()
+    rows[f"{seat}2"] = rows[seat] | {"id": f"{seat}2"}
     shop.load()
     assert (shop.load(), shop.stock(f"{seat}2")) == ({}, 80)
 

@@ -1,19 +1,12 @@
 """An import asks, warns or stops before it undoes sales or drops an edit."""
 
-import csv
-import io
 import json
 import re
-from contextlib import nullcontext
 
 import pytest
 
-from emporium.admin._importing.item_export import exported_pages
-from emporium.cli._commands.shop import import_items
-from emporium.frontend.monitor.audit import FRESH_MS
 from emporium.replication import levels
-from tests.integration.test_season import WiredStore
-from tests.support.wired_frontend import WiredFrontend
+from tests.support.staff_desk import Desk
 
 pytestmark = pytest.mark.acceptance
 GOODS = "sku,title,price,stock\ngig,Gig 12 May,1,10\nmug,Mug,10,10\ntea,日本,10,40"
@@ -21,50 +14,24 @@ ROOMS = "sku,price,capacity\nbig,1,100\nsmall,1,40"
 TICKETS = "sku,price,stock,uses\njazz,20,500,big:1\nrock,20,500,small:1"
 
 
-class Shop:
+class Shop(Desk):
     """Runs `import` against a store in this process."""
 
-    def __init__(self, level, path, run, monkeypatch):
-        store = WiredStore()
-        store.wired = self.wired = WiredFrontend(level=level)
-        self.client, self.path, self.run, self.patch = store.client, path, run, monkeypatch
-        monkeypatch.setattr(import_items, "operator_of", lambda *_: nullcontext(self.client))
-
-    def load(self, text, options="--set-stock", code=0):
-        """The output. A failed import must write nothing."""
-        self.wired.wait(FRESH_MS)
-        before = list(self.client.items())
-        self.path.write_text(text)
-        output = self.run("import", self.path, *options.split(), code=code)
-        assert not code or list(self.client.items()) == before
-        return output
-
     def declined(self, text, options="--set-stock", code=2):
-        """Standard error on a terminal where nobody agrees."""
-        with self.patch.context() as patch:
-            patch.setattr("sys.stdin", io.StringIO("no\n"))
-            for stream in ("stdin", "stdout", "stderr"):
-                patch.setattr(f"sys.{stream}.isatty", lambda: True)
-            return self.load(text, options, code).err
+        """The output on a terminal where nobody agrees."""
+        with self.terminal("no"):
+            return self.load(text, options, code)
 
     def warned(self, text):
         """The ids of the rows with a warning."""
         warnings = json.loads(self.load(text, "--set-stock --json").out)["warnings"]
         return {text.splitlines()[n - 1].split(",")[0] for x in warnings for n in x["lines"]}
 
-    def export(self, **edits):
-        text = "".join(page for page, _ in exported_pages(self.client))
-        rows = csv.DictReader(text[1:].splitlines())
-        writer = csv.DictWriter(out := io.StringIO(), rows.fieldnames)
-        writer.writeheader()
-        writer.writerows(row | edits.get(row["id"], {}) for row in rows)
-        return out.getvalue()
-
 
 @pytest.fixture
 def shop(request, tmp_path, run, monkeypatch):
     """Everything except tea has sales. The parameter is the feature level."""
-    shop = Shop(getattr(request, "param", levels.NEWEST), tmp_path / "file", run, monkeypatch)
+    shop = Shop(tmp_path / "file", run, monkeypatch, getattr(request, "param", levels.NEWEST))
     with shop.client:
         for text in (GOODS, ROOMS, TICKETS):
             shop.load(text)
@@ -73,27 +40,31 @@ def shop(request, tmp_path, run, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("shop", "file", "options", "shown"),
+    ("shop", "file", "options", "shown", "warns"),
     [
-        (7, {"gig": {"stock": 10}}, "--set-stock", "gig 10 0 10 20"),
-        (7, "sku,title,price,capacity\nmug,Mug,10,350", "", "mug 3 7 347 350"),
-        (7, "sku,capacity\ntea,350", "", "tea 0 40 350 350"),
-        (7, "sku,capacity\nbig,120", "", "big 15 85 105 120"),
-        (7, "sku,uses\njazz,small:1", "", "big 15 85 100 100"),
-        (7, "sku,uses\njazz,small:1\nrock,big:1", "", "small 15 25 25 40"),
-        (6, "sku,capacity\nbig,80", "--set-stock --column stock=capacity", "big 15 85 80 95"),
-        (7, "sku,price,stock\ntea,4.10,30", "--set-stock", "tea 10.00 4.10"),
-        (7, {"gig": {"price": 100}}, "", "gig 1.00 100.00"),
+        (7, "sku,stock\ngig,10", "--set-stock", "stock 0 -> 10", True),
+        (7, {"gig": {"stock": 10}}, "--set-stock", "stock 0 -> 10", False),
+        (7, "sku,title,price,capacity\nmug,Mug,10,350", "", "mug 7 -> 347", True),
+        (7, "sku,capacity\ntea,350", "", "tea 40 -> 350", True),
+        (7, "sku,capacity\nbig,120", "", "big 85 -> 105", False),
+        (7, "sku,uses\njazz,small:1", "", "jazz 85 -> 10", True),
+        (7, "sku,uses\njazz,small:1\nrock,big:1", "", "rock 25 -> 85", False),
+        (6, "sku,capacity\nbig,90", "--set-stock --column stock=capacity", "85 -> 90", True),
+        (7, "sku,price,stock\ntea,4.10,30", "--set-stock", "10.00 -> 4.10", False),
+        (7, {"gig": {"price": 100}}, "", "1.00 -> 100.00", True),
+        (7, "sku,qty\nmug,5", "--add-stock", "stock 7 -> 12", False),
     ],
     indirect=["shop"],
 )
-def test_a_risky_change_is_shown_and_needs_consent(shop, file, options, shown):
-    """A script sees the same numbers, and continues."""
+def test_every_import_is_shown_and_needs_consent(shop, file, options, shown, warns):
+    """A script sees the same numbers, and continues. Without changes, nobody is asked."""
     text = file if isinstance(file, str) else shop.export(**file)
-    asked, loaded = shop.declined(text, options), shop.load(text, f"{options} --json")
-    assert all(shown in " ".join(each.split()) for each in (asked, loaded.err))
-    assert json.loads(loaded.out)["updated"] and json.loads(loaded.out)["warnings"]
-    shop.declined(text, options, code=0)
+    asked, loaded = shop.declined(text, options), shop.load(text, options)
+    for output in (asked, loaded):
+        assert shown in " ".join(output.out.split())
+    effects = [line for line in loaded.err.splitlines() if line.startswith("warning")]
+    assert bool(effects) == warns
+    shop.declined(text, options, code=1 if "--add-stock" in options else 0)
 
 
 @pytest.mark.parametrize("shop", [6], indirect=True)
@@ -104,20 +75,6 @@ def test_a_capacity_does_not_become_the_free_seats_of_an_older_store(shop):
         assert "finalize" in output and "--set-stock" not in output
     shop.load("sku,Capacity\ntea,80")
     assert shop.client.lookup("tea").stock == 80
-
-
-def test_harmless_changes_need_no_consent(shop):
-    """They free no unit of an item with orders."""
-    shop.declined("sku,stock\ntea,50\njazz,5", code=0)
-    shop.declined("sku,capacity\nbig,80\nmug,10", code=0)
-    shop.declined("sku,price\ntea,11", "", code=0)
-    shop.declined(shop.export(tea={"price": 12}), code=0)
-
-
-def test_an_old_size_of_an_overfull_room_needs_consent(shop):
-    """No seat is free yet, but refunded seats would sell again."""
-    shop.client.change("small", capacity=10)
-    shop.declined("sku,capacity\nsmall,15")
 
 
 @pytest.mark.parametrize("uses", ["", "tea:1", "big:1"])
@@ -147,11 +104,24 @@ def test_a_new_title_is_applied_and_warns_of_orders(shop):
     assert shop.warned(shop.export(tea={"title": "03:00:00 PM"})) == {"tea"}
 
 
-def test_a_number_can_be_the_new_id_of_a_row(shop):
-    """A time of day is a spreadsheet's work."""
-    assert "gig" in shop.load(shop.export(gig={"id": "03:00:00 PM"}), code=1).err
-    shop.load(shop.export(gig={"id": "2041", "stock": 5}))
-    assert shop.client.lookup("2041").stock == 5
+@pytest.mark.parametrize("new_id", ["gigs", "2041", "03:00:00 PM"])
+def test_the_id_of_an_exported_row_cannot_change(shop, new_id):
+    """Both items would sell. Without its record, the row is a new item."""
+    assert "gig," in shop.load(shop.export(gig={"id": new_id}), code=1).err
+    loaded = shop.load(shop.export(gig={"id": new_id, "exported": ""}), "--json")
+    assert json.loads(loaded.out)["created"] == 1
+
+
+@pytest.mark.parametrize(("title", "encoding"), [("Długopis", "cp1250"), ("Şeker", "cp1254")])
+def test_an_export_in_another_encoding_keeps_its_titles(shop, title, encoding):
+    """The advised option applies only the edited cell."""
+    shop.client.change("tea", title="Tea")
+    shop.client.change("mug", title=title)
+    shop.path.write_text(shop.export(mug={"price": 11}), encoding)
+    error = shop.run("import", shop.path, code=1).err
+    shop.run("import", shop.path, *re.search(r"--encoding \w+", error)[0].split())
+    mug = shop.client.lookup("mug")
+    assert (mug.title, mug.price) == (title, 1100)
 
 
 def test_an_undone_stock_edit_has_a_warning(shop):
@@ -165,8 +135,11 @@ def test_an_undone_stock_edit_has_a_warning(shop):
 
 def test_a_copied_room_with_an_edited_stock_is_a_conflict(shop):
     """It would get the original's size."""
-    assert "attic" in shop.load(shop.export(big={"id": "attic", "stock": 30}), code=1).err
-    shop.load(shop.export(big={"id": "attic", "stock": 30, "capacity": 30}))
+    original = re.search("(?m)^big,.*", shop.export())[0]
+    assert (
+        "attic" in shop.load(shop.export(big={"id": "attic", "stock": 30}) + original, code=1).err
+    )
+    shop.load(shop.export(big={"id": "attic", "stock": 30, "capacity": 30}) + original)
     assert shop.client.lookup("attic").capacity == 30
 
 

@@ -176,17 +176,38 @@ def test_a_copy_of_a_delivery_needs_a_name(shop):
     assert shop.items()["mug"] == (1000, 20)
 
 
+@pytest.mark.parametrize("mugs", [5, 8])
+def test_another_delivery_with_the_same_name_adds_nothing(shop, mugs):
+    """Neither does a dry run promise it. With its own name, all of it is added."""
+    shop.load("sku,qty\nmug~,5", "--add-stock")
+    text = f"sku,qty\ntea~,20\nmug~,{mugs}"
+    for options in ("--add-stock --dry-run", "--add-stock"):
+        assert "mug~" in shop.load(text, options, code=1)
+    assert shop.items() == UNCHANGED | {"mug": (1000, 15)}
+    shop.load(text, "--add-stock --delivery week2")
+    assert shop.items() == {"mug": (1000, 15 + mugs), "tea": (1000, 60)}
+
+
 def test_an_edited_delivery_adds_no_item_twice(shop):
-    """It could also be a new delivery in the same file, so the skipped items are an error."""
+    """Its name confirms that it is the same delivery. A changed quantity stops all of it."""
     shop.load("sku,qty\nmug~,10", "--add-stock")
-    assert "mug~" in shop.load("sku,qty\nmug~,10\ntea~,5", "--add-stock", code=1)
-    error = shop.load("sku,qty\nmug~,10\ntea~,6", "--add-stock", code=1)
-    assert "tea~" in error
-    assert "Wrote" not in error
+    assert "mug~" in shop.load("sku,qty\ntea~,5\nmug~,11", "--add-stock --delivery file", code=1)
+    assert shop.items() == UNCHANGED | {"mug": (1000, 20)}
+    shop.load("sku,qty\ntea~,5\nmug~,10", "--add-stock --delivery file")
     assert shop.items() == {"mug": (1000, 20), "tea": (1000, 45)}
 
 
-def test_an_interrupted_delivery_adds_only_the_rest(shop, monkeypatch):
+def test_a_delivery_without_ids_is_not_advised_to_create_items(shop):
+    """The titles are the supplier's."""
+    text = "Ref,Description,Quantity\nmug~,MUG WHT 11OZ,24"
+    error = shop.load(text, "--add-stock", code=1)
+    assert "--column id=" in error and "add-item" not in error
+    shop.load(text, "--add-stock --column id=Ref")
+    assert shop.items()["mug"] == (1000, 34)
+
+
+@pytest.mark.parametrize("name", ["", "--delivery 9"])
+def test_an_interrupted_delivery_adds_only_the_rest(shop, monkeypatch, name):
     """The response to its first write is lost."""
     text, change = "sku,qty\nmug~,1\ntea~,12", Client.change_items
 
@@ -198,8 +219,8 @@ def test_an_interrupted_delivery_adds_only_the_rest(shop, monkeypatch):
 
     with monkeypatch.context() as patch:
         patch.setattr(Client, "change_items", interrupted)
-        shop.load(text, "--add-stock --delivery 9", code=130)
-    assert '"updated": 1' in shop.load(text, "--add-stock --delivery 9 --json")
+        shop.load(text, f"--add-stock {name}", code=130)
+    assert '"updated": 1' in shop.load(text, f"--add-stock {name} --json")
     assert shop.items() == {"mug": (1000, 11), "tea": (1000, 52)}
 
 
@@ -232,7 +253,7 @@ def test_a_terminal_asks_before_sold_units_return(
 def test_closing_a_used_item_names_the_items_that_still_sell(shop):
     """A hall that is created closed is the ordinary case."""
     text = "sku,price,stock,on_sale,uses\nhall~,1,9,false,\ngig~,1,9,true,hall~:1 mug~:1"
-    assert "gig~" not in shop.load(text) + shop.load(text)
+    assert "warning" not in shop.load(text) + shop.load(text)
     assert "warning" not in shop.run("add-item vip~ --price 1 --stock 1 --uses hall~:1")
     assert "gig~" in shop.load("sku,price,status\nmug~,10,draft")
     assert "gig~, vip~" in shop.run("edit-item hall~ --no-on-sale")

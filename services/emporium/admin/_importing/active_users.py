@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Sequence
 
-from emporium.admin._importing.earlier_sales import sales_of
-from emporium.admin._importing.open_users import open_users
+from emporium.admin._importing.store_items import fields_in, sales_of
 from emporium.admin._items.item_users import users_of
 from emporium.client.http_client import Client
+from emporium.contracts._preview.prediction import Item
+from emporium.contracts._rules.attribute_kinds import time_text
 
 
 def active_users(store: Client, items: Sequence[str], *, holds_only: bool) -> list[str]:
@@ -19,6 +21,6 @@ def active_users(store: Client, items: Sequence[str], *, holds_only: bool) -> li
     active = {name for name in users if stored[name].held}
     if users and not holds_only:
         active.update(each["item"]["item"] for each in sales_of(store, users) if each["sold"] != 0)
-        for names, _ in open_users(stored, {name: {"on_sale": False} for name in items}):
-            active.update(names)
+        now = time_text(int(1000 * time.time()))
+        active.update(name for name in users if Item(fields_in(stored[name])).sells(now))
     return [name for name in users if name in active]

@@ -13,7 +13,6 @@ from typing import Final
 from emporium.client.catalog import ReadItem
 from emporium.contracts._rules.spreadsheet import MONTHS, is_converted
 from emporium.editions.item_files.ids import ids_of
-from emporium.ledger._item_export import by_hash, parse_record
 
 _NUMBER: Final = re.compile(r"\d+(?:\.\d*)?(?:e-?\d{1,2})?", re.IGNORECASE)
 _MONTHS: Final = "jan feb mar apr may jun jul aug sep oct nov dec".split()
@@ -27,7 +26,6 @@ _SAVED_DATE: Final = re.compile(
     re.IGNORECASE,
 )
 _INSIGNIFICANT: Final = re.compile(r"^0+(?=\d+$)|(?<!\d)[._-]|[._-](?!\d)")
-_ID_OF_A_VALUE: Final = re.compile(r"\d+[.-][\d.-]*(?:[ap]m-)?(?:[0-9a-f]{10})?|TRUE|FALSE")
 _DIGITS: Final = 15  # significant digits that a spreadsheet keeps
 
 
@@ -38,29 +36,19 @@ class ConvertedIds:
         self._numbers: dict[str, str] = {}
         self._dates: dict[tuple[int, ...], list[ReadItem]] = defaultdict(list)
         self._spellings: dict[str, str] = {}
-        # An export protects an id from conversion with a leading apostrophe, but only if it looks
-        # like a number, date or truth value. A spreadsheet may still convert other ids, such as
-        # `3pm`, so this table has the unprotected ids by hash, except those that are all digits.
-        self._unprotected: dict[str, str] = {}
         for each in unlisted:
             self._spellings[_spelling(each.item)] = each.item
             if is_converted(each.item):
                 self._numbers |= dict.fromkeys(_saved_forms(each.item), each.item)
                 self._dates[_date_parts(each.item)].append(each)
-            elif not each.item.isdigit():
-                self._unprotected |= by_hash([each.item])
 
-    def original(self, new_id: str, title: str, record: str | None = None) -> str:
+    def original(self, new_id: str, title: str) -> str:
         """The stored id that `new_id` was converted from, or an empty string.
 
         Dates are matched by their day, month and year. That is weak evidence, so the row's `title`
-        must match too, if it has one. `record` is the row's `exported` cell, which has a hash of
-        the original id. It reveals locale-dependent conversions, for example of the id `3pm`.
+        must match too, if it has one.
         """
         if found := self._numbers.get(new_id) or self._spellings.get(_spelling(new_id)):
-            return found
-        row = _ID_OF_A_VALUE.fullmatch(new_id) and parse_record(record or "")
-        if row and (found := row.owner(self._unprotected)):
             return found
         if not (date := _SAVED_DATE.fullmatch(new_id)):
             return ""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from typing import Final
 
 from emporium.admin._importing.converted_ids import ConvertedIds
 from emporium.client.catalog import ReadItem
@@ -12,7 +13,14 @@ from emporium.contracts._rules.text import in_a_line
 from emporium.editions.item_files import _invalid_rows
 from emporium.editions.item_files._quantities import repeated_lines
 from emporium.editions.item_files.drafts import CellError, FileCell, ItemFile
+from emporium.ledger._item_export import RECORD_COLUMN, by_hash, parse_record
 from emporium.local.errors import LocalError
+
+NO_ID_COLUMN: Final = "if a column has the store's ids, pass --column id=NAME"
+_RENAMED: Final = (
+    "the row was exported as {}, and an id cannot change to {}; restore the id, formatted as text;"
+    f" to add an item, also keep the original row, or empty the cell `{RECORD_COLUMN}`"
+)
 
 
 def reviewed(
@@ -31,19 +39,22 @@ def reviewed(
     unknown, column = UnknownIds([*ids, *file.inactive], stored), file.columns.get("price", "")
     choice = f"if customers pay {column}, pass --column price={shlex.quote(column)}"
     is_count = set_stock and file.may_be_valuation
+    no_price = "a new item needs a selling price" if "id" in file.columns else NO_ID_COLUMN
     items, sources, causes = {}, [], {}
     for name, item, source in zip(ids, file.items, file.sources, strict=True):
         line, given = source.line, list(source.given)
         if name not in stored:
             title = item.title if "title" in given and not is_count else ""
-            record = file.exported[line].record if file.exported else None
-            meant = unknown.converted.original(name, title, record)
+            record = parse_record(file.exported[line].record or "") if file.exported else None
+            meant = unknown.converted.original(name, title)
             if is_count or (set_stock and "id" not in file.columns):
                 meant = meant or unknown.namesake(item.title)
-            if meant:
+            if record and (former := record.owner(unknown.by_hash)):
+                causes[line] = _RENAMED.format(former, name)
+            elif meant:
                 causes[line] = _duplicates(name, meant)
-            elif "price" not in given:
-                causes[line] = unknown.cause(name, item.title, "a new item needs a selling price")
+            elif "price" not in given and ("capacity" not in given or item.on_sale):
+                causes[line] = unknown.cause(name, item.title, no_price)
             elif file.may_be_valuation:
                 warnings[f"the new item is sold at its {column}"].append(line)
         else:
@@ -84,6 +95,7 @@ class UnknownIds:
         has_unknown = any(name not in stored for name in ids)
         unlisted = [stored[name] for name in sorted(stored.keys() - ids)] if has_unknown else []
         self.converted = ConvertedIds(unlisted)
+        self.by_hash = by_hash(each.item for each in unlisted)
         self._by_title = {each.title.casefold(): each.item for each in unlisted}
 
     def namesake(self, title: str) -> str:

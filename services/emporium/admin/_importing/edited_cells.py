@@ -2,25 +2,23 @@
 
 The three versions are the exported value (kept in the row's *record*, a `RowRecord` in the column
 `exported`), the value in the file, and the current value in the store.
-
-An item's *supply* is the total of all units that it has received. Restocks change it, but orders do
-not.
 """
 
 from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from emporium.admin._importing.converted_ids import ConvertedIds
-from emporium.admin._importing.earlier_sales import deducted, is_room
+from emporium.admin._importing.store_items import Supply, Version, Versions, has_capacity
 from emporium.client.catalog import ReadItem
 from emporium.contracts._rules.attribute_kinds import json_values
 from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
 from emporium.contracts._rules.limits import ITEM_ID
 from emporium.contracts._rules.spreadsheet import is_converted
+from emporium.contracts._rules.supply_rules import NO_OWN_LIMIT
 from emporium.contracts.activity import InitialItem
 from emporium.editions.item_files._draft import ExportCells
 from emporium.editions.item_files.amounts import readings
@@ -31,35 +29,16 @@ from emporium.ledger._item_export import (
     RowRecord,
     fields_of,
     parse_record,
-    supply_of,
 )
 
 _KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES}
 _TEXTS: Final = ("title", "topic")
+_ENCODINGS: Final = """cp1250 cp1251 cp1253 cp1254 cp1255 cp1256 cp1257 cp1258 cp874 cp932 cp936
+    cp949 cp950 cp850 cp852 cp866 iso8859-2 iso8859-15 koi8-r mac-roman utf-8""".split()
 _NUMERIC: Final = re.compile(r"\W*\d[\W\d]*(?:[ap]m)?", re.IGNORECASE)
 _NOT_EDITED: Final = (
     "{} is as exported, so the store keeps its later change; to undo that, edit a new export"
 )
-
-
-class Version(NamedTuple):
-    """An item's current state in the store. `revision` is empty below feature level 6."""
-
-    item: ReadItem
-    supply: int
-    revision: str
-    # Units that orders would occupy if the item had a capacity; 0 below feature level 7.
-    occupied: int
-
-
-Versions = Callable[[list[str]], Mapping[str, Version]]
-Supply = Callable[[ReadItem], int | None]
-"""Returns an item's supply, if known. Unlike `Versions`, it is cheap to call for every item."""
-
-
-def version_of(item: ReadItem, ordered: int, revision: str = "", occupied: int = 0) -> Version:
-    """Build an item's `Version`. `ordered` counts the item's held and confirmed units."""
-    return Version(item, supply_of(item.stock, ordered, deducted(item)), revision, occupied)
 
 
 class _Row(NamedTuple):
@@ -78,7 +57,6 @@ class Edits:
         self._file, self._set_stock = file, set_stock
         self.values: dict[str, dict[str, Any]] = {}
         self.versions: Mapping[str, Version] = {}
-        self.rescaled: set[str] = set()  # items whose prices may have lost the decimal mark
         self.conflicts: list[tuple[int, str]] = []
         self.warnings: dict[str, list[int]] = defaultdict(list)
 
@@ -119,7 +97,10 @@ class Edits:
             return _Row(line, None, _differing(given, now))
         cells, edited = self._file.exported[line], {}
         if "capacity" in self._file.columns:
-            given.setdefault("capacity", None)
+            # The cell is also empty for a ticket type without a number of its own.
+            given.setdefault(
+                "capacity", NO_OWN_LIMIT if record.had("capacity", NO_OWN_LIMIT) else None
+            )
         for name in filter(DEFAULTS.__contains__, self._file.columns):
             if name not in given:
                 if now[name] != "":
@@ -131,7 +112,7 @@ class Edits:
                 edited[name] = given[name]
         if item.stock != record.stock if "stock" in given else _differs(cells.stock, record.stock):
             edited["stock"] = item.stock
-        elif "stock" in self._file.columns and not cells.stock and fields["capacity"] is None:
+        elif "stock" in self._file.columns and not (cells.stock or has_capacity(before)):
             self.warnings["stock is empty, so it is kept"].append(line)
         if _differs(cells.held, record.held):
             self.conflicts.append((line, f"{item.item}: held cannot be edited; orders set it"))
@@ -161,13 +142,13 @@ class Edits:
                 yield f"an import never removes a capacity; restore the cell, or run `{command}`"
             elif name in _TEXTS and _has_lost_letters(now[name], new):
                 yield f"the {name} has ? in place of letters; restore them, and save as UTF-8"
+            elif name in _TEXTS and (encoding := _real_encoding(now[name], new)):
+                yield f"the {name} reads {new!r}; pass --encoding {encoding}, or save as UTF-8"
             else:
                 values[name] = _KINDS[name].to_json(new) if name in _KINDS else new
                 if name in _TEXTS and (is_converted(new) or _NUMERIC.fullmatch(new)):
                     cause = f"the new {name} looks like a number or date; check that you typed it"
                     self.warnings[cause].append(row.line)
-        if values.get("price") in {100 * now["price"], 1000 * now["price"]}:
-            self.rescaled.add(version.item.item)
         if "stock" in row.edited and (cause := self._merge_stock(row, row.record, version, values)):
             yield cause
 
@@ -180,7 +161,7 @@ class Edits:
         added, unsold = new - record.stock, item.stock + item.held
         if row.edited.get("capacity") is not None:
             self.warnings["the edited capacity overrides the edited stock"].append(row.line)
-        elif is_room(item) or not record.had("capacity", None):
+        elif has_capacity(item) or not record.had("capacity", None):
             return "stock was edited, but the capacity determines it; edit the capacity instead"
         elif version.supply == record.supply + added or unsold == new + record.held:
             return ""  # an earlier import has already applied this edit
@@ -217,7 +198,7 @@ def _differs(cell: str, number: int) -> bool:
 def _is_restocked(row: _Row, item: ReadItem, supply: Supply) -> bool:
     """Whether the row's stock is unedited, but the item was restocked since the export. For
     example, staff may have imported a typo, and then changed the cell back to undo it."""
-    if not row.record or "stock" in row.edited or is_room(item):
+    if not row.record or "stock" in row.edited or has_capacity(item):
         return False
     if (units := supply(item)) is None:
         return item.stock + item.held != row.record.stock + row.record.held
@@ -238,6 +219,13 @@ def _has_lost_letters(old: str, new: str) -> bool:
         return False
     kept, saved = (re.sub(r"[^ ->@-~]+", "?", each) for each in (old, new))
     return kept == saved and new.count("?") > old.count("?")
+
+
+def _real_encoding(old: str, new: str) -> str:
+    """The encoding in which `old` was saved, if `new` is that text misread as Windows-1252."""
+    saved = new.encode("cp1252", "replace")
+    matches = (each for each in _ENCODINGS if old.encode(each, "replace") == saved)
+    return "" if new.isascii() or saved.decode("cp1252") != new else next(matches, "")
 
 
 def _names_agree(name: str, item: str) -> bool:

@@ -4,36 +4,45 @@ from __future__ import annotations
 
 import shlex
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Container, Mapping
 from functools import partial
 from typing import Any, Final
 
 from emporium.admin._importing.counts import reject, reviewed
-from emporium.admin._importing.earlier_sales import deducted, is_room
-from emporium.admin._importing.edited_cells import Edits, Supply, Version, Versions, version_of
-from emporium.admin._importing.open_users import open_users
-from emporium.admin._importing.order_effects import OrderEffects, Shortfall
-from emporium.admin._importing.rule_changes import CLOSES, rule_changes
+from emporium.admin._importing.edited_cells import Edits
+from emporium.admin._importing.store_items import (
+    Supply,
+    Version,
+    Versions,
+    deducted,
+    fields_in,
+    has_capacity,
+    judged,
+)
 from emporium.admin._importing.writes import ImportPlan as ImportPlan  # noqa: PLC0414 - released
 from emporium.admin._importing.writes import ItemWrite as ItemWrite  # noqa: PLC0414 - released
 from emporium.client.catalog import ReadItem
 from emporium.contracts._messages.catalog_requests import MOST_STOCK
+from emporium.contracts._preview.prediction import DEDUCT
 from emporium.contracts._rules.attribute_kinds import json_values
 from emporium.contracts._rules.attributes import (
     ITEM_ATTRIBUTES,
     LATER_ITEM_ATTRIBUTES,
+    OCCUPANCY_LEVEL,
     ItemAttributes,
 )
 from emporium.contracts._rules.extended import item_values
 from emporium.contracts._rules.item_rules import first_problem
 from emporium.contracts._rules.shop_limits import MAX_ITEMS
+from emporium.contracts._rules.supply_rules import limit_problem
+from emporium.contracts._rules.text import in_a_line
 from emporium.contracts.activity import InitialItem
+from emporium.editions.item_files import _invalid_rows
 from emporium.editions.item_files.columns import key_of
 from emporium.editions.item_files.drafts import MAX_LINES_SHOWN, ItemFile, ItemSource
 from emporium.editions.item_files.reader import NO_STOCK
 from emporium.local.errors import LocalError
 
-_REPRICED: Final = "the import changes a price, which may be unintended"
 _STAYS_CLOSED: Final = (
     "the item is active in the file but stays closed in the store;"
     " `emporium edit-item ID --on-sale` opens it"
@@ -55,17 +64,18 @@ def plan_import(
     set_stock: bool,
     has_sales: Callable[[ReadItem], bool] = lambda _: True,
     deduct: bool = False,
-    shortfall: Shortfall = lambda _: Counter(),
+    shortfall: object = None,  # noqa: ARG001 - released
     versions: Versions | None = None,
     supply: Supply = lambda _: None,
     skip_invalid: bool = False,
+    level: int = OCCUPANCY_LEVEL,
 ) -> ImportPlan:
-    """Plan the writes of an import. `has_sales` is called only for items whose stock, title or
-    rules would change. Given the items' new `uses`, `shortfall` predicts how many more units the
-    existing orders would need of each used item (see `earlier_sales.forecast`).
-    `versions` reads the current state of items; without it, the plan
-    assumes that no item has confirmed orders. `supply` returns the total units that an item has
-    ever received, if known. Raises LocalError if the file cannot be imported completely."""
+    """Plan and preview the writes of an import into a store at the feature level `level`.
+
+    `versions` reads the current state of items; without it, the plan assumes that no item has
+    confirmed orders. `supply` returns the total units that an item has ever received, and
+    `has_sales` is asked if that is unknown. `shortfall` is ignored. Raises LocalError if the file
+    cannot be imported completely."""
     if set_stock and not any({"stock", "capacity"} & {*source.given} for source in file.sources):
         raise LocalError(
             f"{file.name} has no stock for --set-stock",
@@ -88,34 +98,30 @@ def plan_import(
     stored = {**stored, **{name: each.item for name, each in edits.versions.items()}}
     plan.revisions = {name: each.revision for name, each in edits.versions.items()}
     plan.warnings.update(edits.warnings)
-    lines, ambiguous = {}, {}
+    plan.lines, ambiguous = dict(file.inactive), {}
     for item_id, item, source in zip(ids, file.items, file.sources, strict=True):
         if item.stock + source.held > MOST_STOCK:
             raise LocalError(f"{file.name}:{source.line}: stock and held exceed {MOST_STOCK:,}")
         before, is_recorded = stored.get(item_id), item_id in edits.values
         values = edits.values[item_id] if is_recorded else _changes(item, source, before)
-        has_capacity = "capacity" in values or is_room(before)
-        is_dropped = has_capacity and values.pop("stock", None) is not None
+        is_sized = "capacity" in values or has_capacity(before)
+        is_dropped = is_sized and values.pop("stock", None) is not None
         if before and not set_stock and values.pop("stock", None) is not None:
             plan.stock_kept += 1
         if before and not is_recorded and (cause := _ambiguity(file, before, values)):
             ambiguous[source.line] = cause
             continue
-        lines[item_id] = source.line
+        plan.lines[item_id] = source.line
         if values:
             plan.writes.append(ItemWrite(item_id, values, before))
         counted = before if set_stock and not is_recorded else None
-        if is_repriced := "price" in values and (counted or item_id in edits.rescaled):
-            plan.repriced.append(plan.writes[-1])
-        held = counted.held if counted and "stock" in source.given and not has_capacity else 0
+        held = counted.held if counted and "stock" in source.given and not is_sized else 0
         is_namesake = not before and item.title.casefold() in unlisted_titles
         is_undecided = "status" in file.columns and "on_sale" not in source.given
         warnings = {
-            **dict.fromkeys(rule_changes(before, values, has_sales) if before else (), True),
-            _REPRICED: is_repriced,
-            _HAS_CAPACITY: is_dropped and "capacity" not in source.given,
+            _HAS_CAPACITY: before and is_dropped and "capacity" not in source.given,
             _STAYS_CLOSED: before and not before.on_sale and is_undecided,
-            NO_STOCK: not before and not {"stock", "capacity"} & {*source.given},
+            NO_STOCK: not (before or is_sized or "stock" in source.given),
             "a new item has the title of an existing item with another id": is_namesake,
             "the item keeps the id from an earlier import": item_id != item.item,
             "more units are held than the file lists": held > item.stock + source.held,
@@ -123,20 +129,59 @@ def plan_import(
         for cause in filter(warnings.get, warnings):
             plan.warnings[cause].append(source.line)
     reject(file, ambiguous, skip_invalid=skip_invalid)
-    for item_id, line in file.inactive.items():
+    for item_id in file.inactive:
         if item_id in unlisted and stored[item_id].on_sale:
             plan.writes.append(ItemWrite(item_id, {"on_sale": False}, stored[item_id]))
-            plan.warnings[CLOSES].append(line)
-    _check_rules(file, ids, plan.writes, stored)
-    effects = OrderEffects(
-        plan, lines, stored, has_sales=has_sales, shortfall=shortfall, versions=versions
-    )
+    _check_rules(file, plan, stored)
+    plan.rooms = {name for name, each in stored.items() if has_capacity(each)}
+    plan.rooms.update(each.item for each in plan.writes if "capacity" in each.values)
     if deduct:
-        effects.deduct()
-    effects.check(file, edits.values)
-    effects.warn(supply, stock_is_total=stock_is_capacity(file))
-    _warn_of_open_users(plan, file.inactive | lines, stored)
+        _add_deductions(plan, stored)
+
+    def known_supply(item: ReadItem) -> int | None:
+        units = supply(item)
+        return item.stock + item.held if units is None and not has_sales(item) else units
+
+    # An export's record proves that no sale lies between its stock and the edit.
+    changes = [
+        each.request() if each.item in edits.values else {"item": each.item, **each.values}
+        for each in plan.writes
+    ]
+    plan.judge(judged(stored, changes, level, versions, known_supply))
+    _check_seats(file, plan, edits.values, known_supply)
     return plan
+
+
+def _add_deductions(plan: ImportPlan, stored: Mapping[str, ReadItem]) -> None:
+    """Enable `deduct_earlier_sales` on each item with a stock that the file's items use."""
+    written = {each.item: each.values for each in plan.writes}
+    for name in plan.lines:
+        former = stored[name].uses if name in stored else None
+        for used in {*(written.get(name, {}).get("uses", former) or ())} - plan.rooms:
+            before = stored.get(used)
+            if not written.get(used, {}).get(DEDUCT, before and before.deduct_earlier_sales):
+                if used not in written:
+                    plan.writes.append(ItemWrite(used, written.setdefault(used, {}), before))
+                written[used][DEDUCT] = True
+
+
+def _check_seats(
+    file: ItemFile, plan: ImportPlan, recorded: Container[str], supply: Supply
+) -> None:
+    """Raise LocalError if existing orders would lose seats because the file may be outdated or
+    incomplete. The rows of the `recorded` items come from an export, so their changes are edits."""
+    for _, values, before in plan.writes if file.invalid else ():
+        moves = before and "uses" in values and plan.rooms & {*(before.uses or ())}
+        if before and moves and supply(before) != before.stock:
+            cause = "no row can be skipped while orders change rooms, because half a swap oversells"
+            rows = map(in_a_line, _invalid_rows.messages(file.name, file.invalid))
+            raise LocalError("\n  ".join([cause, *rows]), "nothing was written; correct these rows")
+    losses = [each for each in plan.preview.effects if each.kind == "seats_lost"]
+    if texts := [each.text for each in losses if each.items[0] not in recorded]:
+        raise LocalError(
+            _listed("the file may be outdated, so nothing was written", texts),
+            f"correct uses or {DEDUCT} in the file, or change it with `emporium edit-item`",
+        )
 
 
 def stock_is_capacity(file: ItemFile) -> bool:
@@ -147,7 +192,7 @@ def stock_is_capacity(file: ItemFile) -> bool:
 def _ambiguity(file: ItemFile, before: ReadItem, values: Mapping[str, Any]) -> str:
     """The reason why a row's quantity is ambiguous; empty if it is not. This applies to rows
     without an `exported` cell, in which an export records the original values."""
-    if is_room(before) and file.unread_capacity:
+    if has_capacity(before) and file.unread_capacity:
         column = shlex.quote(file.unread_capacity)
         return (
             f"{before.item} has a capacity, but the file has a stock too; pass --column"
@@ -163,25 +208,16 @@ def _ambiguity(file: ItemFile, before: ReadItem, values: Mapping[str, Any]) -> s
 
 
 def _without_orders(stored: Mapping[str, ReadItem], names: list[str]) -> dict[str, Version]:
-    return {name: version_of(stored[name], stored[name].held) for name in names}
+    return {name: Version(stored[name], stored[name].held) for name in names}
 
 
-def _warn_of_open_users(
-    plan: ImportPlan, lines: Mapping[str, int], stored: Mapping[str, ReadItem]
-) -> None:
-    for names, text in open_users(stored, {each.item: each.values for each in plan.writes}):
-        plan.warnings[text] = sorted(lines[name] for name in names if name in lines)
-
-
-def _check_rules(
-    file: ItemFile, ids: list[str], writes: list[ItemWrite], stored: Mapping[str, ReadItem]
-) -> None:
+def _check_rules(file: ItemFile, plan: ImportPlan, stored: Mapping[str, ReadItem]) -> None:
     """Raise LocalError if a write would break an item rule. Without this check, the store would
     reject that batch after accepting the earlier batches, and leave a partial import."""
     later = {each.name: each.kind for each in LATER_ITEM_ATTRIBUTES}
     changes = {
         write.item: {n: later[n].from_json(v) for n, v in write.values.items() if n in later}
-        for write in writes
+        for write in plan.writes
     }
     if not any(changes.values()):
         return
@@ -192,13 +228,15 @@ def _check_rules(
     }
     users = Counter(used for each in after.values() for used, _ in each.uses)
     errors = []
-    for name, source in zip(ids, file.sources, strict=True):
+    for name, values, old in plan.writes:
         if changes.get(name) and (found := first_problem({name: after[name]}, after.get, users)):
             if found.field in file.columns:
                 cause = f"{file.columns[found.field]}: {found.rule}"
             else:  # the invalid field is not in the file, so the cause is a new `sale_starts_at`
                 cause = f"{file.columns['sale_starts_at']}: the stored {found.field} {found.rule}"
-            errors.append(f"{file.name}:{source.line}: {cause}")
+            errors.append(f"{file.name}:{plan.lines[name]}: {cause}")
+        if problem := limit_problem(fields_in(old) if old else {}, values):
+            errors.append(f"{file.name}:{plan.lines[name]}: {name}: {' '.join(problem)}")
     if errors:
         raise LocalError(_listed("the file conflicts with the store's items", errors))
 

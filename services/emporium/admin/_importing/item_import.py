@@ -8,28 +8,24 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import replace
-from functools import cache, partial
+from functools import partial
 from http import HTTPStatus
-from itertools import chain, takewhile
+from itertools import chain
 from typing import Any, Final
 
-from emporium.admin._importing.earlier_sales import deducted, forecast, sales_of
-from emporium.admin._importing.edited_cells import Version, version_of
 from emporium.admin._importing.import_plan import ImportPlan, ItemWrite, plan_import
+from emporium.admin._importing.store_items import StoreItems, level_of
 from emporium.admin._importing.write_order import Step, steps_of
-from emporium.client._paths import path_to
-from emporium.client.catalog import item_from
-from emporium.client.http_client import Client, ReadItem, RejectedError, StoreError
+from emporium.client.http_client import Client, ReadItem, RejectedError
 from emporium.editions.item_files.drafts import ItemFile
+from emporium.local.errors import LocalError
 
 MAX_BATCH_ITEMS: Final = 500
 """Limits how long purchases wait, because a replica applies a batch without interruption."""
 MAX_BATCH_BYTES: Final = 64_000
 MAX_CONFLICTS: Final = 10
 _CONFLICTS: Final = ("item_exists", "out_of_stock", "item_changed")
-_AUDIT_S: Final = 5.0
 
 
 class ItemImport:
@@ -48,12 +44,7 @@ class ItemImport:
     ) -> None:
         self._client = client
         self._plan = partial(
-            plan_import,
-            file,
-            set_stock=set_stock,
-            deduct=deduct,
-            versions=self._versions,
-            skip_invalid=skip_invalid,
+            plan_import, file, set_stock=set_stock, deduct=deduct, skip_invalid=skip_invalid
         )
         self._batch_items = MAX_BATCH_ITEMS
         self.on_compared: Callable[[int, int], None] = lambda _done, _total: None
@@ -61,71 +52,32 @@ class ItemImport:
 
     def plan(self) -> ImportPlan:
         """Compare the file with the store. Raises StoreError and LocalError."""
-        supplied = cache(self._supplied)
+        return self._compared()[0]
 
-        def supply(item: ReadItem) -> int | None:
-            units = supplied().get(item.item)
-            return None if units is None else units + deducted(item)
-
-        def has_sales(item: ReadItem) -> bool:
-            units = supply(item)
-            return units is None or item.stock + item.held < units
-
-        shortfall = partial(forecast, self._client)
-        plan = self._plan(self._stored(), has_sales=has_sales, shortfall=shortfall, supply=supply)
+    def _compared(self) -> tuple[ImportPlan, dict[str, ReadItem]]:
+        items = StoreItems(self._client)
+        items.on_read, stored, level = self.on_compared, items.all(), level_of(self._client)
+        plan = self._plan(stored, versions=items.versions, supply=items.supply, level=level)
         steps_of(plan.writes, plan.rooms)  # validates the batches, so that a dry run fails too
-        return plan
-
-    def _stored(self) -> dict[str, ReadItem]:
-        return {each.item: each for each in self._client.items()}
-
-    def _supplied(self) -> dict[str, int]:
-        """The total units that each item has received. Incomplete if an audit request fails."""
-        units: dict[str, int] = {}
-        with suppress(StoreError):
-            for each in self._audited():
-                units[each["item"]] = each["first"] + each["restocked"] + each.get("sold", 0)
-        return units
-
-    def _audited(self) -> Iterator[dict[str, Any]]:
-        after = None
-        while True:
-            page = self._client.get(path_to("/v1/audit", limit=1000, after=after), _AUDIT_S)
-            yield from page.get("items", ())
-            if not (after := page.get("next")):
-                return
-
-    def _versions(self, names: list[str]) -> dict[str, Version]:
-        found = {}
-        for entry in takewhile(lambda each: each.get("revision"), sales_of(self._client, names)):
-            item = item_from(entry["item"])
-            found[item.item] = version_of(
-                item, entry["sold"] + item.held, entry["revision"], entry.get("occupied", 0)
-            )
-            self.on_compared(len(found), len(names))
-        # Below feature level 6, the store reports no revisions, so read these items from its audit.
-        if missing := {*names} - found.keys():
-            stored = self._stored()
-            for each in filter(lambda each: each["item"] in missing, self._audited()):
-                item = replace(stored[each["item"]], stock=each["stock"], held=each.get("held", 0))
-                found[item.item] = version_of(item, each["bought"])
-        if len(found) < len(names):
-            raise StoreError("cannot compare the edited items: the store's audit is unavailable")
-        return found
+        return plan, stored
 
     def _replanned(self, pending: Iterable[ItemWrite]) -> ImportPlan:
         """Plan the `pending` writes again after a conflict with another client.
 
-        A fresh comparison is used only for items that were created in the meantime, and for rows of
-        an export, which record their original values. For other rows, it would silently undo the
-        sales and edits since the first comparison, so they keep their planned writes.
+        A fresh comparison is used only for the rows of an export, which record their original
+        values. For other rows, it would silently undo the sales and edits since the first
+        comparison, so they keep their planned writes. An item that was created in the meantime must
+        equal its row, because no change of it was previewed.
         """
-        stored, writes = self._stored(), []
-        plan = self._plan(stored)
+        (plan, stored), writes = self._compared(), []
         fresh = {each.item: each for each in plan.writes}
         for write in pending:
             now = stored.get(write.item)
-            if (now and not write.before) or write.item in plan.revisions:
+            if now and not write.before:
+                if write.item in fresh:
+                    cause = f"{write.item} was created with other values during the import"
+                    raise LocalError(cause, "run the command again to see the remaining changes")
+            elif write.item in plan.revisions:
                 writes += [fresh[write.item]] if write.item in fresh else []
             elif now and now.stock + write.request().get("restock", 0) < 0:
                 writes.append(ItemWrite(write.item, write.values | {"stock": 0}, now))

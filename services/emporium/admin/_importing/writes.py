@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from emporium.client.catalog import ReadItem
+from emporium.contracts._preview.records import Preview
 from emporium.contracts._rules.limits import QUANTITY_LIMIT
 
 
@@ -28,16 +30,6 @@ class ItemWrite(NamedTuple):
         return fields
 
 
-class Returning(NamedTuple):
-    """An item whose sold units the import may put on sale again. Unknown quantities are None."""
-
-    item: str
-    ordered: int | None  # sold or held before the import
-    stock: int
-    new_stock: int
-    new_total: int | None  # including the ordered units
-
-
 @dataclass(slots=True)
 class ImportPlan:
     """The result of comparing a file with the store. `warnings` maps each warning's text to the
@@ -47,9 +39,20 @@ class ImportPlan:
     stock_kept: int = 0
     not_in_file: int = 0
     warnings: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
-    returning: list[Returning] = field(default_factory=list)
-    repriced: list[ItemWrite] = field(default_factory=list)  # price changes that may be accidental
+    preview: Preview = field(default_factory=lambda: Preview([], [], {}))
     # By item id, the revision (a hash of the item's values) that the store had when the plan was
     # made. It is kept only for items that staff have edited in an exported file.
     revisions: dict[str, str] = field(default_factory=dict)
     rooms: set[str] = field(default_factory=set)  # the items that have or get a capacity
+    lines: dict[str, int] = field(default_factory=dict)  # by item id
+
+    def judge(self, preview: Preview) -> None:
+        """Keep the preview of the writes, and add its harmful effects to the warnings."""
+        self.preview = preview
+        for each in preview.effects:
+            if each.harmful:
+                self.warnings[each.text] = self.lines_of(each.items)
+
+    def lines_of(self, items: Iterable[str]) -> list[int]:
+        """The line numbers of those items that are in the file."""
+        return sorted(self.lines[name] for name in items if name in self.lines)

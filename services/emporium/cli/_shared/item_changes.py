@@ -1,84 +1,146 @@
-"""Changes one item for `edit-item` and `restock`, and warns of the effects on existing orders."""
+"""Shows the preview of item writes, and asks before them at a terminal."""
 
 from __future__ import annotations
 
+import argparse
+import json
 import sys
-from collections.abc import Iterable, Mapping
-from dataclasses import asdict
-from typing import Any
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, Final
 
-from emporium.admin._importing.earlier_sales import (
-    DEDUCT,
-    capacity_advice,
-    forecast,
-    level_of,
-    overfull,
-    sales_of,
-)
-from emporium.admin._importing.rule_changes import retitled
+from emporium.admin._importing.store_items import StoreItems, Version, fields_in, judged, level_of
 from emporium.cli._selection.advice import complete
+from emporium.cli._shared.amounts import decimals_of
+from emporium.cli._shared.confirmation import require_yes
 from emporium.cli._shared.console import Console
-from emporium.client._paths import path_to
-from emporium.client.catalog import ReadItem, item_from
-from emporium.client.http_client import Client, RejectedError, StoreError
-from emporium.contracts._messages.catalog_requests import OUT_OF_STOCK
-from emporium.contracts._rules.attributes import OCCUPANCY_LEVEL
+from emporium.client.http_client import Client, StoreError
+from emporium.contracts._preview.prediction import Fields
+from emporium.contracts._preview.records import Preview, PreviewedItem, ValueChange
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
+from emporium.contracts._rules.prices import format_price
+from emporium.contracts._rules.supply_rules import limit_problem
 from emporium.local.errors import LocalError
+
+MAX_SHOWN: Final = 100
+_KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES}
 
 
 def warn(texts: Iterable[str]) -> None:
-    """Print the nonempty texts on standard error."""
-    for text in filter(None, texts):
-        Console(sys.stderr).line(f"warning: {complete(text)}")
+    """Print warnings on standard error."""
+    for text in texts:
+        Console(sys.stderr).line(f"warning: {complete(text)}", "yellow")
 
 
-def edit(store: Client, name: str, fields: Mapping[str, Any], *, deduct: bool) -> ReadItem:
-    """Set the `fields` of item `name` that are not None, and return the item. With `deduct`, its
-    earlier sales are deducted from the stock of the items that it uses. Raises StoreError."""
-    uses = fields["uses"] or {}
-    effect = forecast(store, {} if fields["uses"] is None else {name: uses})
-    found = (store.get(path_to("/v1/items/{}", each)) for each in effect.rooms)
-    # `rooms` are the used items, such as a ticket's hall. Skip any that the store did not find,
-    # because an item can be missing after a recovery from data loss.
-    rooms = {each["item"]: each for each in found if "stock" in each}
-    flags = {each: {"item": each, DEDUCT: True} for each in uses if deduct}
-    notices = [effect.notice(room | flags.get(each, {})) for each, room in rooms.items()]
-    if fields["title"] is not None and _may_retitle_orders(store, name, fields["title"]):
-        notices.append(retitled(name))
-    if deduct:
-        given = {field: value for field, value in fields.items() if value is not None}
-        item = store.change_items([given | {"item": name}, *flags.values()])[0]
-    else:
-        item = item_from(store.change(name, **fields))
-    warn([*notices, effect.notice(asdict(item))])
-    return item
+def review(
+    arguments: argparse.Namespace,
+    console: Console,
+    store: Client,
+    changes: Sequence[Fields],
+    *,
+    is_new: bool = False,
+) -> None:
+    """Show the preview of a command's changes, the first of which names its item, and ask if they
+    are harmful. Raises StoreError and LocalError."""
+    items, name, level = StoreItems(store), changes[0]["item"], level_of(store)
 
+    def versions(names: list[str]) -> dict[str, Version]:
+        try:
+            return items.versions(names)
+        except StoreError:  # the preview then assumes that the items have orders
+            return {}
 
-def restock(store: Client, name: str, units: int) -> dict[str, Any]:
-    """Add to the stock or the capacity, and return the item. Raises StoreError and LocalError."""
-    advice = capacity_advice(name) if level_of(store) >= OCCUPANCY_LEVEL else ""
-    try:
-        item = store.change(name, restock=units)
-    except RejectedError as error:
-        if error.reason == OUT_OF_STOCK and asdict(store.lookup(name))["capacity"] is None:
-            raise LocalError(str(error), advice) from None
-        raise
-    if item.get("capacity") is not None:
-        warn([overfull(item)])
-    elif units > 0 and (item.get("uncounted_units") or item.get("deducted_units")):
-        text = f"{name} has orders from before a change of uses, and a restock does not move them"
-        warn(["; ".join(filter(None, (text, "it oversells unless the new units exist", advice)))])
-    return item
+    def judge() -> Preview:
+        stored = items.related([*([] if is_new else [name]), *(changes[0].get("uses") or ())])
+        if is_new == (name in stored) or {*(changes[0].get("uses") or ())} - stored.keys():
+            return Preview([], [], {})  # the store rejects the write, and names the cause
+        if problem := limit_problem({} if is_new else fields_in(stored[name]), changes[0]):
+            raise LocalError(f"{name}: {' '.join(problem)}", "nothing was changed")
+        return judged(stored, changes, level, versions)
 
-
-def _may_retitle_orders(store: Client, name: str, title: str) -> bool:
-    """Whether the new title would affect existing orders. If the store cannot count the orders,
-    this returns True instead of raising, so the edit proceeds with a warning."""
-    try:
-        entries = list(sales_of(store, [name]))
-    except StoreError:
-        return True
-    return all(
-        each["item"]["title"] != title and (each["sold"] != 0 or each["item"]["held"])
-        for each in entries
+    shown = judge()
+    asks = any(each.harmful for each in shown.effects) and may_ask(arguments)
+    # The command prints a new item afterwards anyway.
+    values = shown.changes if asks or not is_new else []
+    show(
+        Preview(values, shown.effects, shown.available),
+        arguments,
+        console,
+        decimals_of(store),
+        asks=asks,
     )
+    if asks:
+        confirm(shown, judge)
+
+
+def may_ask(arguments: argparse.Namespace) -> bool:
+    """Whether a person is there to answer, and has not passed --yes."""
+    streams = (sys.stdin, sys.stdout, sys.stderr)
+    return not vars(arguments).get("yes") and all(each and each.isatty() for each in streams)
+
+
+def show(
+    preview: Preview, arguments: argparse.Namespace, console: Console, decimals: int, *, asks: bool
+) -> None:
+    """Print the changes and their effects. With --json, only the warnings are printed, unless the
+    command `asks`."""
+    if asks or not arguments.json:
+        out = Console(sys.stderr) if arguments.json else console
+        changes = sorted(preview.changes, key=lambda each: each.is_new)
+        if rows := [_row(each, preview, decimals) for each in changes[:MAX_SHOWN]]:
+            out.table(("action", "item", "available", "values"), rows)
+        notes = [f"note: {each.text}" for each in preview.effects if not each.harmful]
+        if more := len(changes[MAX_SHOWN:]):
+            out.line(f"  and {more:,} more; --dry-run --json lists all")
+        for text in _first(notes):
+            out.line(text)
+    harmful = (each for each in preview.effects if each.harmful)
+    warn(_first([x.text + (x.command and f"; see `{x.command}`") for x in harmful]))
+
+
+def _first(texts: list[str]) -> list[str]:
+    more = len(texts[MAX_SHOWN:])
+    return texts[:MAX_SHOWN] + [f"and {more:,} more; --dry-run --json lists all"] * bool(more)
+
+
+def _row(change: PreviewedItem, preview: Preview, decimals: int) -> tuple[str, ...]:
+    def text(name: str, value: Any) -> str:
+        if name in _KINDS:
+            return _KINDS[name].shown(_KINDS[name].from_json(value))
+        return (
+            format_price(value, decimals)
+            if name == "price"
+            else json.dumps(value, ensure_ascii=False)
+        )
+
+    def step(name: str, value: ValueChange) -> str:
+        is_alone = change.is_new or value.old == value.new
+        return " -> ".join(text(name, x) for x in [value.old, value.new][is_alone:])
+
+    values = ", ".join(f"{name} {step(name, each)}" for name, each in change.values.items())
+    action = "create" if change.is_new else "update"
+    return action, change.item, step("available", preview.available[change.item]), values
+
+
+def confirm(shown: Preview, judge_again: Callable[[], Preview]) -> None:
+    """Ask for consent, and then check that the preview still holds. Raises LocalError."""
+    require_yes(Console(sys.stderr), "write", "Write these changes?")
+    now = judge_again()
+    # Sales continue while the user reads, so stocks and the numbers in effects may differ.
+    known = {(each.kind, name) for each in shown.effects if each.harmful for name in each.items}
+    news = [
+        each.text
+        for each in now.effects
+        if each.harmful and any((each.kind, name) not in known for name in each.items)
+    ]
+    before, after = map(_values, (shown, now))
+    news += [f"{x} has changed" for x in sorted({*before, *after}) if before.get(x) != after.get(x)]
+    if news:
+        raise LocalError(
+            "\n  ".join(["the preview is outdated, so nothing was written", *_first(news)]),
+            "run the command again",
+        )
+
+
+def _values(preview: Preview) -> dict[str, object]:
+    values = {x.item: {**x.values, "stock": None} for x in preview.changes}
+    return {name: each for name, each in values.items() if len(each) > 1}

@@ -15,6 +15,7 @@ from emporium.contracts._rules.attribute_kinds import json_values
 from emporium.contracts._rules.attributes import ORDER_ATTRIBUTES, SHOWN_ITEM_ATTRIBUTES
 from emporium.contracts._rules.extended import item_values
 from emporium.contracts._rules.prices import format_price
+from emporium.contracts._rules.supply_rules import NO_OWN_LIMIT
 from emporium.contracts.activity import InitialItem
 
 
@@ -28,7 +29,7 @@ def print_items(
     rows = [
         (
             each.item,
-            str(each.stock),
+            "-" if _values(each)["capacity"] == NO_OWN_LIMIT else str(each.stock),
             str(each.held if isinstance(each, ReadItem) else 0),
             format_price(each.price, decimals),
             *texts_of(_values(each), SHOWN_ITEM_ATTRIBUTES),

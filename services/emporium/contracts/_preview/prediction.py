@@ -82,11 +82,11 @@ class Prediction:
         for change in changes:
             self._write(change["item"], change)
         self.written = dict(self.after)  # before the store recounts the stock
-        for name in self.after.keys() & {*self.changes, *self.moved}:
+        for name in {*self.changes, *self.resupplied()}:
             self._recount(name)
         self.users: dict[str, list[str]] = defaultdict(list)
-        for name, item in self.after.items():
-            for used in item["uses"] or ():
+        for name in sorted(self.after):
+            for used in self.after[name]["uses"] or ():
                 self.users[used].append(name)
 
     def _write(self, name: str, change: Fields) -> None:
@@ -96,7 +96,8 @@ class Prediction:
             values[field] = _KINDS[field].to_json(_KINDS[field].from_json(values[field]))
         self.changes[name] = values
         if old is None:
-            self.after[name] = Item(values, ordered=0)
+            stock = {"stock": None} if values.get("capacity") is not None else {}
+            self.after[name] = Item({"title": name} | values | stock, ordered=0)
             return
         fields = {**old.fields, **values}
         fields["stock" if fields.get("capacity") is None else "capacity"] += values.get(

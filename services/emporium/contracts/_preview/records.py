@@ -23,6 +23,7 @@ Kind = Literal[
     "sale_opens",
     "sale_closes",
     "still_selling",
+    "rule_removed",
     "retitled",
 ]
 

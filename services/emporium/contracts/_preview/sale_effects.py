@@ -9,9 +9,10 @@ from emporium.contracts._preview.prediction import Item, Prediction
 from emporium.contracts._preview.records import Effect, Kind, listed
 from emporium.contracts._rules.attribute_kinds import time_text
 from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES, ItemAttributes
-from emporium.contracts._rules.still_selling import RULES, still_selling
+from emporium.contracts._rules.still_selling import RULES, WINDOW, still_selling
 
 _JUMP: Final = 100  # the factor of a lost decimal mark
+_LIMITS: Final = ("limit_per_customer", *WINDOW)
 _KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES if each.name in RULES}
 _ABSENT: Final = Item({"on_sale": False, "price": 0}, ordered=0)  # an item before its creation
 _Applies = Callable[[Item, Item], object]
@@ -68,6 +69,12 @@ def sale_effects(result: Prediction, now_ms: int) -> Iterator[Effect]:
         "sale_closes", "the sale of {} closes", lambda old, new: opens(new, old), harmful=False
     )
     yield from effect(
+        "rule_removed",
+        "the limit per customer or the sale window of {} is removed",
+        lambda old, new: any(old[name] and not new[name] for name in _LIMITS),
+        harmful=False,
+    )
+    yield from effect(
         "retitled",
         "existing orders of {} show the new title too; a new event needs a new id",
         lambda old, new: old["title"] != new["title"] and old.ordered != 0,
@@ -85,7 +92,7 @@ def _still_selling(result: Prediction, now_ms: int) -> Iterator[Effect]:
         name: ItemAttributes(
             **{field: kind.from_json(item[field]) for field, kind in _KINDS.items()}
         )
-        for name, item in result.after.items()
+        for name, item in sorted(result.after.items())
         if item["uses"] or name in result.users
     }
     for names, text in still_selling(items, changed, closed, now_ms):

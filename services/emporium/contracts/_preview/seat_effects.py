@@ -29,16 +29,14 @@ def seat_effects(result: Prediction, now_ms: int, level: int) -> Iterator[Effect
         elif new["capacity"] is None:
             yield from _earlier_sales(result, name, level)
         if old and old["capacity"] is None:
-            yield from _resold_units(result, name)
+            yield from _resold_units(result, name, level)
 
 
 def _of_move(result: Prediction, name: str) -> Iterator[Effect]:
     ordered = result.before[name].ordered
-    rooms = {x for x in result.moved if x in result.after and result.after[x].is_room}
-    before, after = (
-        Counter({used: units for used, units in items[name].uses.items() if used in rooms})
-        for items in (result.before, result.after)
-    )
+    old, new = result.before[name].uses, result.after[name].uses
+    rooms = {x for x in old + new if x in result.after and result.after[x].is_room}
+    before, after = (Counter({x: uses[x] for x in uses if x in rooms}) for uses in (old, new))
     if ordered is None:
         text = f"the orders of {name} could not be counted, so their seats may be sold again"
         yield Effect("unchecked", [name], text, harmful=True)
@@ -49,6 +47,11 @@ def _of_move(result: Prediction, name: str) -> Iterator[Effect]:
             " can then be sold again"
         )
         yield Effect("seats_lost", [name, *left], text, harmful=True)
+    elif not new or (before and not after):
+        text = (
+            f"{name} no longer takes any unit of {listed([*old - new])}, and can sell beyond that"
+        )
+        yield Effect("rule_removed", [name], text, harmful=True)
 
 
 def _resold_seats(result: Prediction, room: str, now: str) -> Iterator[Effect]:
@@ -123,14 +126,20 @@ def _is_outgrown(result: Prediction, ticket: str, room: str) -> bool:
     )
 
 
+def _remedy(name: str, level: int) -> tuple[str, str]:
+    """The advice and the command for a used item with a stock. The advice is conditional, because
+    the item may be a part of a bundle, whose sold units have left the store."""
+    if level < OCCUPANCY_LEVEL:
+        return "", f"emporium edit-item {name} --deduct-earlier-sales"
+    advice = f"; if {name} is a room, give it a capacity that counts all its seats, sold or not"
+    return advice, f"emporium edit-item {name} --capacity N"
+
+
 def _earlier_sales(result: Prediction, name: str, level: int) -> Iterator[Effect]:
     """The effects on a used item that has a stock, and so does not follow moves of orders."""
     new = result.after[name]
     old = result.before.get(name, Item({}))
-    advice, command = "", f"emporium edit-item {name} --deduct-earlier-sales"
-    if level >= OCCUPANCY_LEVEL:
-        advice = f"; if {name} is a room, give it a capacity that counts all its seats, sold or not"
-        command = f"emporium edit-item {name} --capacity N"
+    advice, command = _remedy(name, level)
     deducted = new["deducted_units"] - old.count("deducted_units")
     if deducted < 0:
         text = f"earlier orders lose {-deducted:,} of the units of {name}, which can be sold again"
@@ -156,7 +165,7 @@ def _earlier_sales(result: Prediction, name: str, level: int) -> Iterator[Effect
         yield Effect("seats_kept", [name], text, command=command if advice else "", harmful=True)
 
 
-def _resold_units(result: Prediction, name: str) -> Iterator[Effect]:
+def _resold_units(result: Prediction, name: str, level: int) -> Iterator[Effect]:
     """A new number for an item with a stock, which may count sold or absent units."""
     old, new, change = result.before[name], result.after[name], result.changes.get(name, {})
     rise = f"the stock of {name} rises from {old['stock']:,} to {new['stock']:,}"
@@ -168,7 +177,12 @@ def _resold_units(result: Prediction, name: str) -> Iterator[Effect]:
         orders = f"{old.ordered:,} are" if old.ordered else "some may be"
         text = f"{rise}, and {orders} sold or held already; an outdated count sells them again"
     elif "restock" in change and (old["uncounted_units"] or old["deducted_units"]):
-        text = f"{rise}, but a restock does not move earlier orders; the new units must exist"
+        advice, command = _remedy(name, level)
+        text = f"{rise}, but a restock does not move earlier orders, so the new units must exist"
+        yield Effect(
+            "units_resold", [name], text + advice, harmful=True, command=advice and command
+        )
+        return
     else:
         return
     yield Effect("units_resold", [name], text, harmful=True)

@@ -32,8 +32,6 @@ def read(text: str, **options: object) -> ItemFile:
     [
         "sku,price,Uses\na,1,Cleans floors\nb,1,Mix with water\nc,1,1:10",
         "sku,price,uses\na,1,Cleans floors",
-        "sku,price,Sale starts at\na,1,2030-05-04",
-        "sku,price,sale price,sale_starts_at\na,2,1,\nb,2,,2030-05-04",
     ],
 )
 def test_another_shop_s_column_is_ignored_with_a_warning(text: str):
@@ -60,7 +58,7 @@ def test_a_variant_has_its_parent_s_uses():
 @pytest.mark.parametrize(
     ("cells", "column"),
     [
-        ("hall,,", "uses"),
+        ("hall:x,,", "uses"),
         ("lunch:1,,", "uses"),
         ("a:1,,", "uses"),
         ("pass:1,,", "uses"),
@@ -100,22 +98,20 @@ def test_only_our_own_empty_column_removes_uses(name: str, values: list[object])
 
 
 @pytest.mark.parametrize(
-    ("name", "cell", "without_sales"),
+    ("name", "cell", "kinds"),
     [
-        ("sale_starts_at", "2020-01-01T00:00:00Z", False),
-        ("sale_starts_at", "2998-01-01T00:00:00Z", True),  # closes the sale
-        ("sale_ends_at", "2998-01-01T00:00:00Z", False),
-        ("uses", "hall:2", False),
-        ("limit_per_customer", "3", False),
-        ("on_sale", "false", True),
-        *[(name, "", True) for name in ("sale_ends_at", "uses", "limit_per_customer")],
+        ("sale_starts_at", "2020-01-01T00:00:00Z", []),
+        ("sale_starts_at", "2998-01-01T00:00:00Z", ["sale_closes"]),
+        ("sale_ends_at", "2998-01-01T00:00:00Z", []),
+        ("limit_per_customer", "3", []),
+        ("on_sale", "false", ["sale_closes"]),
+        *[(name, "", ["rule_removed"]) for name in ("sale_ends_at", "uses", "limit_per_customer")],
     ],
 )
-def test_every_changed_rule_of_an_item_with_sales_has_a_warning(name, cell, without_sales):
-    """Dropping a rule or closing a sale has one in any case."""
+def test_every_changed_rule_is_previewed(name, cell, kinds):
+    """Dropping a rule or closing a sale also has an effect."""
     ticket = replace(STORED["pass"], limit_per_customer=2, sale_ends_at="2999-01-01T00:00:00.000Z")
     file = read(f"sku,{name}\npass,{cell}", is_import=True)
-    stored = STORED | {"pass": ticket}
-    assert [2] in plan_import(file, stored, set_stock=False).warnings.values()
-    unsold = plan_import(file, stored, set_stock=False, has_sales=lambda _: False)
-    assert bool(unsold.warnings) == without_sales
+    preview = plan_import(file, STORED | {"pass": ticket}, set_stock=False).preview
+    assert [[*each.values] for each in preview.changes] == [[name]]
+    assert [each.kind for each in preview.effects] == kinds

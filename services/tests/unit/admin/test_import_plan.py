@@ -157,20 +157,27 @@ def test_a_similar_id_can_be_added(stored, rows):
     assert len(writes(f"name,title,price\n{rows}", replace(KITE, item=stored))) == 1
 
 
+def effects(text, stored):
+    """The kinds of the import's effects."""
+    file = reader.parse(text, "file", ReadOptions(is_import=True))
+    plan = import_plan.plan_import(file, {stored.item: stored}, set_stock=False)
+    return [each.kind for each in plan.preview.effects]
+
+
 @pytest.mark.parametrize(
-    ("is_open", "cell", "lines"), [(True, "no", [2]), (True, "", []), (False, "yes", [2])]
+    ("is_open", "cell", "kinds"),
+    [(True, "no", ["sale_closes"]), (True, "", []), (False, "yes", ["sale_opens"])],
 )
-def test_closing_or_opening_a_sale_has_a_warning(is_open, cell, lines):
+def test_closing_or_opening_a_sale_is_an_effect(is_open, cell, kinds):
     """An old export can predate the opening."""
-    stored = replace(KITE, on_sale=is_open)
-    assert warned(f"sku,on_sale\nk,{cell}", stored, set_stock=False) == lines
+    assert effects(f"sku,on_sale\nk,{cell}", replace(KITE, on_sale=is_open)) == kinds
 
 
-def test_a_product_that_became_a_draft_is_closed_with_a_warning():
+def test_a_product_that_became_a_draft_is_closed():
     """A draft that the store lacks is not created."""
     text, stored = "sku,price,status\nk,5,draft\nnew,5,draft", replace(KITE, on_sale=True)
     assert writes(text, stored) == {"k": {"item": "k", "on_sale": False}}
-    assert warned(text, stored, set_stock=False) == [2]
+    assert effects(text, stored) == ["sale_closes"]
     assert writes(text) == {}
 
 

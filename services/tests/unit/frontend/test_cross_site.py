@@ -48,6 +48,7 @@ LOOKING = {
         "/v1/cluster/resume-sales",
         "/v1/availability",
         "/v1/item-export",
+        "/v1/item-writes/<request_id>",
         *("/v1/events", "/v1/access", "/v1/sales", "/v1/orders.csv", "/v1/orders/<number>/history"),
     },
     "catalog": {"/query_by_item", "/query_by_topic", "/v1/digest", "/v1/faults", "/v1/status"},

@@ -10,7 +10,7 @@ from contextlib import ExitStack, contextmanager
 from typing import Final
 
 from emporium.admin._importing.active_users import active_users
-from emporium.admin._importing.earlier_sales import level_of
+from emporium.admin._importing.store_items import level_of
 from emporium.admin._items.item_cancellation import ItemCancellation, Refund, Removal
 from emporium.admin._items.item_users import listed
 from emporium.admin._items.order_search import read_page

@@ -6,7 +6,7 @@ import argparse
 import json
 from typing import Any
 
-from emporium.admin._importing.open_users import after_write
+from emporium.admin._importing.store_items import level_of
 from emporium.cli._selection.options import add_routes
 from emporium.cli._selection.store_client import operator_of
 from emporium.cli._shared import item_changes, shop_output
@@ -14,11 +14,15 @@ from emporium.cli._shared.amounts import amount, decimals_of, minor_units
 from emporium.cli._shared.attribute_options import add_options, values_of
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, add_json, item_id
-from emporium.contracts._messages.catalog_requests import MOST_STOCK
-from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
+from emporium.client.catalog import item_from, request_item
+from emporium.client.http_client import RejectedError
+from emporium.contracts._messages.catalog_requests import MOST_STOCK, OUT_OF_STOCK
+from emporium.contracts._preview.prediction import DEDUCT
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES, OCCUPANCY_LEVEL
 from emporium.contracts._rules.prices import format_price
+from emporium.contracts._rules.supply_rules import with_defaults
 from emporium.editions.money import LARGEST_CENTS, text_as_cents
-from emporium.local.errors import CommandLineError
+from emporium.local.errors import CommandLineError, LocalError
 from emporium.ops.config.arguments import whole_number
 
 MOST_PIECES = 1_000_000
@@ -57,22 +61,26 @@ def register(commands: Commands) -> None:
         help="deduct earlier sales from the stock of the items in --uses that have no capacity",
     )
     edit.set_defaults(run=edit_item)
+    for parser in (restock, price, add, edit):
+        parser.add_argument(
+            "--yes", action="store_true", help="do not ask at a terminal before a harmful change"
+        )
 
 
 def _add_item_fields(parser: argparse.ArgumentParser, *, is_new: bool) -> None:
     def option(name: str, meaning: str, initial: str, **options: Any) -> None:
-        default = initial if is_new else "unchanged"
-        text = f"{meaning} (default: {default})" if default else f"{meaning} (required)"
-        parser.add_argument(name, required=not default, help=text, **options)
+        text = f"{meaning} (default: {initial if is_new else 'unchanged'})"
+        parser.add_argument(name, help=text, **options)
 
     add_routes(parser, "manage")
     units = whole_number(0, MOST_STOCK)
     parser.add_argument("item", type=item_id, metavar="ITEM", help="item ID")
-    option("--price", "unit price, such as 12.50", "", type=amount, metavar="AMOUNT")
+    no_price = "none, for a room that is not on sale"
+    option("--price", "unit price, such as 12.50", no_price, type=amount, metavar="AMOUNT")
     option(
         "--stock",
         "units that can be bought, excluding held units",
-        "none; pass --capacity instead",
+        "none, for a room or a ticket",
         type=units,
         metavar="N",
     )
@@ -97,15 +105,27 @@ def _item_fields(arguments: argparse.Namespace) -> dict[str, Any]:
     return fields | values_of(arguments, ITEM_ATTRIBUTES)
 
 
+def _change_of(arguments: argparse.Namespace, decimals: int) -> dict[str, Any]:
+    """The given options, in the API's JSON form."""
+    fields = _item_fields(arguments) | {"price": minor_units(arguments.price, decimals)}
+    given = {name: value for name, value in fields.items() if value is not None}
+    return request_item({"item": arguments.item, **given})
+
+
 def add_item(arguments: argparse.Namespace, console: Console) -> int:
     """Create an item, and print it."""
-    if (arguments.stock is None) == (vars(arguments).get("capacity") in (None, "")):
-        raise CommandLineError("pass either --stock for goods or --capacity for seats")
+    given = with_defaults({name: x for name, x in _item_fields(arguments).items() if x != ""})
+    if ("stock" in given) == ("capacity" in given):
+        raise CommandLineError(
+            "pass either --stock for goods or --capacity for a room; a ticket needs only --uses"
+        )
+    if "price" not in given:
+        raise CommandLineError("pass --price; only a room that is not on sale needs none")
     with operator_of(arguments) as store:
         decimals = decimals_of(store)
-        fields = _item_fields(arguments) | {"price": minor_units(arguments.price, decimals)}
-        item = store.create_item(arguments.item, **fields)
-        item_changes.warn(after_write(store, item, fields, is_new=True))
+        new = with_defaults(_change_of(arguments, decimals))
+        item_changes.review(arguments, console, store, [new], is_new=True)
+        item = store.create_item(**new)
     shop_output.print_item(console, item, as_json=arguments.json, decimals=decimals)
     return 0
 
@@ -122,16 +142,31 @@ def edit_item(arguments: argparse.Namespace, console: Console) -> int:
     with operator_of(arguments) as store:
         decimals = decimals_of(store)
         fields["price"] = minor_units(arguments.price, decimals)
-        item = item_changes.edit(store, arguments.item, fields, deduct=deduct)
-        item_changes.warn(after_write(store, item, fields))
+        changes = [_change_of(arguments, decimals)]
+        changes += [{"item": used, DEDUCT: True} for used in (fields["uses"] if deduct else ())]
+        item_changes.review(arguments, console, store, changes)
+        if deduct:
+            item = store.change_items(changes)[0]
+        else:
+            item = item_from(store.change(arguments.item, **fields))
     shop_output.print_item(console, item, as_json=arguments.json, decimals=decimals)
     return 0
 
 
 def restock_item(arguments: argparse.Namespace, console: Console) -> int:
     """Add or remove units, and print the new stock."""
+    name, units = arguments.item, arguments.pieces
     with operator_of(arguments) as store:
-        item = item_changes.restock(store, arguments.item, arguments.pieces)
+        item_changes.review(arguments, console, store, [{"item": name, "restock": units}])
+        try:
+            item = store.change(name, restock=units)
+        except RejectedError as error:
+            has_stock = error.reason == OUT_OF_STOCK and store.lookup(name).capacity is None
+            if has_stock and level_of(store) >= OCCUPANCY_LEVEL:
+                command = f"emporium edit-item {name} --capacity N"
+                advice = f"if {name} is a room, run `{command}`, where N counts sold seats too"
+                raise LocalError(str(error), advice) from None
+            raise
     if arguments.json:
         console.line(json.dumps(item))
     else:
@@ -146,7 +181,9 @@ def set_price(arguments: argparse.Namespace, console: Console) -> int:
     """Set the price, and print it."""
     with operator_of(arguments) as store:
         decimals = decimals_of(store)
-        item = store.change(arguments.item, price=minor_units(arguments.cents, decimals))
+        price = minor_units(arguments.cents, decimals)
+        item_changes.review(arguments, console, store, [{"item": arguments.item, "price": price}])
+        item = store.change(arguments.item, price=price)
     text = f"{item['title']}: the price is {format_price(item['price'], decimals)}"
     console.line(json.dumps(item) if arguments.json else text)
     return 0

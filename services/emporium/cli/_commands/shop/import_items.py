@@ -10,26 +10,31 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Any
 
+from msgspec import to_builtins
+
 from emporium.admin._importing.delivery import Delivery
-from emporium.admin._importing.earlier_sales import DEDUCT
 from emporium.admin._importing.import_plan import ImportPlan, ItemWrite, stock_is_capacity
 from emporium.admin._importing.item_import import ItemImport
+from emporium.admin._importing.store_items import StoreItems, judged
 from emporium.cli._selection.advice import complete
 from emporium.cli._selection.options import add_routes
 from emporium.cli._selection.store_client import nonempty_text, operator_of
+from emporium.cli._shared import item_changes
 from emporium.cli._shared.amounts import decimals_of
-from emporium.cli._shared.confirmation import require_yes
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.item_files import add_item_options, read_item_file
 from emporium.cli._shared.options import Commands, add_json
 from emporium.client.http_client import Client, RejectedError, StoreError
+from emporium.contracts._preview.prediction import DEDUCT
+from emporium.contracts._preview.records import Preview
 from emporium.contracts._rules.attributes import LATER_ITEM_ATTRIBUTES, OCCUPANCY_LEVEL
-from emporium.contracts._rules.prices import format_price
-from emporium.editions.item_files.drafts import MAX_LINES_SHOWN, ItemFile
+from emporium.editions.item_files.drafts import ItemFile
 from emporium.local.errors import CommandLineError, LocalError
 
 RETRY_S = 60.0
-MAX_SHOWN = 20
+MAX_SHOWN = item_changes.MAX_SHOWN
+# Released scripts look for these effects among the warnings of `--json`, even if they are harmless.
+_LISTED_EFFECTS = ("sale_opens", "sale_closes", "rule_removed", "retitled")
 _STOCK_OPTIONS = "see --set-stock for a count, or --add-stock for a delivery"
 _FINALIZE = "to set capacities, run `emporium upgrade finalize` and import the file again"
 
@@ -40,7 +45,7 @@ def register(commands: Commands) -> None:
         "import",
         help="add and update items from a file",
         description="Add and update the items of a running store. The whole file is validated"
-        " first, and only differences are written, so it is safe to repeat.",
+        " and previewed first, and only differences are written, so it is safe to repeat.",
     )
     parser.add_argument(
         "items", metavar="FILE", help="a CSV file, a workbook, a shop's export or init lines"
@@ -69,7 +74,7 @@ def register(commands: Commands) -> None:
     parser.add_argument(
         "--yes",
         action="store_true",
-        help="do not ask on a terminal before risky stock or price changes",
+        help="do not ask at a terminal before writing",
     )
     parser.add_argument(
         "--deduct",
@@ -109,17 +114,15 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
         plan = _plan(job)
         _check_level(plan, level)
         lacks_capacities = not capacities and stock_is_capacity(file)
-        if lacks_capacities and plan.returning and "stock" not in dict(arguments.column):
-            raise LocalError(
-                f"at feature level {level}, a capacity is read as the stock, so the sold units of"
-                f" {plan.returning[0].item} would be sold again; nothing was written",
-                f"{_FINALIZE}; if the column counts only unsold units, pass --column"
-                f" stock={shlex.quote(file.columns['stock'])}",
-            )
-        file.warnings.update(plan.warnings)
+        if lacks_capacities and "stock" not in dict(arguments.column):
+            _check_sold_units(plan, store, file, level)
+        texts = {each.text for each in plan.preview.effects}
+        file.warnings.update({text: x for text, x in plan.warnings.items() if text not in texts})
         status.line(complete("\n".join(file.summary())))
-        asks = not (arguments.dry_run or vars(arguments).get("yes"))
-        review(plan, status, decimals, asks=asks)
+        asks = bool(plan.writes) and not arguments.dry_run and item_changes.may_ask(arguments)
+        item_changes.show(plan.preview, arguments, console, decimals, asks=asks)
+        if asks:
+            item_changes.confirm(plan.preview, lambda: _preview_again(plan, store, level or 0))
         writes = plan.writes if arguments.dry_run else _apply(job, plan, status)
     created = sum(each.before is None for each in writes)
     unlisted = {each.item for each in writes if [*each.values] == [DEDUCT]}
@@ -137,15 +140,15 @@ def import_items(arguments: argparse.Namespace, console: Console) -> int:
         "invalid": len(file.invalid),
     }
     if isinstance(job, Delivery):
-        earlier = None if arguments.dry_run else len(plan.writes) - len(writes)
-        summary |= {"delivery": job.name, "added_earlier": earlier}
+        is_known = job.is_checked or not arguments.dry_run
+        summary |= {"delivery": job.name, "added_earlier": len(job.repeated) if is_known else None}
     if arguments.json:
         changes = [{"action": _action(each), "item": each.item, **each.values} for each in writes]
-        warnings = [{"text": text, "lines": lines} for text, lines in file.warnings.items()]
-        console.line(json.dumps(summary | {"warnings": warnings, "changes": changes}))
+        report = {"warnings": _warnings(file, plan), "changes": changes}
+        console.line(json.dumps(summary | report | {"preview": to_builtins(plan.preview)}))
     else:
         advice = complete(_FINALIZE) if lacks_capacities else _STOCK_OPTIONS
-        _print_summary(console, summary, writes, decimals, advice)
+        _print_summary(console, summary, writes, advice)
     return 0
 
 
@@ -172,9 +175,14 @@ def _job(
     option = vars(arguments).get
     skips, deduct = bool(option("skip_invalid")), bool(option("deduct"))
     if option("add_stock"):
-        return Delivery(store, file, option("delivery") or "", skip_invalid=skips)
-    job = ItemImport(store, file, set_stock=arguments.set_stock, deduct=deduct, skip_invalid=skips)
-    job.on_compared = lambda done, total: status.progress(f"Compared {done:,} of {total:,} edits")
+        job: ItemImport | Delivery = Delivery(
+            store, file, option("delivery") or "", skip_invalid=skips
+        )
+    else:
+        job = ItemImport(
+            store, file, set_stock=arguments.set_stock, deduct=deduct, skip_invalid=skips
+        )
+    job.on_compared = lambda done, total: status.progress(f"Compared {done:,} of {total:,} items")
     return job
 
 
@@ -199,6 +207,32 @@ def _check_level(plan: ImportPlan, level: int | None) -> None:
             )
 
 
+def _check_sold_units(plan: ImportPlan, store: Client, file: ItemFile, level: int) -> None:
+    """A capacity counts the sold units too, so it must not become the stock of an item with any."""
+    items = StoreItems(store)
+    for name, values, before in plan.writes:
+        if before and values.get("stock") and items.supply(before) != before.stock + before.held:
+            raise LocalError(
+                f"at feature level {level}, a capacity is read as the stock, so the sold units of"
+                f" {name} would be sold again; nothing was written",
+                f"{_FINALIZE}; if the column counts only unsold units, pass --column"
+                f" stock={shlex.quote(file.columns['stock'])}",
+            )
+
+
+def _preview_again(plan: ImportPlan, store: Client, level: int) -> Preview:
+    items, requests = StoreItems(store), [each.request() for each in plan.writes]
+    return judged(items.all(), requests, level, items.versions, items.supply)
+
+
+def _warnings(file: ItemFile, plan: ImportPlan) -> list[dict[str, Any]]:
+    warnings, existing = file.warnings | plan.warnings, {x.item for x in plan.writes if x.before}
+    for each in plan.preview.effects:
+        if each.kind in _LISTED_EFFECTS and (names := existing.intersection(each.items)):
+            warnings[each.text] = plan.lines_of(names)
+    return [{"text": text, "lines": lines} for text, lines in warnings.items()]
+
+
 def _apply(job: ItemImport | Delivery, plan: ImportPlan, status: Console) -> list[ItemWrite]:
     def report(done: int, total: int) -> None:
         status.progress(f"Wrote {done:,} of {total:,} items ({100 * done // total}%)")
@@ -220,18 +254,9 @@ def _apply(job: ItemImport | Delivery, plan: ImportPlan, status: Console) -> lis
 
 
 def _print_summary(
-    console: Console,
-    summary: dict[str, Any],
-    writes: Sequence[ItemWrite],
-    decimals: int,
-    stock_advice: str,
+    console: Console, summary: dict[str, Any], writes: Sequence[ItemWrite], stock_advice: str
 ) -> None:
     if summary["dry_run"]:
-        shown = writes[:MAX_SHOWN]
-        if rows := [(_action(each), each.item, _describe(each, decimals)) for each in shown]:
-            console.table(("action", "item", "values"), rows)
-        if len(writes) > MAX_SHOWN:
-            console.line(f"  and {len(writes) - MAX_SHOWN:,} more; --json lists all")
         template = "Dry run: {created:,} to create, {updated:,} to update, {unchanged:,} unchanged"
     else:
         template = "{created:,} created, {updated:,} updated, {unchanged:,} unchanged"
@@ -240,7 +265,7 @@ def _print_summary(
         console.line(f"  updates: {', '.join(f'{name} ({n:,})' for name, n in fields.items())}")
     if count := summary["stock_kept"]:
         console.line(f"  stock differs from the file and is kept: {count:,} ({stock_advice})")
-    if summary["dry_run"] and (name := summary.get("delivery")):
+    if (name := summary.get("delivery")) and summary["added_earlier"] is None:
         console.line(f"  not checked: whether delivery {name} has already been added")
     if count := summary.get("added_earlier"):
         console.line(f"  already added by an earlier run of this delivery: {count:,}")
@@ -250,43 +275,3 @@ def _print_summary(
 
 def _action(write: ItemWrite) -> str:
     return "update" if write.before else "create"
-
-
-def _describe(write: ItemWrite, decimals: int) -> str:
-    parts = []
-    for name, new in write.values.items():
-        values = (getattr(write.before, name), new) if write.before else (new,)
-        texts = (
-            format_price(each, decimals)
-            if name == "price"
-            else json.dumps(each, ensure_ascii=False)
-            for each in values
-        )
-        parts.append(f"{name} {' -> '.join(texts)}")
-    return ", ".join(parts)
-
-
-def review(plan: ImportPlan, status: Console, decimals: int, *, asks: bool) -> None:
-    """Show the changes that could sell units twice, and the risky price changes. With `asks`, on a
-    terminal, ask for confirmation, and raise CommandLineError if the user declines."""
-    numbers = ((x.item, x.ordered, x.stock, x.new_stock, x.new_total) for x in plan.returning)
-    units = [["-" if cell is None else str(cell) for cell in each] for each in numbers]
-    prices = [
-        [item, format_price(before.price, decimals), format_price(values["price"], decimals)]
-        for item, values, before in plan.repriced
-        if before
-    ]
-    _show_first_rows(status, ("item", "sold or held", "stock now", "new stock", "new total"), units)
-    _show_first_rows(status, ("item", "price now", "new price"), prices)
-    risks = ["A total above the units that really exist will oversell."] if units else []
-    risks += ["Customers will pay the new prices."] if prices else []
-    streams = (sys.stdin, sys.stdout, status.stream)
-    if risks and asks and all(each and each.isatty() for each in streams):
-        require_yes(status, "import", " ".join(risks))
-
-
-def _show_first_rows(status: Console, head: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
-    if rows:
-        status.table(head, rows[:MAX_LINES_SHOWN])
-    if (more := len(rows) - MAX_LINES_SHOWN) > 0:
-        status.line(f"  and {more:,} more; --dry-run --json lists all changes")

@@ -6,13 +6,13 @@ import argparse
 import dataclasses
 import json
 
-from emporium.admin._importing.earlier_sales import overfull
 from emporium.cli._selection.options import add_routes
 from emporium.cli._selection.store_client import nonempty_text, operator_of
 from emporium.cli._shared import item_changes, shop_output
 from emporium.cli._shared.amounts import decimals_of
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, add_json
+from emporium.contracts._preview.seat_effects import overfull
 
 
 def register(commands: Commands) -> None:
@@ -42,6 +42,6 @@ def show_items(arguments: argparse.Namespace, console: Console) -> int:
         console.line(json.dumps([dataclasses.asdict(each) for each in items], indent=1))
         return 0
     shop_output.print_items(console, items, decimals=decimals)
-    lacking = (each for each in items if each.uncounted_units)
-    item_changes.warn(overfull(dataclasses.asdict(each)) for each in lacking)
+    rooms = (each for each in items if each.uncounted_units and each.capacity is not None)
+    item_changes.warn(overfull(x.item, x.capacity or 0, x.occupied or 0) for x in rooms)
     return 0
