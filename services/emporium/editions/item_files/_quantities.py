@@ -9,7 +9,7 @@ from typing import Final
 from emporium.contracts._rules.supply_rules import NO_OWN_LIMIT
 from emporium.editions.item_files import amounts
 from emporium.editions.item_files._column_names import words_of
-from emporium.editions.item_files._stock_columns import NO_NUMBER
+from emporium.editions.item_files._rule_columns import NO_VALUE
 from emporium.editions.item_files.columns import LOCAL_STOCK
 from emporium.editions.item_files.drafts import CellError, Draft, FileCell, ItemFile, ReadOptions
 
@@ -45,10 +45,10 @@ def with_one_quantity(draft: Draft, options: ReadOptions) -> Draft:
     out, and otherwise the stock. Raises CellError if they differ, unless the user has decided."""
     for each, cell in draft.attributes:
         if each.name == "capacity":
-            if draft.sold_out or cell.text.strip().lower() in NO_NUMBER:
+            if draft.sold_out or cell.text.strip().lower() in NO_VALUE:
                 others = tuple(x for x in draft.attributes if x[0] is not each)
                 return draft._replace(attributes=others)
-            differs = draft.stock.text.lower() not in {*NO_NUMBER, cell.text.lower()}
+            differs = draft.stock.text.lower() not in {*NO_VALUE, cell.text.lower()}
             if differs and "capacity" not in options.columns:
                 cause = "the row has another stock too; empty one cell, or choose the capacity with"
                 raise CellError(cell, f"{cause} --column capacity=NAME")

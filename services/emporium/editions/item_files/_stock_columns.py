@@ -9,6 +9,7 @@ from typing import Final
 
 from emporium.editions.item_files._column_names import price_role, words_of
 from emporium.editions.item_files._options import ReadOptions
+from emporium.editions.item_files._rule_columns import NO_VALUE
 from emporium.editions.item_files.amounts import readings
 from emporium.editions.item_files.columns import LOCAL_STOCK, Synonyms, key_of, positions
 from emporium.ledger._item_export import RECORD_COLUMN
@@ -37,7 +38,6 @@ _IN_STORE: Final = re.compile("stock|inventory|onhand|available|remaining|bestan
 _MEASURE: Final = re.compile(
     r"(?i)[0-9] ?([mc]?l|lit\w+|[mgt]b|m?ah|k?wh|k?g|lbs?|(fl )?oz|cups?)\b"
 )
-NO_NUMBER: Final = frozenset({"", "-", "n/a"})
 _OUR_COLUMNS: Final = frozenset("title topic price stock on_sale limit_per_customer".split())
 
 
@@ -190,11 +190,11 @@ class StockColumns:
         is_shop = self._named(lambda name: key_of(name) in {"variantprice", "regularprice"})
         if is_shop or any(map(_MEASURE.search, sizes)):
             return False
-        filled = [at for at, size in enumerate(sizes) if size.lower() not in NO_NUMBER]
+        filled = [at for at, size in enumerate(sizes) if size.lower() not in NO_VALUE]
         if filled and _is_total(stocks, filled[-1]) and _is_total(sizes, filled[-1]):
             filled.pop()
         return "uses" in found or all(
-            stocks[at].lower() in NO_NUMBER or stocks[at] == sizes[at] != "0" for at in filled
+            stocks[at].lower() in NO_VALUE or stocks[at] == sizes[at] != "0" for at in filled
         )
 
 

@@ -54,7 +54,10 @@ class _Sums:
         self._sums = {mark: [Decimal(0)] * 3 for mark in ".,"}
 
     def _numbers(self, row: SheetRow) -> list[dict[str, Decimal]]:
-        return [self._readings(self._sheet.field(row, each).text) for each in ("price", "stock")]
+        price, stock = (self._sheet.field(row, each).text for each in ("price", "stock"))
+        sign = -1 if stock.startswith("-") else 1  # an oversold item
+        stocks = self._readings(stock.removeprefix("-"))
+        return [self._readings(price), {mark: sign * units for mark, units in stocks.items()}]
 
     def match(self, row: SheetRow) -> bool:
         """Whether `row` holds the totals of `self.rows`. Its stock must be the sum of their stocks.

@@ -379,7 +379,7 @@ def _source(draft: Draft, options: ReadOptions, mark: str, report: ItemFile) -> 
     # An empty cell clears an attribute that has an empty value, such as a sale time. It leaves
     # other attributes, such as a boolean or the capacity, unchanged.
     for each, cell in draft.attributes:
-        given[each.name] = each.kind.empty is not None or cell.text.strip()
+        given[each.name] = each.kind.empty is not None or cell.text.strip().lower() not in NO_VALUE
     has_held = options.stock is None and amounts.readings(draft.held.text)
     return ItemSource(
         draft.item.line,

@@ -231,3 +231,15 @@ def test_an_export_with_equal_titles_has_no_warning():
     found = read(f"{header}\n{rows}", is_import=True)
     assert [each.attributes.capacity for each in found.items] == [NO_OWN_LIMIT, 9]
     assert not found.warnings
+
+
+def test_a_totals_row_counts_negative_stock():
+    """Otherwise it would be sold as an item."""
+    found = read("SKU,Price,In stock [Kiosk]\ncola,3,24\ngum,1,-2\nTotal,4,22")
+    assert [each.item for each in found.items] == ["cola", "gum"]
+
+
+def test_a_dash_does_not_remove_an_exported_capacity():
+    """It is an empty cell."""
+    found = read("id,price,stock,capacity,exported\na,1,5,-,was-1", is_import=True)
+    assert "capacity" not in found.sources[0].given
