@@ -9,6 +9,7 @@ from emporium.cli._shared.option_groups import ITEM_FILE
 from emporium.contracts._messages.catalog_requests import MOST_STOCK
 from emporium.editions.files import FileError
 from emporium.editions.item_files import reader
+from emporium.editions.item_files._times import zone_of
 from emporium.editions.item_files.columns import FIELDS, checked_choices
 from emporium.editions.item_files.drafts import ItemFile, ReadOptions
 from emporium.local.errors import CommandLineError, LocalError
@@ -81,6 +82,7 @@ def add_item_options(parser: argparse.ArgumentParser) -> None:
     )
     group.add_argument(
         "--time-zone",
+        type=_time_zone,
         metavar="NAME",
         help="time zone of the item file's times without an offset, such as Europe/Berlin or"
         " UTC-05:00 (default: reject such times)",
@@ -93,6 +95,14 @@ def _column(text: str) -> tuple[str, str]:
         return checked_choices({field: name}).popitem()
     except ValueError as error:
         raise argparse.ArgumentTypeError(f"expected FIELD=NAME: {error}") from None
+
+
+def _time_zone(name: str) -> str:
+    try:
+        zone_of(name)
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(str(error)) from None
+    return name
 
 
 def read_item_file(
