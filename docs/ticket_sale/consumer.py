@@ -17,7 +17,8 @@ ACTIVE = ("held", "confirmed")
 def apply(db: sqlite3.Connection, event: Event) -> None:
     """Apply one event."""
     if item := event.item:
-        db.execute("REPLACE INTO stock VALUES (?, ?)", (item.item, item.stock))
+        stock = None if item.capacity == 999_000_000 else item.stock  # only its room limits it
+        db.execute("REPLACE INTO stock VALUES (?, ?)", (item.item, stock))
     if order := event.order:
         taken = (order.state in ACTIVE) - (event.previous_state in ACTIVE)
         for line in order.lines + order.used:
@@ -61,7 +62,7 @@ def main() -> None:
     frontends, token = os.environ["FRONTENDS"].split(","), os.environ["READ_TOKEN"]
     with Client(frontends, token=token, ca_file=os.environ.get("EMPORIUM_HTTPS_CA_FILE")) as store:
         consume(db, store, follow=arguments.follow)
-    for item, available in db.execute("SELECT * FROM stock ORDER BY item"):
+    for item, available in db.execute("SELECT * FROM stock WHERE available NOTNULL ORDER BY item"):
         print(f"{item}: {available} available")
     for number, customer, item, tickets in db.execute("SELECT * FROM guests"):
         print(f"order {number}: {customer}, {tickets} x {item}")

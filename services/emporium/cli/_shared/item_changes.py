@@ -105,7 +105,7 @@ def _first(texts: list[str]) -> list[str]:
 def _row(change: PreviewedItem, preview: Preview, decimals: int) -> tuple[str, ...]:
     def text(name: str, value: Any) -> str:
         if name in _KINDS:
-            return _KINDS[name].shown(_KINDS[name].from_json(value))
+            return "none" if value is None else _KINDS[name].shown(_KINDS[name].from_json(value))
         return (
             format_price(value, decimals)
             if name == "price"

@@ -121,7 +121,7 @@ class _Size(_Count):
         return "" if value in {None, NO_OWN_LIMIT} else str(value)
 
     def shown(self, value: int | None) -> str:
-        return self.cell(value) or "-"
+        return "unlimited" if value == NO_OWN_LIMIT else self.cell(value) or "-"
 
 
 class _Occupancy(_Size):

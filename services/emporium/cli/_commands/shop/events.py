@@ -19,6 +19,7 @@ from emporium.client._calls import LOGGER
 from emporium.client.http_client import CursorInvalidError, Event
 from emporium.contracts._rules.attributes import LATER_SHOWN_ITEM_ATTRIBUTES, ORDER_ATTRIBUTES
 from emporium.contracts._rules.prices import format_price
+from emporium.contracts._rules.supply_rules import NO_OWN_LIMIT
 from emporium.local.errors import LocalError
 
 MAX_LINES_SHOWN = 3
@@ -94,7 +95,8 @@ def _as_text(event: Event, decimals: int) -> str:
         parts += map(" ".join, set_texts(order, ORDER_ATTRIBUTES).items())
     elif item := event.item:
         price = format_price(item.price, decimals)
-        parts = [f"item {item.item}", f"price {price}", f"stock {item.stock}"]
+        parts = [f"item {item.item}", f"price {price}"]
+        parts += [] if item.capacity == NO_OWN_LIMIT else [f"stock {item.stock}"]
         parts += [f"limit {item.limit_per_customer}"] if item.limit_per_customer else []
         parts += map(" ".join, set_texts(item, LATER_SHOWN_ITEM_ATTRIBUTES).items())
         parts += [item.title] if item.on_sale else ["not on sale", item.title]
