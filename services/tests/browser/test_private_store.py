@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 from pathlib import Path
 
-from tests.browser.browsing import BUY, Browser, ordered, reaches
+from tests.browser.browsing import BUY, CONFIRM, Browser, ordered, reaches
 from tests.browser.running_store import SMALL, RunningStore
 from tests.browser.staff import GATE, sign_in
 
@@ -35,4 +35,5 @@ def test_both_pages_work_after_a_sign_in(browser: Browser, tmp_path: Path) -> No
         page.wait_for_url(f"{store.addresses[1]}**")
         sign_in(page, store.token("sell"))
         page.locator(BUY).first.click()
+        page.locator(CONFIRM).click()
         ordered(page, 1)

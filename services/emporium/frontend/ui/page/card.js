@@ -4,6 +4,7 @@ import { cartsEnabled, mayOrder } from "./access.js";
 import { linesOf } from "./attempts.js";
 import { MAX_LINES, addToCart, cart, isLocked, lineOf } from "./cart.js";
 import { takeOnce } from "./clicks.js";
+import { mayPlace } from "./confirm.js";
 import { customerField } from "./customer.js";
 import { announce, arrange, count, dateTime, make, report, set, write } from "./dom.js";
 import { model } from "./model.js";
@@ -26,9 +27,10 @@ function showNote(card, text, state = null) {
 }
 
 /** Only a cart can state the price. A sale to the store, or an unfinalized store, needs a plain purchase. */
-function place(card, side) {
+async function place(card, side) {
   const { item, title, price, limit_per_customer: limit } = card.item;
   const line = { item, title, price, quantity: card.quantity };
+  if (!(await mayPlace(`Order ${count(line.quantity)} × ${title} for ${money(line.quantity * price)}?`))) return;
   for (const { key } of purchasesOf(card)) acknowledge(key);
   if (side === "sell" || !cartsEnabled()) buy({ ...line, side });
   else buy({ lines: [line], side, customer: (limit && cart.customer) || undefined });
@@ -110,6 +112,7 @@ export function makeCard(item) {
 
 function stockText({ stock, held, on_sale: onSale }) {
   if (onSale === false) return "not on sale";
+  if (stock === Infinity) return "no limit";
   if (stock) return `${count(stock)} left`;
   return held ? "none left" : "sold out";
 }

@@ -3,6 +3,7 @@
 import { cartsEnabled, mayOrder } from "./access.js";
 import { MAX_QUANTITY, cart, checkOut, isLocked, lineOf, needsCustomer, setQuantity } from "./cart.js";
 import { takeOnce } from "./clicks.js";
+import { mayPlace } from "./confirm.js";
 import { customerField } from "./customer.js";
 import { announce, arrange, make, set, write } from "./dom.js";
 import { on } from "./model.js";
@@ -90,7 +91,12 @@ function show() {
 
 export function startCheckout() {
   const button = (name, text, kind, seconds) => {
-    const click = () => customer.check() && checkOut(seconds());
+    const click = async () => {
+      if (isLocked() || !customer.check()) return;
+      const { lines } = cart;
+      const agreed = await mayPlace(`${seconds() ? "Hold" : "Order"} this cart for ${money(totalOf(lines))}?`);
+      if (agreed && lines === cart.lines) checkOut(seconds()); // another tab may have changed it
+    };
     return make("button", { type: "button", name, class: kind, click }, text);
   };
   duration.append(...HOLDS.map(([seconds, text]) => make("option", { value: seconds }, text)));

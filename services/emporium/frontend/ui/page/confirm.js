@@ -2,6 +2,7 @@
 
 import { ignoreHeldEnter } from "./clicks.js";
 import { make } from "./dom.js";
+import { model } from "./model.js";
 
 const WARNING =
   "Simulated customers place real orders in this store. " +
@@ -36,6 +37,12 @@ export function openDialog(question, content, no, yes, kind) {
 
 /** Like `openDialog`, but returns only the answer. */
 export const askFirst = (...parts) => openDialog(...parts).answer;
+
+/** Resolves to whether to place or confirm an order. Only the course editions do so without asking. */
+export async function mayPlace(question, yes = "Place real order") {
+  if (model.cluster && model.cluster.edition !== "shop") return true;
+  return askFirst(question, "This is a real order. It takes stock from your customers, and collects no money.", "Cancel", yes);
+}
 
 /** Resolves to whether the operator accepts real orders. A yes lasts until the page is reloaded. */
 export async function confirmOrders(question) {

@@ -3,7 +3,7 @@
 import { mayOrder } from "./access.js";
 import { linesOf } from "./attempts.js";
 import { takeOnce } from "./clicks.js";
-import { askFirst } from "./confirm.js";
+import { askFirst, mayPlace } from "./confirm.js";
 import { makeCountdown, showCountdown } from "./countdown.js";
 import { arrange, clockTime, count, make, set, write } from "./dom.js";
 import { mayCancel, settle } from "./holds.js";
@@ -18,6 +18,14 @@ async function cancel(key) {
   const warning = "Its items go back on sale. This cannot be undone.";
   const question = [`Cancel order ${number}?`, warning, "Keep order", "Cancel order"];
   if (status === "held" || (await askFirst(...question))) settle(key, "cancel");
+}
+
+async function confirmHold(key) {
+  if (await mayPlace(`Confirm order ${purchaseOf(key).number}?`, "Confirm order")) settle(key, "confirm");
+}
+
+async function retry(key) {
+  if ((await mayPlace(`Order ${titleOf(purchaseOf(key))}?`)) && purchaseOf(key)?.state === "open") repeat(key);
 }
 
 async function stopTracking(key) {
@@ -37,9 +45,9 @@ function makeReceipt({ key, side }) {
     countdown: makeCountdown(),
   };
   const buttons = {
-    confirm: button("confirm", "Confirm", () => settle(key, "confirm")),
+    confirm: button("confirm", "Confirm", confirmHold),
     cancel: button("cancel", "Cancel order", cancel, "quiet"),
-    retry: button("retry", side === "sell" ? "Sell now" : "Buy now", repeat),
+    retry: button("retry", side === "sell" ? "Sell now" : "Buy now", retry),
     forget: button("forget", "Stop tracking", stopTracking, "quiet"),
   };
   const actions = make("div", { class: "buttons" }, ...Object.values(buttons));
