@@ -6,6 +6,7 @@ import { clockTime, count, itemRows, make, report, set, write } from "./dom.js";
 import { model, on } from "./model.js";
 import { addView } from "./panel.js";
 import { signInPrompt } from "./signin.js";
+import { NO_OWN_LIMIT } from "./staff/capacity.js";
 
 const AUDIT_MS = 30000;
 const PAGE_ITEMS = 100;
@@ -14,9 +15,12 @@ const PAGE_ITEMS = 100;
 const sellsBack = () => model.cluster.sides?.includes("sell");
 const columns = () => ["Item", "Initial", "Added", "Ordered", ...(sellsBack() ? ["Sold back"] : []), "Stock", "Valid"];
 
+/** Hides the figures that follow from having no limit, which remain after the item gets one. */
+const figure = (units) => (Math.abs(units) > 0.99 * NO_OWN_LIMIT && Math.abs(units) <= NO_OWN_LIMIT ? "–" : count(units));
+
 function rowsOf({ item, first, restocked, bought, sold, stock, good }) {
   const numbers = [first, restocked, bought, ...(sellsBack() ? [sold] : []), stock];
-  const cells = numbers.map((number) => make("td", {}, count(number)));
+  const cells = numbers.map((number) => make("td", {}, figure(number)));
   cells.push(make("td", { class: good ? "" : "bad" }, good ? "yes" : "no"));
   return itemRows(item, (id) => [make("th", { scope: "row" }, id), ...cells]);
 }

@@ -1,14 +1,15 @@
 // The Shop view: one page of the catalog or of a search, kept up to date.
 
 import { mayOrder } from "./access.js";
-import { oneAtATime } from "./api.js";
+import { isProblem, oneAtATime } from "./api.js";
 import { makeCard, showCard, showOutcomes } from "./card.js";
 import { announce, arrange, byId, make, pause, plural, report } from "./dom.js";
 import { on } from "./model.js";
 import { resumedNotices } from "./outcomes.js";
 import { addView, isShown } from "./panel.js";
-import { findItems, rereadItems } from "./search.js";
+import { findItems, readItem, rereadItems } from "./search.js";
 import { signInPrompt } from "./signin.js";
+import { hasOwnLimit } from "./staff/capacity.js";
 
 const PERIOD_MS = 2500;
 const TYPING_MS = 200;
@@ -52,12 +53,23 @@ function showPage() {
   more.hidden = !next;
 }
 
+/** Gives each item without a limit of its own the stock that its used items allow. */
+async function withRoomStock(items) {
+  const stocks = new Map(items.map(({ item, stock }) => [item, stock]));
+  const used = items.flatMap((item) => (hasOwnLimit(item) ? [] : Object.keys(item.uses ?? {})));
+  const lost = (error) => (isProblem(error, "not-found") ? { stock: 0 } : Promise.reject(error)); // in a recovery
+  for (const id of used) if (!stocks.has(id)) stocks.set(id, (await readItem(id).catch(lost)).stock);
+  const allowed = ({ uses }) => Math.min(...Object.entries(uses ?? {}).map(([id, units]) => Math.floor(stocks.get(id) / units)));
+  return items.map((item) => (hasOwnLimit(item) ? item : { ...item, stock: allowed(item) }));
+}
+
 async function readItems() {
   const asked = query;
   const abandoned = () => asked !== query;
   const again = shown?.query === asked;
   try {
     const page = await (again ? rereadItems(asked, shown.page, abandoned) : findItems(asked, abandoned));
+    page.items = await withRoomStock(page.items);
     if (abandoned()) return;
     if (shown && !again && page.items.length) announce(`Showing ${plural(page.items.length, "item")}.`);
     shown = { query, page };

@@ -5,7 +5,7 @@ import { frontend } from "../bar.js";
 import { capitalized, choices, count, dateTime, make, patch, plural, report, write } from "../dom.js";
 import { model } from "../model.js";
 import { money } from "../money.js";
-import { UNCHECKED, capacityOf, excessOf, isChecked, shortfall } from "./capacity.js";
+import { UNCHECKED, capacityOf, excessOf, hasOwnLimit, isChecked, shortfall } from "./capacity.js";
 import { salesChart } from "./chart.js";
 import { LIVE_MS, keepLoaded, readSales } from "./loading.js";
 import { linkTo, remember } from "./navigation.js";
@@ -104,7 +104,8 @@ const isCurrent = (item) => item.on_sale && !isAfter(item);
 /** The `current` sales, the `rooms` that they use or that lack seats, and the `others`. */
 function grouped(entries) {
   const current = entries.filter(({ item }) => isCurrent(item)).sort((a, b) => isBefore(a.item) - isBefore(b.item));
-  const rooms = entries.filter(({ item, users, status }) => item.uncounted_units || users.some(isCurrent) || (!current.length && status[0] === "shared"));
+  const limited = entries.filter(({ item }) => hasOwnLimit(item));
+  const rooms = limited.filter(({ item, users, status }) => item.uncounted_units || users.some(isCurrent) || (!current.length && status[0] === "shared"));
   return { current, rooms, others: entries.filter((each) => !current.includes(each) && !rooms.includes(each)) };
 }
 
@@ -120,7 +121,7 @@ const listing = (title, entries) => (entries.length ? [card(title, stockTable(en
 
 function firstSteps() {
   const steps = [
-    "Add what you sell. If ticket types share a hall, add the hall first.",
+    "Add a room and its tickets, or goods.",
     "Set when the sale starts, or open it by hand.",
     "Give your backend the sell token. Its orders appear here.",
   ];

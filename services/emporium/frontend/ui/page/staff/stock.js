@@ -5,7 +5,7 @@
 import { count, dateTime, draw, make } from "../dom.js";
 import { model, storeNow } from "../model.js";
 import { money } from "../money.js";
-import { excessOf, hasCapacity, unitsIn } from "./capacity.js";
+import { excessOf, hasCapacity, hasOwnLimit, unitsIn } from "./capacity.js";
 import { linkTo } from "./navigation.js";
 import { badge, table } from "./parts.js";
 
@@ -20,14 +20,14 @@ export const isAfter = (item) => Date.parse(item.sale_ends_at) <= clusterNow();
 export const isOpen = (item) => item.on_sale !== false && !isBefore(item) && !isAfter(item);
 
 /** A room's users may be missing from the entries, so a capacity without a price also counts as shared. */
-const isShared = (item, users) => users.length || (hasCapacity(item) ? !item.price : item.uncounted_units || item.deducted_units);
+const isShared = (item, users) => users.length || (hasCapacity(item) ? !item.price && !item.uses : item.uncounted_units || item.deducted_units);
 
 function statusOf({ item, remaining, users, unusable }) {
   if (item.on_sale === false) return isShared(item, users) ? ["shared", "Shared capacity"] : ["closed", "Not on sale"];
   if (unusable) return ["closed", "Not on sale", `cannot use ${unusable}; correct its Uses`];
   if (isAfter(item)) return ["closed", "Ended", dateTime(item.sale_ends_at)];
   if (isBefore(item)) return ["scheduled", "Scheduled", `opens ${dateTime(item.sale_starts_at)}`];
-  if (!remaining) return ["sold-out", "Sold out"];
+  if (remaining === 0) return ["sold-out", "Sold out"];
   return ["open", "On sale", item.sale_ends_at && `until ${dateTime(item.sale_ends_at)}`];
 }
 
@@ -45,6 +45,7 @@ function splitOf({ item, sold }, entries) {
 
 /** Adds to each entry its `status` and `split`, the `users` among the others, how many can be bought now
  * (`remaining`), and the used item that allows fewer than its own stock (`limitedBy`).
+ * `remaining` is null if the item has no limit of its own, and its used items are not among the entries.
  * `lackingSeats` lists the item and its used items if they have uncounted units. */
 export function analysed(entries) {
   const items = entries.map(({ item }) => item);
@@ -60,6 +61,7 @@ export function analysed(entries) {
       const allowed = Math.floor(used?.stock / units);
       if (allowed < found.remaining) Object.assign(found, { remaining: allowed, limitedBy: used });
     }
+    if (!hasOwnLimit(item) && found.remaining === item.stock) found.remaining = null;
     const lackingSeats = items.filter((each) => each.uncounted_units && (each === item || Object.hasOwn(item.uses ?? {}, each.item)));
     return { ...found, lackingSeats, split: splitOf(entry, entries), status: statusOf(found) };
   });
@@ -70,7 +72,7 @@ export const itemLink = ({ item, title }) => linkTo("item", { id: item }, title)
 const note = (text) => (text ? make("small", {}, text) : "");
 
 export const badges = ({ item, status }) => [badge(status[0], status[1]), ...(excessOf(item) ? [badge("overfull", "Overfull")] : [])];
-const occupancy = (item) => (hasCapacity(item) ? `${count(item.occupied)} of ${count(item.capacity)} occupied` : "");
+const occupancy = (item) => (hasCapacity(item) && hasOwnLimit(item) ? `${count(item.occupied)} of ${count(item.capacity)} occupied` : "");
 
 /** A bar of the units that are sold, held, otherwise occupied and without a seat. The figures beside it say the same. */
 export function meter({ item, split: { sold = 0, held = 0 }, remaining }) {
@@ -101,7 +103,7 @@ export function stockTable(entries, select) {
       money(item.price),
       [orDash(split.sold), note(item.deducted_units && `${count(item.deducted_units)} deducted`), meter(entry)],
       orDash(split.held),
-      [count(remaining), note(occupancy(item)), note(limitedBy && `limited by ${limitedBy.item}`), ...seats],
+      [orDash(remaining), note(occupancy(item)), note(limitedBy && `limited by ${limitedBy.item}`), ...seats],
       orDash(revenue, money),
     ];
   };
