@@ -4,6 +4,7 @@ import { hasScope } from "../access.js";
 import { make, patch, write } from "../dom.js";
 import { findItems } from "../search.js";
 import { UNCHECKED, isChecked } from "./capacity.js";
+import { commandHint } from "./command.js";
 import { itemExport } from "./export.js";
 import { closeSale, openSale } from "./item-actions.js";
 import { LIVE_MS, keepLoaded, readEntries } from "./loading.js";
@@ -63,5 +64,7 @@ export function itemsPage({ q = "", after }, signal) {
 
   const search = searchForm("Title, topic or id", q, 200, (text) => go(urlOf("items", { q: text })));
   const add = manages ? linkTo("item", {}, "Add item", { class: "button" }) : "";
-  return [pageHead(null, [heading("Items")], exporting, add), said, unchecked, make("div", { class: "card" }, make("header", {}, search, bulk), list, pages)];
+  const importing = commandHint("Import a file", "The command adds and changes items from a spreadsheet or an edited download. It shows a preview and asks first.");
+  importing.show(manages ? ["import FILE"] : []);
+  return [pageHead(null, [heading("Items")], exporting, add), said, unchecked, make("div", { class: "card" }, make("header", {}, search, bulk), list, pages), importing.root];
 }

@@ -1,10 +1,11 @@
 // The Orders page: the newest orders, by number, customer, item and state. It does not update
 // by itself, because rows would move away under the pointer during a sale.
 
-import { callAs } from "../access.js";
+import { callAs, hasScope } from "../access.js";
 import { having, isProblem, noSuchOrder, pathTo, withQuery } from "../api.js";
 import { capitalized, count, dateTime, make, patch } from "../dom.js";
 import { money, totalOf } from "../money.js";
+import { commandHint } from "./command.js";
 import { orderExport } from "./export.js";
 import { itemSuggestions } from "./item-fields.js";
 import { keepLoaded } from "./loading.js";
@@ -93,6 +94,8 @@ export function ordersPage({ q = "", item = "", state = "", before }, signal) {
     const link = (cursor, text) => linkTo("orders", { q, item, state, before: cursor }, text, { class: "button quiet" });
     patch(pages, ...[before && link(null, "Newest orders"), next && link(next, "Older orders")].filter(Boolean));
   });
+  const selling = commandHint("Sell at the door", "The command confirms an order at once, and collects no money. The item must be on sale.");
+  selling.show(hasScope("sell") ? [`buy ${/^\w[\w.-]*$/.test(item) ? item : "ITEM"}:1 --customer NAME`] : []);
   const head = pageHead(null, [heading("Orders")], exporting, button("Refresh", refresh));
-  return [head, said, make("div", { class: "card" }, make("header", {}, filterForm(filters)), list, pages)];
+  return [head, said, make("div", { class: "card" }, make("header", {}, filterForm(filters)), list, pages), selling.root];
 }
