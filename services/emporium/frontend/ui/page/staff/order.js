@@ -5,10 +5,12 @@ import { having, isProblem, pathTo } from "../api.js";
 import { capitalized, count, dateTime, make, patch } from "../dom.js";
 import { money } from "../money.js";
 import { readItem } from "../search.js";
+import { commandHint } from "./command.js";
 import { LIVE_MS, keepLoaded } from "./loading.js";
 import { go, linkTo, urlOf } from "./navigation.js";
 import { cancelOrder, confirmOrder, reduceOrder, unitsOf } from "./order-actions.js";
 import { customerLink, orderBadge, readOrder } from "./orders.js";
+import { owedNote } from "./owed.js";
 import { button, card, heading, pageHead, paragraph, table } from "./parts.js";
 import { itemLink } from "./stock.js";
 
@@ -22,12 +24,26 @@ const readHistory = ({ number, committed_at: at }) =>
     (error) => (isProblem(error, "feature-not-enabled") ? [{ state: "placed", at }] : Promise.reject(error)),
   );
 
-function historyList(order, history) {
+/** The notes on what is owed for the replacement that began the order, and for its end. */
+async function readOwed(order, history) {
+  const [former, successor] = await Promise.all([order.replaces, order.replaced_by].map((number) => number && readOrder(number)));
+  return {
+    atStart: former ? owedNote(former, await readHistory(former), order) : "",
+    atEnd: successor || order.state === "cancelled" ? owedNote(order, history, successor) : "",
+  };
+}
+
+function exchange({ number, request_id: key, lines }) {
+  return `buy ${lines.map(({ item, quantity }) => `${item}:${quantity}`).join(" ")} --replaces ${number} --replaces-request-id=${key}`;
+}
+
+function historyList(order, history, { atStart, atEnd }) {
   const other = (text, number) => (number ? [text, linkTo("order", { id: number }, `order ${number}`)] : []);
   const steps = history.map(({ state, at }, place) => {
     const successor = place === history.length - 1 ? other(", replaced by ", order.replaced_by) : [];
     const what = paragraph(capitalized(state), ...(place ? [] : other(", replacing ", order.replaces)), ...successor);
-    return make("li", { "data-state": state }, what, make("time", { datetime: at }, dateTime(at, true)));
+    const owed = [place ? "" : atStart, place === history.length - 1 ? atEnd : ""];
+    return make("li", { "data-state": state }, what, make("time", { datetime: at }, dateTime(at, true)), ...owed);
   });
   const due = order.state === "held" ? [make("li", { class: "due" }, paragraph("Expires unless confirmed"), make("time", {}, dateTime(order.expires_at, true)))] : [];
   return make("ol", { class: "history" }, ...steps, ...due);
@@ -37,6 +53,7 @@ export function orderPage({ id = "" }, signal) {
   const [title, state, details] = [heading(`Order ${id}`), make("p"), make("div", { class: "columns" })];
   const titles = new Map();
   const titleOf = (item) => titles.get(item) ?? item;
+  const exchanging = commandHint("Exchange tickets", "Change the items and quantities to all that the customer is to have. The command replaces the order at once.");
   let order = null;
 
   const act = (action) => async () => {
@@ -58,9 +75,11 @@ export function orderPage({ id = "" }, signal) {
     const untitled = current.lines.slice(0, TITLED_LINES).filter(({ item }) => !titles.has(item));
     const [history, ...items] = await Promise.all([readHistory(current), ...untitled.map(({ item }) => readItem(item))]);
     for (const each of items) titles.set(each.item, each.title);
+    const owed = await readOwed(current, history);
     order = current;
     const live = hasScope("sell") && order.side === "buy" && ["held", "confirmed"].includes(order.state);
     offer(live && unitsOf(order.lines) > 1, live, live && order.state === "held");
+    exchanging.show(live && order.state === "confirmed" ? [exchange(order)] : []);
     const rows = order.lines.map(({ item, quantity, price }) => [itemLink({ item, title: titleOf(item) }), count(quantity), money(price), money(quantity * price)]);
     const total = make("p", { class: "total" }, make("span", {}, "Total"), make("span", {}, money(order.total)));
     const customer = make("p", { class: "padded" }, order.customer ? customerLink(order.customer) : "This order names no customer.");
@@ -68,8 +87,8 @@ export function orderPage({ id = "" }, signal) {
     patch(
       details,
       card("Lines", make("div", {}, table(COLUMNS, rows), total)),
-      make("div", { class: "stack" }, card("Customer", customer), card("History", historyList(order, history))),
+      make("div", { class: "stack" }, card("Customer", customer), card("History", historyList(order, history, owed))),
     );
   }, LIVE_MS);
-  return [pageHead(linkTo("orders", {}, "← Orders", { class: "back" }), [title, state], ...buttons), said, details];
+  return [pageHead(linkTo("orders", {}, "← Orders", { class: "back" }), [title, state], ...buttons), said, details, exchanging.root];
 }
