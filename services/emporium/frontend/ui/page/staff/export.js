@@ -10,15 +10,38 @@ const BYTE_ORDER_MARK = "\ufeff"; // without it, Excel does not assume UTF-8
 
 const isCsv = (_, { headers }) => headers.get("Content-Type")?.startsWith("text/csv");
 
+/** A page of the orders' CSV, and the `query` of the next page. */
+async function readOrders(filters, query) {
+  // The link's own path may lack a proxy's prefix.
+  const path = query ? `v1/orders.csv${query}` : withQuery("v1/orders.csv", filters);
+  const { text, response } = await withToken("read", (token) => request(path, isCsv, { token }));
+  return { text, query: /\?[^>]*/.exec(response.headers.get("Link"))?.[0] };
+}
+
 /** For the orders that match the `filters`. Its cursor is the next page's query and the number of orders. */
 export const orderExport = (filters, signal) =>
   exportControls("orders", signal, async (cursor) => {
     const total = cursor?.total ?? (await callAs("read", "v1/orders?limit=1", having("watermark"))).watermark;
-    // The link's own path may lack a proxy's prefix.
-    const path = cursor ? `v1/orders.csv${cursor.query}` : withQuery("v1/orders.csv", filters);
-    const { text, response } = await withToken("read", (token) => request(path, isCsv, { token }));
-    const query = /\?[^>]*/.exec(response.headers.get("Link"))?.[0];
+    const { text, query } = await readOrders(filters, cursor?.query);
     return { csv: cursor ? text : BYTE_ORDER_MARK + text, next: query && { query, total }, progress: new URLSearchParams(query).get("after") / (total || 1) };
+  });
+
+/** Whether a row of the orders' CSV is a purchase of one of these items. Of the cells before the item,
+ * only the customer can be quoted. An id that looks like a number has an apostrophe. */
+function isBought(row, ids) {
+  const [, , , , side, item] = row.replace(/".*"/, "").split(",");
+  return side === "buy" && ids.includes(item.replace(/^'/, ""));
+}
+
+/** For the confirmed lines of the items in `batches()`, each of which is a list that fits one request. */
+export const guestExport = (batches, signal) =>
+  exportControls("guests", signal, async (cursor) => {
+    const { left, query } = cursor ?? { left: batches() };
+    const page = await readOrders({ item: left[0].join(), state: "confirmed" }, query);
+    const rows = page.text.split(/(?<=\n)/);
+    const kept = [cursor ? "" : BYTE_ORDER_MARK + rows[0], ...rows.filter((row) => isBought(row, left[0]))];
+    const rest = page.query ? left : left.slice(1);
+    return { csv: kept.join(""), next: rest.length && { left: rest, query: page.query } };
   });
 
 /** For the whole catalog, in the form that `emporium import` compares with the store. */

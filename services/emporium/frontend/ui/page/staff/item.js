@@ -3,12 +3,15 @@
 import { capacitiesEnabled, hasScope } from "../access.js";
 import { count, make, patch, write } from "../dom.js";
 import { money } from "../money.js";
-import { UNCHECKED, capacityOf, hasCapacity, isChecked, shortfall } from "./capacity.js";
+import { UNCHECKED, capacityOf, hasCapacity, hasOwnLimit, isChecked, shortfall } from "./capacity.js";
+import { commandHint } from "./command.js";
+import { inBatches } from "./guests.js";
 import { closeSale, createItem, openSale, restock, saveChanges, setCapacity } from "./item-actions.js";
 import { itemForm } from "./item-form.js";
 import { LIVE_MS, keepLoaded, readEntries } from "./loading.js";
 import { go, linkTo, urlOf } from "./navigation.js";
 import { button, entitle, heading, pageHead, tile, warning } from "./parts.js";
+import { roomReport } from "./room.js";
 import { badges, isOpen, orDash } from "./stock.js";
 
 const back = () => linkTo("items", {}, "← Items", { class: "back" });
@@ -22,6 +25,20 @@ function newItemPage(signal) {
   return [pageHead(back(), [heading("New item")]), root];
 }
 
+const isSized = (item) => hasCapacity(item) && hasOwnLimit(item);
+
+function tiles(entry, revenue) {
+  const { item, split, remaining, limitedBy } = entry;
+  const total = hasOwnLimit(item) && capacityOf(entry) >= 0 ? `of ${count(capacityOf(entry))} in total` : "";
+  const own = hasOwnLimit(item) ? `own stock ${count(item.stock)}` : "no limit of its own";
+  const limit = limitedBy ? `limited by ${limitedBy.item}; ${own}` : total;
+  const deducted = item.deducted_units && `and ${count(item.deducted_units)} deducted for earlier sales`;
+  const sales = [tile("Sold", orDash(split.sold), deducted), tile("Held", orDash(split.held))];
+  const parts = "sold" in split ? `${orDash(split.sold)} sold, ${orDash(split.held)} held` : "sold or held";
+  const units = isSized(item) ? [tile("Capacity", count(item.capacity)), tile("Occupied", count(item.occupied), parts)] : sales;
+  return [...units, tile("Remaining", orDash(remaining), limit), tile("Revenue", orDash(revenue, money))];
+}
+
 export function itemPage({ id }, signal) {
   if (!id) return newItemPage(signal);
   let item = null;
@@ -31,30 +48,29 @@ export function itemPage({ id }, signal) {
   const [sizing, restocking] = [button("", () => setCapacity(item)), button("Restock", () => restock(item))];
   const seats = make("div", { class: "stack" });
   const actions = make("div", { class: "buttons", hidden: "" }, sizing, restocking, toggle);
+  const room = roomReport(id, signal);
+  const callingOff = commandHint("Call off", "The command stops the sale, removes these items from all orders, and lists the refunds. It shows the orders and asks first.");
   form.root.hidden = true;
   const { said } = keepLoaded(signal, async () => {
     const [entry] = await readEntries([id]);
-    const { split, revenue, remaining, limitedBy, status, lackingSeats } = entry;
+    const { status, lackingSeats } = entry;
     if (signal.aborted) return;
     item = entry.item;
     entitle(title, item.title);
     patch(facts, ...badges(entry), make("code", {}, id), ...(status[0] === "shared" ? [] : [linkTo("orders", { item: id }, "Its orders")]));
-    const total = capacityOf(entry) >= 0 ? `of ${count(capacityOf(entry))} in total` : "";
-    const limit = limitedBy ? `limited by ${limitedBy.item}; own stock ${count(item.stock)}` : total;
-    const deducted = item.deducted_units && `and ${count(item.deducted_units)} deducted for earlier sales`;
     const unchecked = !isChecked(entry) && (item.uses || item.on_sale === false) ? [UNCHECKED] : [];
     patch(seats, ...[...lackingSeats.map(shortfall), ...unchecked].map(warning));
-    const sales = [tile("Sold", orDash(split.sold), deducted), tile("Held", orDash(split.held))];
-    const parts = "sold" in split ? `${orDash(split.sold)} sold, ${orDash(split.held)} held` : "sold or held";
-    const units = hasCapacity(item) ? [tile("Capacity", count(item.capacity)), tile("Occupied", count(item.occupied), parts)] : sales;
-    patch(figures, ...units, tile("Remaining", count(remaining), limit), tile("Revenue", orDash(revenue, money)));
-    write(sizing, hasCapacity(item) ? "Resize" : "Set capacity");
+    patch(figures, ...tiles(entry, room.revenue(entry)));
+    write(sizing, isSized(item) ? "Resize" : `Set ${item.uses ? "own limit" : "capacity"}`);
     sizing.hidden = !capacitiesEnabled();
     restocking.hidden = hasCapacity(item);
     write(toggle, isOpen(item) ? "Close sale" : "Open sale");
     form.follow(item);
     form.root.hidden = false;
     actions.hidden = !hasScope("manage");
+    await room.load(entry); // last, because it may search a large catalog
+    patch(figures, ...tiles(entry, room.revenue(entry)));
+    callingOff.show(hasScope("manage") ? inBatches(room.ids()).map((ids) => `cancel-item ${ids.join(" ")}`) : []);
   }, LIVE_MS);
-  return [pageHead(back(), [title, facts], actions), said, seats, figures, form.root];
+  return [pageHead(back(), [title, facts], actions), said, seats, figures, room.root, form.root, callingOff.root];
 }
