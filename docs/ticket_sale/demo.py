@@ -27,17 +27,14 @@ HOST = "127.0.0.1"
 def add_tickets(store: Client) -> None:
     """Create the guide's conference. One sale opens soon, to show the countdown."""
     now = datetime.now(UTC).replace(microsecond=0)
-    store.create_item(
-        "hall", title="Hall", price=0, capacity=2000, limit_per_customer=4, on_sale=False
-    )
-    for item, title, price, stock, window in (
-        ("early", "Early bird", 19900, 500, {"sale_ends_at": now + timedelta(days=14)}),
-        ("regular", "Regular", 29900, 2000, {}),
-        ("student", "Student", 9900, 300, {"sale_starts_at": now + timedelta(minutes=5)}),
+    soon, later = now + timedelta(minutes=5), now + timedelta(days=14)
+    store.create_item("hall", title="Hall", capacity=2000, limit_per_customer=4)
+    for item, title, price, more in (
+        ("early", "Early bird", 19900, {"capacity": 500, "sale_ends_at": later}),
+        ("regular", "Regular", 29900, {}),
+        ("student", "Student", 9900, {"capacity": 300, "sale_starts_at": soon}),
     ):
-        store.create_item(
-            item, title=title, topic="tickets", price=price, stock=stock, uses={"hall": 1}, **window
-        )
+        store.create_item(item, title=title, topic="tickets", price=price, uses={"hall": 1}, **more)
 
 
 def run(stack: ExitStack, port: int, options: list[str]) -> int:
