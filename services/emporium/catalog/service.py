@@ -122,8 +122,8 @@ _MAX_USED_LINES = 4_096
 
 ItemWrite = shop.CreateItems | shop.EditItems
 PushedWrite = RequestTake | shop.SubmitOrder
-ListQuery = QueryTopic | shop.SearchItems | ListUsers
-Query = QueryItem | ListQuery | FindOutcome | AskLedgerLength | ReadFigures
+_ListQuery = QueryTopic | shop.SearchItems | ListUsers
+Query = QueryItem | _ListQuery | FindOutcome | AskLedgerLength | ReadFigures
 _stock_checked = lru_cache(1_024)(StockChecked)
 
 
@@ -748,7 +748,7 @@ class CatalogService:
             case AskLedgerLength():
                 return LedgerLength(self.state.ledger.length)
 
-    def _list(self, query: ListQuery, applied: int) -> ItemList | Malformed:
+    def _list(self, query: _ListQuery, applied: int) -> ItemList | Malformed:
         inventory, topic = self.state.inventory, "" if isinstance(query, ListUsers) else query.topic
         if isinstance(query, ListUsers):
             page = inventory.users(query.used, query.after, query.limit)

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
 from emporium.admin._importing.converted_ids import ConvertedIds
+from emporium.admin._importing.store_items import has_capacity
 from emporium.client.catalog import ReadItem
 from emporium.contracts._rules.text import in_a_line
 from emporium.editions.item_files import _invalid_rows
@@ -40,7 +42,7 @@ def reviewed(
     choice = f"if customers pay {column}, pass --column price={shlex.quote(column)}"
     is_count = set_stock and file.may_be_valuation
     no_price = "a new item needs a selling price" if "id" in file.columns else NO_ID_COLUMN
-    items, sources, causes = {}, [], {}
+    items, sources, causes = {}, [], _unread_rooms(file, stored)
     for name, item, source in zip(ids, file.items, file.sources, strict=True):
         line, given = source.line, list(source.given)
         if name not in stored:
@@ -73,6 +75,25 @@ def reviewed(
             sources.append(source._replace(given=tuple(given)))
     reject(file, causes, skip_invalid=skip_invalid)
     return replace(file, items=tuple(items.values()), sources=sources), [*items]
+
+
+def _unread_rooms(file: ItemFile, stored: Mapping[str, ReadItem]) -> dict[int, str]:
+    """The errors, by line, of the `Uses` cells that were taken for prose but name a stored item."""
+    if not file.unread_uses:
+        return {}
+    known = {each.title.casefold(): name for name, each in stored.items() if has_capacity(each)}
+    known |= {name.casefold(): name for name in stored}
+    causes = {}
+    for text, line, column in file.unread_uses:
+        parts = (
+            re.sub(r"[ :]+x? ?\d+$", "", x.strip()) for x in re.split("[,;+&]", text.casefold())
+        )
+        if name := next(filter(None, map(known.get, parts)), None):
+            causes[line] = (
+                f"{column}: {text[:40]!r} may mean the item {name}; enter that id, or pass"
+                f" --ignore-column {shlex.quote(column)}"
+            )
+    return causes
 
 
 def reject(file: ItemFile, causes: Mapping[int, str], *, skip_invalid: bool) -> None:

@@ -82,7 +82,7 @@ def meaning_of_empty(texts: list[str]) -> str:
 
 
 class Status:
-    """The status columns of a table, found by their names."""
+    """The status columns of a table, found by their names or by words such as "draft"."""
 
     def __init__(self, sheet: Sheet) -> None:
         self._sheet = sheet
@@ -97,6 +97,9 @@ class Status:
             kind = next((kind for kind, named in _KINDS.items() if named.fullmatch(bare)), "")
             # WooCommerce and Magento also write -1 or 2 for a product that is not published.
             codes = ("-1", "2") if bare.startswith(("published", "online")) else ()
+            # WooCommerce still sells a product that "Visibility in catalog" hides from its lists.
+            if not kind and bare != "visibilityincatalog" and _holds_statuses(texts):
+                kind = "positive"
             if not kind or counts[name] > 1:
                 continue
             meanings = {text: _meaning(kind, text, codes) for text in texts}
@@ -120,6 +123,14 @@ class Status:
             if meanings.get("".join(each.cells[index : index + 1])) == meaning:
                 return self._sheet.cell(each, index)
         return None
+
+
+def _holds_statuses(texts: list[str]) -> bool:
+    """Whether the words alone identify a status column. Pairs such as online and offline, or public
+    and private, are not enough, because they can also describe the product."""
+    words = set(map(word_of, texts))
+    sold, unsold = _FOR_SALE | {"instock", "lowstock", "publish", "onsale"}, INACTIVE | SOLD_OUT
+    return words <= ACTIVE | IN_STOCK | unsold and bool(words & sold and words & unsold)
 
 
 def _meaning(kind: str, text: str, codes: tuple[str, ...]) -> str:

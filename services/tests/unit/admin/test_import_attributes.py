@@ -80,6 +80,8 @@ def test_an_invalid_row_is_named_and_can_be_skipped(cells: str, column: str):
     [
         ("sku,price,Uses\na,1,hall:1\nb,1,lunch:1", "file:3: Uses"),
         ("sku,price,uses\na,1,pass:1", "file:2: uses"),
+        ("sku,price,stock,Uses\na,1,9,Hall", "file:2: Uses"),
+        ("sku,price,stock,Uses\na,1,9,Cooking\nb,1,9,Hall x2", "file:3: Uses"),
         ("sku,price,uses\na,1,\nhall,1,a:1", "file:3: uses"),
         (f"sku,sale_starts_at\npass,{TEN}", "file:2: sale_starts_at"),
     ],

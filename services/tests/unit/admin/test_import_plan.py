@@ -173,6 +173,11 @@ def test_closing_or_opening_a_sale_is_an_effect(is_open, cell, kinds):
     assert effects(f"sku,on_sale\nk,{cell}", replace(KITE, on_sale=is_open)) == kinds
 
 
+def test_statuses_under_an_unknown_name_still_skip_their_rows():
+    """Otherwise a draft would be sold."""
+    assert [*writes("sku,price,Phase\na,5,active\nb,5,draft")] == ["a"]
+
+
 def test_a_product_that_became_a_draft_is_closed():
     """A draft that the store lacks is not created."""
     text, stored = "sku,price,status\nk,5,draft\nnew,5,draft", replace(KITE, on_sale=True)
