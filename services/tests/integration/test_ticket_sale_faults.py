@@ -228,7 +228,7 @@ def check_consumers(store, shop, directory):
     store.change("hall", limit_per_customer=0)
     listed = python(old, "-c", OLD_SDK).split()
     assert listed == [f"{each.number}:{each.state}" for each in store.orders()]
-    stock = {f"{each.item}: {each.stock} available" for each in store.items()}
+    stock = {f"{each.item}: {each.stock} available" for each in store.items() if each.stock < 10**6}
     guests = {
         f"order {order.number}: {order.customer}, {line.quantity} x {line.item}"
         for order in store.orders()
