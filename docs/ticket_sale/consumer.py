@@ -12,12 +12,13 @@ CREATE TABLE IF NOT EXISTS stock (item TEXT PRIMARY KEY, available INTEGER);
 CREATE TABLE IF NOT EXISTS guests (number INTEGER, customer TEXT, item TEXT, tickets INTEGER);
 """
 ACTIVE = ("held", "confirmed")
+NO_OWN_LIMIT = 999_000_000  # the capacity of a ticket that only its room limits
 
 
 def apply(db: sqlite3.Connection, event: Event) -> None:
     """Apply one event."""
     if item := event.item:
-        stock = None if item.capacity == 999_000_000 else item.stock  # only its room limits it
+        stock = None if item.capacity == NO_OWN_LIMIT else item.stock
         db.execute("REPLACE INTO stock VALUES (?, ?)", (item.item, stock))
     if order := event.order:
         taken = (order.state in ACTIVE) - (event.previous_state in ACTIVE)
