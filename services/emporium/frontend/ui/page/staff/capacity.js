@@ -18,9 +18,7 @@ export const hasOwnLimit = ({ capacity }) => capacity !== NO_OWN_LIMIT;
 export const capacityOf = ({ item, sold }) => item.capacity ?? item.stock + item.held + sold + (item.deducted_units ?? 0);
 export const excessOf = ({ stock, uncounted_units: units = 0 }) => Math.max(0, units - stock);
 export const unitsIn = (uses, id) => (Object.hasOwn(uses ?? {}, id) ? uses[id] : 0);
-export const seatless = (units) => `${plural(units, "sold or held unit takes", "sold or held units take")} no seat`;
-
-export const REAL_SIZE = "The number of seats that really exist, including sold and held ones.";
+const seatless = (units) => `${plural(units, "sold or held unit takes", "sold or held units take")} no seat`;
 
 /** Null if it would free the seats of orders that moved out, because staff may have restocked those. */
 export function suggestedCapacity(entry) {

@@ -6,6 +6,7 @@ import { count, dateTime, make, patch } from "../dom.js";
 import { model } from "../model.js";
 import { money, parseMoney, plainMoney } from "../money.js";
 import { findItems } from "../search.js";
+import { NO_OWN_LIMIT } from "./capacity.js";
 import { button, field, integerInput } from "./parts.js";
 
 const MAX_PRICE = 100000000;
@@ -15,7 +16,7 @@ const TYPING_MS = 200;
 const ID = { pattern: "[A-Za-z0-9][A-Za-z0-9._\\-]*", maxlength: 64, autocapitalize: "off", spellcheck: "false" };
 
 /** `problem(text)` says what is wrong with a text, if anything. */
-function simple(label, input, hint, { problem = () => "", ...conversions } = {}) {
+export function simple(label, input, hint, { problem = () => "", ...conversions } = {}) {
   const check = () => input.setCustomValidity(input.value && problem(input.value));
   input.addEventListener("input", check);
   return {
@@ -43,7 +44,7 @@ function price() {
   return { ...simple(currency ? `Price (${currency})` : "Price", input, "", conversions), label: "Price" };
 }
 
-const number = (label, attributes, hint) =>
+export const number = (label, attributes, hint) =>
   simple(label, integerInput({ max: MAX_STOCK, ...attributes }), hint, {
     parse: (text) => (text ? Number(text) : null),
     describe: (value) => (value || value === attributes.min ? count(value) : "none"),
@@ -147,20 +148,22 @@ function uses() {
   };
 }
 
+const describeCapacity = (value) => (value === NO_OWN_LIMIT ? "no limit of its own" : Number.isInteger(value) ? count(value) : "none");
+
 /** The fields by their names in the API. Only a new item has `item` and `stock`. */
 export const makeFields = (isNew) => ({
   ...(isNew && {
     item: simple("Id", make("input", { ...ID, name: "item", required: "" }), "Letters, digits and . _ - only. It cannot be changed later."),
     stock: number("Stock", { name: "stock", min: 0, required: "" }, "The units available for sale."),
   }),
-  capacity: number("Capacity", { name: "capacity", min: 0 }, "For seats, instead of a stock: the size of the room."),
+  capacity: { ...number("Capacity", { name: "capacity", min: 0, required: "" }, "The seats that its tickets share."), describe: describeCapacity },
   title: simple("Title", make("input", { name: "title", required: !isNew && "" }), isNew ? "Optional; the id by default." : ""),
-  topic: simple("Topic", make("input", { name: "topic" }), "An optional category."),
+  topic: simple("Topic", make("input", { name: "topic" }), "A category. The example shop sells only the topic “tickets”."),
   price: price(),
   limit_per_customer: number("Limit per customer", { name: "limit_per_customer", min: 1 }, "Empty for no limit."),
-  on_sale: flag("On sale", "on_sale", true, "Clear this for a shared capacity that is not sold on its own."),
+  on_sale: flag("On sale", "on_sale", true, "A room need not be on sale for its tickets to sell."),
   sale_starts_at: time("Sale starts", "sale_starts_at", "Empty to start at once."),
   sale_ends_at: time("Sale ends", "sale_ends_at", "Empty for no end."),
   uses: uses(),
-  deduct_earlier_sales: flag("Deduct earlier sales", "deduct_earlier_sales", false, "For a shared capacity: keeps seats out of stock for tickets that were ordered before they used it."),
+  deduct_earlier_sales: flag("Deduct earlier sales", "deduct_earlier_sales", false, "For a room: keeps seats out of stock for tickets that were ordered before they used it."),
 });
