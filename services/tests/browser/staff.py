@@ -13,6 +13,8 @@ from tests.browser.running_store import RunningStore
 
 GATE = ".gate input"
 NOTICE = "#notice p"
+READY = f"{browsing.CONFIRM}:enabled"
+REVIEWED = 'dialog [name="reviewed"]'
 MAX_TABS = 120
 TOO_WIDE = """() => [...document.querySelectorAll("html, main > *, .card, dialog")]
   .filter(node => node.scrollWidth > node.clientWidth + 1)
@@ -52,7 +54,7 @@ def enter(page: Any, **values: object) -> None:
 
 def agree(page: Any) -> None:
     """Answer the open question with yes, and wait until the change has succeeded."""
-    reach(page, page.locator(browsing.CONFIRM))
+    reach(page, page.locator(READY))
     page.keyboard.press("Enter")
     page.wait_for_selector("dialog", state="detached")
     reaches(page, NOTICE, "done")
@@ -64,20 +66,33 @@ def sign_in(page: Any, token: str) -> None:
     page.keyboard.type(f"{token}\n")
 
 
-def add_item(page: Any, uses: str = "", *, on_sale: bool = True, **fields: object) -> None:
+def describe_item(page: Any, kind: str, room: str = "", **fields: object) -> None:
+    """Fill in the form for a new `room`, `ticket` or `goods`."""
+    page.locator(f"#kind-{kind}").press("Space")
+    if room:
+        reach(page, select := page.get_by_role("combobox", name="Room"))
+        select.select_option(room)
+    enter(page, **fields)
+
+
+def add_item(page: Any, kind: str, room: str = "", **fields: object) -> None:
     """Create an item, and wait for its page."""
     follow(page, "Items")
     follow(page, "Add item")
-    enter(page, **fields)
-    if not on_sale:
-        press(page, "On sale", "checkbox")
-    if uses:
-        press(page, "Add a used item")
-        page.keyboard.type(uses)
+    describe_item(page, kind, room, **fields)
     press(page, "Create item")
-    if on_sale:
-        agree(page)
+    agree(page)
     page.wait_for_selector(".tiles dd")
+
+
+def changes(page: Any, old: object, new: object) -> None:
+    """Wait until the dialog shows this change of a value."""
+    page.wait_for_selector(f'dialog del:text-is("{old}") + ins:text-is("{new}")')
+
+
+def warns(page: Any, kind: str, words: str = "") -> None:
+    """Wait until the dialog shows a harmful effect."""
+    browsing.says(page, f'dialog .warning[data-effect="{kind}"]', words)
 
 
 def figures_are(page: Any, **figures: str) -> None:

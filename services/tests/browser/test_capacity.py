@@ -13,8 +13,20 @@ from tests.browser import test_staff
 from tests.browser.browsing import Browser, reaches, says
 from tests.browser.running_store import RunningStore
 from tests.browser.shopping import card, create
-from tests.browser.staff import agree, enter, figures_are, follow, inspect, press
-from tests.browser.test_dialogs import REVIEWED, overtaken
+from tests.browser.staff import (
+    REVIEWED,
+    add_item,
+    agree,
+    changes,
+    describe_item,
+    enter,
+    figures_are,
+    follow,
+    inspect,
+    press,
+    warns,
+)
+from tests.browser.test_dialogs import overtaken
 from tests.browser.test_staff import new_item, order, signed_in
 from tests.support.store_history import History, write_disks
 
@@ -40,15 +52,18 @@ def move(page: Any, store: RunningStore, ticket: str, room: str) -> None:
 def test_a_room_is_created_resized_and_converted(browser: Browser, store: RunningStore) -> None:
     """Zero is a size, and an order in an overfull room can still be reduced."""
     with signed_in(browser, store, "view=item") as page:
-        enter(page, item="club", price=5, stock=10, capacity=10)
-        page.wait_for_selector('[name="stock"]:invalid')
-        enter(page, stock="")
+        describe_item(page, "room", item="club", capacity=10)
         press(page, "Create item")
+        agree(page)
+        enter(page, price=5)
+        press(page, "On sale", "checkbox")
+        press(page, "Save changes")
         agree(page)
         number = order(store, "club", 10)["number"]
         figures_are(page, Capacity="10", Occupied="10", Remaining="0")
         press(page, "Resize")
         enter(page, capacity=0)
+        page.locator(REVIEWED).check()
         with overtaken(page, "v1/items/club"):
             store.write("PATCH", "v1/items/club", {"capacity": 7})
         says(page, 'dialog [role="alert"]', "7")
@@ -80,21 +95,22 @@ def test_a_swap_of_rooms_does_what_its_preview_says(browser: Browser, store: Run
         order(store, ticket, sold)
     with signed_in(browser, store, "view=items") as page:
         move(page, store, "rock", "big")
-        says(page, "dialog", "50 of 100")
-        says(page, "dialog .warning", "small")
+        changes(page, 90, 50)
+        warns(page, "seats_kept", "small")
         inspect(page, "move")
         agree(page)
         assert (seats(store, "big"), seats(store, "small")) == ((100, 50, 50), (None, None, 0))
         move(page, store, "jazz", "small")
-        says(page, "dialog", "40 of 100")
         enter(page, **{"size-small": 40})
-        says(page, "dialog", "10 of 40")
+        changes(page, 50, 60)
+        changes(page, 0, 30)
+        page.locator(REVIEWED).check()
         agree(page)
         assert (seats(store, "big"), seats(store, "small")) == ((100, 40, 60), (40, 10, 30))
         follow(page, "Sale")
         says(page, '.capacity[data-item="small"] li.sold', "10")
         move(page, store, "rock", "small")
-        says(page, "dialog .warning", "50 of 40")
+        warns(page, "overfull", "10")
 
 
 @pytest.mark.acceptance
@@ -115,12 +131,13 @@ def test_a_size_that_frees_seats_must_be_typed(browser: Browser, store: RunningS
         assert page.locator("dialog :invalid").count() == 0
         page.locator('[name="room-barn"]').check()
         size.type("40")
+        changes(page, "none", 40)
         agree(page)
     assert seats(store, "barn") == (40, 0, 40)
 
 
 def test_the_parts_of_a_bundle_keep_their_stock(browser: Browser, store: RunningStore) -> None:
-    """Only an item with orders gets a warning about its new title."""
+    """Only an item with orders gets a note about its new title."""
     cap, pack = new_item(store), new_item(store)
     with signed_in(browser, store, "view=items") as page:
         move(page, store, pack, cap)
@@ -129,9 +146,9 @@ def test_the_parts_of_a_bundle_keep_their_stock(browser: Browser, store: Running
         enter(page, title="Pack of 2041")
         press(page, "Save changes")
         says(page, "dialog ins", "2041")
-        assert page.locator("dialog .warning:visible").count() == 0
+        assert page.locator("dialog [data-effect]").count() == 0
         order(store, pack, hold_seconds=600)
-        says(page, "dialog .warning", "new id")
+        page.wait_for_selector('dialog [data-effect="retitled"]')
         inspect(page, "title")
 
 
@@ -150,23 +167,26 @@ def test_a_hall_deducts_until_the_upgrade_and_then_converts(
         order(shop, "vip", 13)
         order(shop, "vip", 4, hold_seconds=600)
         with signed_in(browser, shop, "view=item") as page:
-            page.wait_for_selector('[name="stock"]')
-            assert page.locator('[name="capacity"]').count() == 0
+            describe_item(page, "room", item="annex", stock=5)
+            press(page, "Create item")
+            agree(page)
+            add_item(page, "ticket", "annex", item="talk", price=9, stock=50)
+            figures_are(page, Remaining="5")
             move(page, shop, "vip", "hall")
-            says(page, "dialog .warning", "17")
+            says(page, 'dialog [data-effect="seats_missing"]', "17")
             agree(page)
             figures_are(page, Remaining="23")
 
             page.goto(f"{shop.address}?view=item&id=hall")
             press(page, "Deduct earlier sales", "checkbox")
             press(page, "Save changes")
-            says(page, "dialog .warning", "17")
+            warns(page, "seats_lost", "17")
             agree(page)
             follow(page, "Cluster")
             says(page, card("hall"), "17")
             says(page, "#promises", "0 oversold")
             follow(page, "Items")
-            says(page, "tbody tr:last-child", "17")
+            says(page, 'tbody tr:has([value="vip"])', "17")
             order(shop, "vip", 29)
             follow(page, "Cluster")
             says(page, "#promises.bad", "1 oversold")
@@ -182,7 +202,7 @@ def test_a_hall_deducts_until_the_upgrade_and_then_converts(
 
             shop.run("upgrade", "finalize")
             press(page, "Set capacity")
-            says(page, "dialog .warning", "46 of 40")
+            warns(page, "overfull", "46")
             inspect(page, "convert")
             agree(page)
         assert seats(shop, "hall") == (40, 46, 0)

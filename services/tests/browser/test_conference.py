@@ -53,13 +53,13 @@ def set_up(page: Any, store: RunningStore) -> None:
         inspect(page, f"{view.lower()}-empty")
     follow(page, "Add an item")
     inspect(page, "item-new")
-    hall = {"item": "hall", "capacity": 2000, "price": 0, "limit_per_customer": 4}
-    staff.add_item(page, on_sale=False, title="Main hall", **hall)
-    for item, (title, price, stock) in TICKETS.items():
+    hall = {"item": "hall", "capacity": 2000, "limit_per_customer": 4}
+    staff.add_item(page, "room", title="Main hall", **hall)
+    for item, (title, price, limit) in TICKETS.items():
         window = {"sale_starts_at": "2040-03-01T10:00"}
         window |= {"sale_ends_at": "2040-04-01T00:00"} if item == "early" else {}
-        fields = {"title": title, "topic": "tickets", "price": price, "stock": stock}
-        staff.add_item(page, "hall", item=item, **fields, **window)
+        fields = {"title": title, "price": price, "own_limit": limit}
+        staff.add_item(page, "ticket", "hall", item=item, **fields, **window)
     early = store.get("v1/items/early")
     assert (early["price"], early["uses"]) == (19900, {"hall": 1})
     assert early["sale_starts_at"] == "2040-03-01T09:00:00.000Z"
@@ -88,7 +88,7 @@ def edit_through_failovers(page: Any, store: RunningStore, backend: TicketShop) 
     enter(page, price="279")
     assert backend.checkout("c-91be", "b1", regular=4)["id"]
     press(page, "Save changes")
-    page.wait_for_selector(CONFIRM)
+    page.wait_for_selector(staff.READY)
     inspect(page, "item-save")
     leader = store.leader("catalog")
     store.run("pause", leader)
@@ -106,8 +106,8 @@ def edit_through_failovers(page: Any, store: RunningStore, backend: TicketShop) 
         route.abort()
 
     page.route("**/v1/items/regular", lose_the_response, times=1)
-    press(page, "Restock")
-    enter(page, restock=-137)
+    press(page, "Resize")
+    enter(page, capacity=2000 - 137)
     agree(page)
     regular = store.get("v1/items/regular")
     assert (regular["price"], regular["stock"], regular["held"]) == (27900, 2000 - 4 - 137, 4)

@@ -13,12 +13,23 @@ import pytest
 from tests.browser import test_staff
 from tests.browser.browsing import CONFIRM, Browser, reaches, says
 from tests.browser.running_store import RunningStore
-from tests.browser.staff import NOTICE, agree, enter, figures_are, follow, inspect, press
+from tests.browser.staff import (
+    NOTICE,
+    REVIEWED,
+    agree,
+    changes,
+    describe_item,
+    enter,
+    figures_are,
+    follow,
+    inspect,
+    press,
+    warns,
+)
 from tests.browser.test_staff import new_item, order, signed_in
 from tests.support.waiting import eventually
 
 store = test_staff.store
-REVIEWED = 'dialog [name="reviewed"]'
 BLOCKED = 'dialog [data-state="rejected"]'
 
 
@@ -43,13 +54,13 @@ def test_a_restock_asks_again_after_a_colleagues(browser: Browser, store: Runnin
         page.wait_for_selector('[name="restock"]:invalid')
         enter(page, restock=5)
         order(store, item)
-        says(page, "dialog", "20 to 25")
+        changes(page, 20, 25)
         with overtaken(page, path):
             store.write("PATCH", path, {"restock": 5})
-        says(page, "dialog", "25 to 30")
+        changes(page, 25, 30)
         page.locator(REVIEWED).check()
         store.write("PATCH", path, {"restock": 5})
-        says(page, "dialog", "30 to 35")
+        changes(page, 30, 35)
         page.locator(CONFIRM).click()
         inspect(page, "restock-again")
         assert store.get(path)["stock"] == 30
@@ -119,7 +130,7 @@ def test_an_order_that_changes_during_the_question_is_kept(
 
 
 def test_an_unfinalized_store_gets_no_conditions(browser: Browser, store: RunningStore) -> None:
-    """Below level 6 the dialog estimates the units without a seat, and offers no deduction."""
+    """Below level 6 a change of stock counts as news, and the dialog offers no deduction."""
     hall = new_item(store, stock=100)
     item = new_item(store, stock=50, uses={hall: 1})
     order(store, item, 17)
@@ -133,8 +144,7 @@ def test_an_unfinalized_store_gets_no_conditions(browser: Browser, store: Runnin
         page.route("**/v1/sales*", downgrade)
         enter(page, **{"units-1": 3})
         press(page, "Save changes")
-        says(page, "dialog .warning", "34 ")
-        says(page, "dialog", "finalized")
+        warns(page, "seats_missing", "34 ")
         store.write("PATCH", f"v1/items/{item}", {"restock": 1})
         page.locator(REVIEWED).check()
         with page.expect_request(lambda each: each.method == "PATCH") as sent:
@@ -149,7 +159,7 @@ def test_an_item_goes_on_sale_after_a_question(browser: Browser, store: RunningS
     """A window that ends before its start is explained in local time."""
     with signed_in(browser, store, "view=item", timezone_id="Europe/Berlin") as page:
         window = {"sale_starts_at": "2040-03-01T10:00", "sale_ends_at": "2040-03-01T08:00"}
-        enter(page, item="asked", price=29900, stock=5, **window)
+        describe_item(page, "goods", item="asked", price=29900, stock=5, **window)
         press(page, "Create item")
         says(page, "form .said", "10:00")
         enter(page, sale_ends_at="")

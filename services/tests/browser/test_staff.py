@@ -12,6 +12,8 @@ from urllib.parse import quote
 
 import pytest
 
+from emporium.contracts._messages.catalog_requests import ItemList
+from emporium.contracts._messages.reports import ListUsers
 from tests.browser import staff
 from tests.browser.browsing import CONFIRM, Browser, reaches, says
 from tests.browser.running_store import SMALL, RunningStore
@@ -40,6 +42,17 @@ def store(browser: Browser, tmp_path_factory: pytest.TempPathFactory) -> Iterato
     with contextlib.closing(started):
         create(started, *(f"filler-{number}" for number in range(30)))
         yield started
+
+
+@pytest.fixture
+def fake() -> FakeFrontend:
+    """A fake frontend that can preview changes. None of its items uses another."""
+    frontend = FakeFrontend()
+    respond, nothing = frontend.store.respond, ItemList("", (), 1, "")
+    frontend.store.respond = lambda role, replica, payload: (
+        nothing if isinstance(payload, ListUsers) else respond(role, replica, payload)
+    )
+    return frontend
 
 
 @contextlib.contextmanager
@@ -193,20 +206,26 @@ def test_mistakes_are_named_at_their_fields(browser: Browser, store: RunningStor
     good = {"item": "mistaken", "price": "12,5", "stock": 5, "sale_starts_at": "2040-03-25T03:30"}
     mistakes = [("price", each) for each in ("1,299", "1.299", "-1", "1e3", "1000000.01")]
     mistakes += [("sale_starts_at", "2040-03-25T02:30"), ("item", "a b"), ("stock", "1.5")]
-    mistakes += [("item", "filler-1"), ("sale_ends_at", "2040-01-01T00:00"), ("topic", "x" * 201)]
+    mistakes += [("sale_ends_at", "2040-01-01T00:00")]
+    answers = {("item", "filler-1"): "Create item", ("topic", "x" * 201): "Keep editing"}
     with signed_in(browser, store, "view=item", timezone_id="Europe/Berlin") as page:
-        enter(page, **good)
-        press(page, "On sale", "checkbox")
-        for name, text in mistakes:
+        staff.describe_item(page, "goods", **good)
+        for name, text in [*mistakes, *answers]:
             page.locator(f'[name="{name}"]').fill(text)
             page.get_by_role("button", name="Create item").click()
+            if answer := answers.get((name, text)):
+                page.wait_for_selector(f'{staff.READY}, dialog [data-state="rejected"]')
+                press(page, answer)
             page.wait_for_selector(f'[name="{name}"]:focus')
             page.locator(f'[name="{name}"]').fill(str(good.get(name, "")))
         press(page, "Add a used item")
         page.keyboard.type("no-such-hall\n")
+        says(page, 'dialog [data-state="rejected"]', "no-such-hall")
+        press(page, "Keep editing")
         says(page, 'form .said[data-state="rejected"]', "no-such-hall")
         press(page, "Remove")
         press(page, "Create item")
+        agree(page)
         figures_are(page, Remaining="5")
     assert store.get("v1/items/mistaken")["price"] == 1250
 
@@ -272,6 +291,7 @@ def restock(page: Any) -> None:
     """Ask for ten more units."""
     press(page, "Restock")
     enter(page, restock=10)
+    page.wait_for_selector(staff.READY)
     page.keyboard.press("Enter")
 
 
