@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from tests.browser import browsing
-from tests.browser.browsing import BUY, Browser, ordered, reaches, says
+from tests.browser.browsing import BUY, CONFIRM, Browser, ordered, reaches, says
 from tests.browser.running_store import SMALL, RunningStore
 from tests.browser.shopping import CHECKOUT, HOLD, RECEIPT, card, create, fill_cart, order_is
 
@@ -59,6 +59,7 @@ def test_a_new_shop_from_empty_to_its_first_order(browser: Browser, store: Runni
         page.wait_for_selector("#view-orders .signin", state="hidden")
         sign_in(page, "cart", store.token("sell"))
         page.locator(HOLD).click()
+        page.locator(CONFIRM).click()
         order_is(page, "held")
         page.locator("#tab-orders").click()
         order_is(page, "held", "#view-orders")
@@ -71,6 +72,7 @@ def test_a_new_shop_from_empty_to_its_first_order(browser: Browser, store: Runni
         assert page.locator(BUY).is_hidden()
         page.locator("#tab-cart").click()
         page.locator(f'{RECEIPT} [name="confirm"]').click()
+        page.locator(CONFIRM).click()
         order_is(page, "confirmed")
         page.locator("#tab-orders").click()
         assert page.locator("#view-orders td").count() == 0
@@ -91,6 +93,7 @@ def test_ordering_needs_a_valid_token(browser: Browser, store: RunningStore) -> 
         assert page.locator(BUY).is_hidden()
         sign_in(page, "shop", store.token("sell"))
         page.locator(BUY).click()
+        page.locator(CONFIRM).click()
         ordered(page, 1)
     assert store.orders() == 1
 
@@ -105,6 +108,7 @@ def test_yen_and_a_shared_hall(browser: Browser, tmp_path: Path) -> None:
             assert page.locator(f"{card('pass')} .price").inner_text() == "¥12,000"
             says(page, f"{card('pass')} .facts", "2099")
             page.locator(f'{card("pass")} [name="buy"]').click()
+            page.locator(CONFIRM).click()
             says(page, f"{card('pass')} .said", "hall")
 
 
