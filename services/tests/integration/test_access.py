@@ -215,7 +215,7 @@ def check_route(rules, endpoint, method, template, policy):
     callers = [(name, token, "") for name, token in rules.tokens.items()]
     callers += [("key", "", CART_KEY), ("key", "", PLAIN_KEY)]
     orders = [(1, CART_KEY), (2, PLAIN_KEY)] if "{n}" in template else [(0, None)]
-    bodies = [(None, False)]
+    bodies = [({"change": []} if template == "/v1/item-preview" else None, False)]
     if policy == "purchase" and method == "POST":
         v1 = template == "/v1/orders"
         bodies = product((CART, PLAIN), (False, True)) if v1 else [(TRADE, False)]

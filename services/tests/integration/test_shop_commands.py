@@ -49,7 +49,7 @@ def test_a_new_price_is_charged_and_shown(
     with Client(store.plan.endpoint("frontend-0").address) as client:
         assert isinstance(client.buy("1"), Recorded)
     assert run(store, "orders", "--last", "1") == 0
-    assert capsys.readouterr().out.split().count("25.50") == 2
+    assert capsys.readouterr().out.split().count("25.50") == 3
     assert run(store, "restock", "99", "1") == 1
     error = capsys.readouterr().err
     assert "99" in error

@@ -26,7 +26,9 @@ from emporium.ledger._item_export import supply_of
 
 _PAGE_ITEMS: Final = 25  # the limit of /v1/sales
 _AUDIT_S: Final = 5.0
-_FIELDS: Final = tuple(each.name for each in fields(ReadItem))
+_FIELDS: Final = tuple(
+    each.name for each in fields(ReadItem) if each.name not in {"cached", "commit_index"}
+)
 
 
 class Version(NamedTuple):
@@ -157,8 +159,8 @@ def judged(
 
 
 def fields_in(item: ReadItem) -> dict[str, Any]:
-    """Like `dataclasses.asdict`, which is too slow for a large catalog."""
-    return {name: getattr(item, name) for name in _FIELDS}
+    """The item's fields in the API's JSON form, without those that are null."""
+    return {name: value for name in _FIELDS if (value := getattr(item, name)) is not None}
 
 
 def level_of(client: Client) -> int:

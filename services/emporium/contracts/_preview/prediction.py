@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any, Final
 
 from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
@@ -27,7 +27,7 @@ DEFAULTS: Final = {
 """The fields that staff set, with the values that an omitted field has."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Item:
     """An item's fields, and the figures of `/v1/sales` that are known about its orders."""
 
@@ -50,11 +50,11 @@ class Item:
     @property
     def guests(self) -> int:
         """The units that orders need of this item, directly or through `uses`."""
-        return self["occupied"] or self.occupied or 0
+        return self.count("occupied") or self.occupied or 0
 
     def count(self, name: str) -> int:
         """A numeric field that responses omit if it is 0."""
-        return self[name] or 0
+        return self.fields.get(name) or 0
 
     def has_ended(self, now: str) -> bool:
         """`now` is a `time_text`, which sorts by time."""
@@ -82,7 +82,8 @@ class Prediction:
         for change in changes:
             self._write(change["item"], change)
         self.written = dict(self.after)  # before the store recounts the stock
-        for name in {*self.changes, *self.resupplied()}:
+        self.resupplied = self._resupplied()
+        for name in self.resupplied:
             self._recount(name)
         self.users: dict[str, list[str]] = defaultdict(list)
         for name in sorted(self.after):
@@ -96,14 +97,16 @@ class Prediction:
             values[field] = _KINDS[field].to_json(_KINDS[field].from_json(values[field]))
         self.changes[name] = values
         if old is None:
-            stock = {"stock": None} if values.get("capacity") is not None else {}
-            self.after[name] = Item({"title": name} | values | stock, ordered=0)
+            values.setdefault("title", name)
+            if "capacity" in values:
+                values.pop("stock", None)
+            self.after[name] = Item(values, ordered=0)
             return
         fields = {**old.fields, **values}
         fields["stock" if fields.get("capacity") is None else "capacity"] += values.get(
             "restock", 0
         )
-        self.after[name] = replace(old, fields=fields)
+        self.after[name] = Item(fields, old.ordered, old.taken, old.occupied)
         if "uses" in values and old.ordered:
             self._move(old, self.after[name], old.ordered)
 
@@ -131,14 +134,15 @@ class Prediction:
             free = item["capacity"] - guests
             stock, uncounted, deducted = max(free, 0), max(-free, 0), 0
         counts = {"stock": stock, "uncounted_units": uncounted, "deducted_units": deducted}
-        fields = {**item.fields, **counts, "occupied": guests}
-        self.after[name] = replace(item, fields=fields, occupied=guests)
+        if guests != item.guests or any(item.count(x) != counts[x] for x in counts):
+            fields = {**item.fields, **counts, "occupied": guests}
+            self.after[name] = Item(fields, item.ordered, item.taken, guests)
 
     def sets(self, name: str, *fields: str) -> bool:
         """Whether the change of item `name` has any of these fields."""
-        return any(field in self.changes.get(name, ()) for field in fields)
+        return not self.changes.get(name, {}).keys().isdisjoint(fields)
 
-    def resupplied(self) -> list[str]:
+    def _resupplied(self) -> list[str]:
         """The items whose units change, or into or out of which a ticket moves."""
         names = []
         for name in self.changes:

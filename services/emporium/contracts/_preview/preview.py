@@ -33,9 +33,10 @@ def preview(
 
 def _changed(result: Prediction, name: str) -> PreviewedItem:
     old, new = result.before.get(name), result.written[name]
+    given = result.changes[name]
     values = {
         field: ValueChange(old[field] if old else None, new[field])
         for field, default in DEFAULTS.items()
-        if new[field] != (old[field] if old else default)
+        if (field in given or "restock" in given) and new[field] != (old[field] if old else default)
     }
     return PreviewedItem(name, old is None, values)

@@ -21,19 +21,19 @@ _Applies = Callable[[Item, Item], object]
 def sale_effects(result: Prediction, now_ms: int) -> Iterator[Effect]:
     """Yield each effect once, with all items that have it."""
     now = time_text(now_ms)
+    pairs = [(x, result.before.get(x, _ABSENT), result.after[x]) for x in result.changes]
 
     def opens(old: Item, new: Item) -> bool:
-        return new.is_open(now) and not old.is_open(now)
+        return not old.is_open(now) and new.is_open(now)
 
     def becomes_free(old: Item, new: Item) -> bool:
-        return new.sells(now) and not new["price"] and (old["price"] or not old.sells(now))
+        return not new["price"] and new.sells(now) and (old["price"] or not old.sells(now))
 
     def jumps(old: Item, new: Item) -> bool:
         low, high = sorted((old.count("price"), new.count("price")))
         return low > 0 and high >= _JUMP * low
 
     def effect(kind: Kind, text: str, applies: _Applies, *, harmful: bool) -> Iterator[Effect]:
-        pairs = ((x, result.before.get(x, _ABSENT), result.after[x]) for x in result.changes)
         if names := [name for name, old, new in pairs if applies(old, new)]:
             yield Effect(kind, names, text.format(listed(names)), harmful=harmful)
 
@@ -88,12 +88,12 @@ def _still_selling(result: Prediction, now_ms: int) -> Iterator[Effect]:
     closed = {
         x for x in changed & result.before.keys() if result.changes[x].get("on_sale") is False
     }
+    related = {*result.users, *(name for names in result.users.values() for name in names)}
     items = {
         name: ItemAttributes(
-            **{field: kind.from_json(item[field]) for field, kind in _KINDS.items()}
+            **{field: kind.from_json(result.after[name][field]) for field, kind in _KINDS.items()}
         )
-        for name, item in sorted(result.after.items())
-        if item["uses"] or name in result.users
+        for name in sorted(related & result.after.keys())
     }
     for names, text in still_selling(items, changed, closed, now_ms):
         yield Effect("still_selling", names, text, harmful=True)

@@ -15,11 +15,12 @@ def seat_effects(result: Prediction, now_ms: int, level: int) -> Iterator[Effect
     """Yield the effects on the tickets that move, and on every item whose units change."""
     now, explained = time_text(now_ms), set()
     for name in result.changes:
-        if name in result.before and result.before[name].uses != result.after[name].uses:
+        old = result.before.get(name)
+        if old and result.sets(name, "uses") and old.uses != result.after[name].uses:
             for effect in _of_move(result, name):
                 explained.update(effect.items)
                 yield effect
-    for name in result.resupplied():
+    for name in result.resupplied:
         old, new = result.before.get(name), result.after[name]
         if new.is_room:
             if name not in explained:
@@ -77,13 +78,12 @@ def overfull(name: str, capacity: int, occupied: int) -> str:
 
 
 def _occupancy(name: str, old: Item | None, new: Item) -> Iterator[Effect]:
-    if excess := new["uncounted_units"]:
+    if excess := new.count("uncounted_units"):
         grows = not (old and old.is_room) or excess > old.count("uncounted_units")
         yield Effect("overfull", [name], overfull(name, new["capacity"], new.guests), harmful=grows)
     elif old or new.guests:
-        text = (
-            f"{name} has {new.guests:,} of {new['capacity']:,} occupied, and {new['stock']:,} free"
-        )
+        free = new.count("stock")
+        text = f"{name} has {new.guests:,} of {new['capacity']:,} occupied, and {free:,} free"
         yield Effect("occupancy", [name], text, harmful=False)
 
 
@@ -91,17 +91,19 @@ def _limiting_tickets(result: Prediction, room: str, now: str) -> Iterator[Effec
     """Free seats that cannot be sold because of the ticket types' own numbers."""
     old, new = result.before.get(room), result.after[room]
     tickets = {x: result.after[x] for x in result.users[room] if not result.after[x].has_ended(now)}
-    seats = {name: each["stock"] * each.uses[room] for name, each in tickets.items()}
-    names = [x for x in tickets if seats[x] + tickets[x].uses[room] <= new["stock"]]
+    seats = {name: each.count("stock") * each.uses[room] for name, each in tickets.items()}
+    names = [x for x in tickets if seats[x] + tickets[x].uses[room] <= new.count("stock")]
     if stale := [name for name in names if _is_outgrown(result, name, room)]:
         names, harmful = stale, True
-    elif names and sum(seats.values()) < new["stock"] and len(names) == len(tickets):
+    elif names and sum(seats.values()) < new.count("stock") and len(names) == len(tickets):
         # A room's first ticket type may be a quota, so only a new or larger room gets a warning.
         harmful = not new["on_sale"] and (not old or new["capacity"] > old.count("capacity"))
     else:
         return
-    limits = listed([f"{name} ({tickets[name]['stock']:,} left)" for name in names])
-    text = f"{room} has {new['stock']:,} free, but the ticket type's own number limits {limits}"
+    limits = listed([f"{name} ({tickets[name].count('stock'):,} left)" for name in names])
+    text = (
+        f"{room} has {new.count('stock'):,} free, but the ticket type's own number limits {limits}"
+    )
     command = f"emporium edit-item {names[0]} --capacity unlimited"
     yield Effect("limits_room", [*names, room], text, command=command, harmful=harmful)
 
@@ -140,12 +142,12 @@ def _earlier_sales(result: Prediction, name: str, level: int) -> Iterator[Effect
     new = result.after[name]
     old = result.before.get(name, Item({}))
     advice, command = _remedy(name, level)
-    deducted = new["deducted_units"] - old.count("deducted_units")
+    deducted = new.count("deducted_units") - old.count("deducted_units")
     if deducted < 0:
         text = f"earlier orders lose {-deducted:,} of the units of {name}, which can be sold again"
         yield Effect("seats_lost", [name], text, harmful=True)
-    elif lacking := new["uncounted_units"] + deducted:
-        excess = new["uncounted_units"] - new["stock"]
+    elif lacking := new.count("uncounted_units") + deducted:
+        excess = new.count("uncounted_units") - new.count("stock")
         text = f"earlier orders have not taken {lacking:,} of the units of {name} that they need"
         text += f", which is {excess:,} more than its stock" if excess > 0 else ""
         text += "; the store deducts them" if new[DEDUCT] else "; they can be sold again"
@@ -155,7 +157,7 @@ def _earlier_sales(result: Prediction, name: str, level: int) -> Iterator[Effect
             [name],
             text + advice,
             command=remedy,
-            harmful=bool(new["uncounted_units"]),
+            harmful=bool(new.count("uncounted_units")),
         )
     if kept := result.kept[name]:
         text = (
@@ -168,15 +170,15 @@ def _earlier_sales(result: Prediction, name: str, level: int) -> Iterator[Effect
 def _resold_units(result: Prediction, name: str, level: int) -> Iterator[Effect]:
     """A new number for an item with a stock, which may count sold or absent units."""
     old, new, change = result.before[name], result.after[name], result.changes.get(name, {})
-    rise = f"the stock of {name} rises from {old['stock']:,} to {new['stock']:,}"
-    if new["stock"] <= old["stock"]:
+    rise = f"the stock of {name} rises from {old['stock']:,} to {new.count('stock'):,}"
+    if new.count("stock") <= old["stock"]:
         return
-    if new.is_room and new["stock"] + result.moved[name] > old["stock"]:
+    if new.is_room and new.count("stock") + result.moved[name] > old["stock"]:
         text = f"with a capacity, {rise}; check that {new['capacity']:,} units exist"
     elif "stock" in change and old.ordered != old.count("held"):
         orders = f"{old.ordered:,} are" if old.ordered else "some may be"
         text = f"{rise}, and {orders} sold or held already; an outdated count sells them again"
-    elif "restock" in change and (old["uncounted_units"] or old["deducted_units"]):
+    elif "restock" in change and (old.count("uncounted_units") or old.count("deducted_units")):
         advice, command = _remedy(name, level)
         text = f"{rise}, but a restock does not move earlier orders, so the new units must exist"
         yield Effect(

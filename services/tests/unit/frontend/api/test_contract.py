@@ -65,6 +65,7 @@ BODIES |= {"changeFaults": {"action": "heal"}, "changeLoad": {"clients": 4}}
 BODIES |= {"chooseLeader": {"id": 0}}
 BODIES |= {"createItems": {"item": "a", "price": 1, "stock": 1}}
 BODIES |= {"changeItems": {"items": [{"item": "1", "stock": 1}]}}
+BODIES |= {"previewItems": {"change": [{"item": "1", "price": 1}]}}
 BODIES |= {"confirmOrder": {}, "cancelOrder": {}}
 TRADES = ("placeOrderByName", "placeOrderWithSlash", "placeOrderByPath")
 BODIES |= {name: {"name": "1", "quantity": 1} for name in TRADES}
@@ -169,7 +170,10 @@ def of_carts_and_items(edition: str) -> None:
         ask(old.client, name, "customer=a")
     for item in ("1", "unknown"):
         shop.client.get(f"/v1/availability?items={item}")
-    ask(WiredFrontend(edition=edition).client, "exportItems")
+    wired = WiredFrontend(edition=edition).client
+    ask(wired, "exportItems")
+    ask(wired, "findItemWrite")
+    ask(wired, "previewItems", json={"change": [{"item": "a", "price": 1}]})
     ask(shop.client, "showSales")
     ask(shop.client, "showSales", "items=unknown")
     shop.store.sales.append(CART)
