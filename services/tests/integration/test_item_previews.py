@@ -7,6 +7,7 @@ from collections import Counter
 
 import pytest
 
+from emporium.cli._shared import item_changes
 from emporium.contracts._rules.supply_rules import NO_OWN_LIMIT
 from tests.support.sampling import sampled
 from tests.support.staff_desk import Desk
@@ -167,6 +168,7 @@ def test_previews_agree_with_each_other_and_with_the_sales(new_desk, seed):
         ("edit-item jazz --uses studio", "seats_resold"),
         ("edit-item rock --uses lunch", "rule_removed"),
         ("edit-item hall --capacity 4", "overfull"),
+        ("edit-item hall --capacity= --stock 20", "units_resold"),
         ("restock hall -16", "overfull"),
         ("edit-item hall --on-sale", "free_to_order"),
         ("add-item attic --price 0 --capacity 5", "free_to_order"),
@@ -177,14 +179,20 @@ def test_previews_agree_with_each_other_and_with_the_sales(new_desk, seed):
         ("price mug 500", "price_jump"),
     ],
 )
-def test_a_harmful_edit_asks_at_a_terminal(desk, command, kind):
+def test_a_harmful_edit_asks_at_a_terminal(desk, command, kind, monkeypatch):
     """With --yes, it only warns."""
     desk.client.buy("jazz", 5)
     desk.client.change("mug", sale_starts_at=FUTURE)
+    kinds, show = [], item_changes.show
+
+    def record(preview, *arguments, **options):
+        kinds.extend(each.kind for each in preview.effects if each.harmful)
+        show(preview, *arguments, **options)
+
+    monkeypatch.setattr(item_changes, "show", record)
     with desk.terminal("no"):
         asked = desk.run(*command.split(), code=2)
-        assert "->" in asked.out or kind in {"free_to_order", "still_selling"}
-        assert "warning" in asked.err
+        assert kind in kinds and "warning" in asked.err
         assert "warning" in desk.run(*command.split(), "--yes").err
 
 
@@ -229,6 +237,46 @@ def test_only_what_was_shown_is_written(desk, is_file, meanwhile, code):
         else:
             desk.run("edit-item", "rock", *options(change), code=code)
     assert (desk.client.lookup("rock").uses == {"studio": 1}) == (code == 0)
+
+
+@pytest.mark.parametrize(
+    ("words", "sold"), [("mug --stock 12", "mug"), ("hall --capacity 1", "jazz")]
+)
+def test_sales_that_increase_the_harm_stop_an_edit(desk, words, sold):
+    """The user has agreed to smaller numbers."""
+    desk.client.buy(sold, 2)
+    with desk.terminal("yes", lambda: desk.client.buy(sold, 4)):
+        desk.run("edit-item", *words.split(), code=1)
+
+
+def test_sales_do_not_stop_a_count(desk):
+    """It is written as a difference, also for an item that earlier orders need."""
+    desk.client.buy("rock", 5)
+    desk.client.change("rock", uses={"hall": 1, "lunch": 1})
+    with desk.terminal("yes", lambda: desk.client.buy("mug", 4)):
+        desk.load("id,stock\nlunch,40\nmug,9")
+    assert desk.available("lunch", "mug") == [40, 5]
+
+
+@pytest.mark.parametrize("cell", ["hall", "Main hall", "Hal", "hall and lunch", "hall (1 seat)"])
+def test_a_room_that_looks_like_prose_stops_the_import(desk, cell):
+    """Real prose loads."""
+    text = "id,price,stock,Uses\na,5,40,cleaning\nb,5,40,Anti-aging\nc,5,40,{}"
+    assert ":4: Uses" in desk.load(text.format(cell), "", code=1).err
+    desk.load(text.format("Mix with water"), "")
+
+
+def test_a_ticket_sells_nothing_while_its_quota_may_be_unread(desk):
+    """The warning names the column."""
+    assert "Quota" in desk.load("id,price,uses,Quota\nstudent,10,hall,3", "").err
+    assert desk.available("student") == [0]
+
+
+def test_a_restock_does_not_turn_the_reserved_capacity_into_a_number(desk):
+    """Nothing would then protect the ticket's `uses`."""
+    assert desk.request("PATCH", "/v1/items/jazz", {"restock": -5}).status_code == 400
+    batch = {"items": [{"item": "mug", "restock": 1}, {"item": "jazz", "restock": 1}]}
+    assert desk.request("PATCH", "/v1/items", batch).json["field"] == "items[1].restock"
 
 
 def test_the_advice_lets_a_moved_show_fill_its_new_room(desk):

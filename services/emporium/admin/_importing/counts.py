@@ -6,6 +6,8 @@ import re
 import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from difflib import get_close_matches
+from functools import cache
 from typing import Final
 
 from emporium.admin._importing.converted_ids import ConvertedIds
@@ -19,6 +21,7 @@ from emporium.ledger._item_export import RECORD_COLUMN, by_hash, parse_record
 from emporium.local.errors import LocalError
 
 NO_ID_COLUMN: Final = "if a column has the store's ids, pass --column id=NAME"
+_SIMILAR: Final = 0.85  # accepts one wrong letter in a short id, as in "hal" for "hall"
 _RENAMED: Final = (
     "the row was exported as {}, and an id cannot change to {}; restore the id, formatted as text;"
     f" to add an item, also keep the original row, or empty the cell `{RECORD_COLUMN}`"
@@ -81,17 +84,23 @@ def _unread_rooms(file: ItemFile, stored: Mapping[str, ReadItem]) -> dict[int, s
     """The errors, by line, of the `Uses` cells that were taken for prose but name a stored item."""
     if not file.unread_uses:
         return {}
-    known = {each.title.casefold(): name for name, each in stored.items() if has_capacity(each)}
-    known |= {name.casefold(): name for name in stored}
+    ids = {name.casefold(): name for name in stored}
+    used = {name for each in stored.values() for name in each.uses or ()}
+    rooms = [x for x in stored.values() if x.item in used or (has_capacity(x) and not x.uses)]
+    names = {text.casefold(): each.item for each in rooms for text in (each.title, each.item)}
+
+    @cache
+    def meant(text: str) -> str | None:
+        words = re.findall(r"[\w.-]+", text)
+        similar = get_close_matches(text, names, 1, _SIMILAR) if len(words) == 1 else []
+        return ids.get(text) or next(filter(None, map(names.get, [text, *words, *similar])), None)
+
     causes = {}
     for text, line, column in file.unread_uses:
-        parts = (
-            re.sub(r"[ :]+x? ?\d+$", "", x.strip()) for x in re.split("[,;+&]", text.casefold())
-        )
-        if name := next(filter(None, map(known.get, parts)), None):
+        if name := meant(text.casefold()):
             causes[line] = (
-                f"{column}: {text[:40]!r} may mean the item {name}; enter that id, or pass"
-                f" --ignore-column {shlex.quote(column)}"
+                f"{column}: {text[:40]!r} may mean the item {name}; enter {name}:1, or pass"
+                f" --column uses={shlex.quote(column)} or --ignore-column {shlex.quote(column)}"
             )
     return causes
 

@@ -80,8 +80,12 @@ class Delivery:
                 writes[name] = ItemWrite(name, {"stock": before.stock + units}, before)
         reject(file, causes, skip_invalid=self._skip_invalid)
         plan.writes = self._pending([*writes.values()]) if writes else []
-        changes = [each.request() for each in plan.writes]
-        plan.judge(judged(stored, changes, level_of(self._client), items.versions, items.supply))
+        if not self.is_checked:
+            plan.warnings["the store is too old to tell whether the delivery was added before"] = []
+        plan.changes = [each.request() for each in plan.writes]
+        plan.judge(
+            judged(stored, plan.changes, level_of(self._client), items.versions, items.supply)
+        )
         return plan
 
     def _pending(self, writes: list[ItemWrite]) -> list[ItemWrite]:

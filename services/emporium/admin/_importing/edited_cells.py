@@ -15,7 +15,7 @@ from emporium.admin._importing.converted_ids import ConvertedIds
 from emporium.admin._importing.store_items import Supply, Version, Versions, has_capacity
 from emporium.client.catalog import ReadItem
 from emporium.contracts._rules.attribute_kinds import json_values
-from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES, ITEM_KINDS
 from emporium.contracts._rules.limits import ITEM_ID
 from emporium.contracts._rules.spreadsheet import is_converted
 from emporium.contracts._rules.supply_rules import NO_OWN_LIMIT
@@ -31,7 +31,6 @@ from emporium.ledger._item_export import (
     parse_record,
 )
 
-_KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES}
 _TEXTS: Final = ("title", "topic")
 _ENCODINGS: Final = """cp1250 cp1251 cp1253 cp1254 cp1255 cp1256 cp1257 cp1258 cp874 cp932 cp936
     cp949 cp950 cp850 cp852 cp866 iso8859-2 iso8859-15 koi8-r mac-roman utf-8""".split()
@@ -145,7 +144,7 @@ class Edits:
             elif name in _TEXTS and (encoding := _real_encoding(now[name], new)):
                 yield f"the {name} reads {new!r}; pass --encoding {encoding}, or save as UTF-8"
             else:
-                values[name] = _KINDS[name].to_json(new) if name in _KINDS else new
+                values[name] = ITEM_KINDS[name].to_json(new) if name in ITEM_KINDS else new
                 if name in _TEXTS and (is_converted(new) or _NUMERIC.fullmatch(new)):
                     cause = f"the new {name} looks like a number or date; check that you typed it"
                     self.warnings[cause].append(row.line)

@@ -143,11 +143,11 @@ def plan_import(
         return item.stock + item.held if units is None and not has_sales(item) else units
 
     # An export's record proves that no sale lies between its stock and the edit.
-    changes = [
+    plan.changes = [
         each.request() if each.item in edits.values else {"item": each.item, **each.values}
         for each in plan.writes
     ]
-    plan.judge(judged(stored, changes, level, versions, known_supply))
+    plan.judge(judged(stored, plan.changes, level, versions, known_supply))
     _check_seats(file, plan, edits.values, known_supply)
     return plan
 
@@ -231,7 +231,8 @@ def _check_rules(file: ItemFile, plan: ImportPlan, stored: Mapping[str, ReadItem
     for name, values, old in plan.writes:
         if changes.get(name) and (found := first_problem({name: after[name]}, after.get, users)):
             if found.field in file.columns:
-                cause = f"{file.columns[found.field]}: {found.rule}"
+                column = file.columns[found.field]
+                cause = f"{column}: {found.rule}; --ignore-column {shlex.quote(column)} drops it"
             else:  # the invalid field is not in the file, so the cause is a new `sale_starts_at`
                 cause = f"{file.columns['sale_starts_at']}: the stored {found.field} {found.rule}"
             errors.append(f"{file.name}:{plan.lines[name]}: {cause}")

@@ -60,7 +60,7 @@ class StoreItems:
     def all(self) -> dict[str, ReadItem]:
         return {each.item: each for each in self._client.items()}
 
-    def related(self, names: Iterable[str]) -> dict[str, ReadItem]:
+    def related(self, names: Iterable[str], *, with_users: bool) -> dict[str, ReadItem]:
         """At least the items that a preview needs of these few items, which need not exist."""
         items: dict[str, ReadItem] = {}
 
@@ -74,7 +74,9 @@ class StoreItems:
 
         look_up(names)
         try:
-            items |= {each.item: each for each in self._users([*items])} if items else {}
+            items |= (
+                {each.item: each for each in self._users([*items])} if items and with_users else {}
+            )
         except StoreError:  # earlier releases cannot list the users of an item
             return self.all()
         look_up(used for each in [*items.values()] for used in each.uses or ())
@@ -146,8 +148,10 @@ def judged(
     names = with_used({*changed, *(used for each in changes for used in each.get("uses") or ())})
     users = {name for name, each in stored.items() if each.uses and each.uses.keys() & names}
     exact, counted = having("uses", "capacity"), having("title", "stock")
-    if having("capacity", "restock"):
-        counted += [name for name in users if not has_capacity(stored[name])]
+    resized = {*having("capacity", "restock")}
+    counted += [
+        x for x in users if not has_capacity(stored[x]) and (stored[x].uses or {}).keys() & resized
+    ]
     items = {x: Item(fields_in(stored[x])) for x in sorted(with_used(users) | names) if x in stored}
     for name in counted:
         if supply and (units := supply(stored[name])) is not None:

@@ -39,6 +39,7 @@ class ImportPlan:
     stock_kept: int = 0
     not_in_file: int = 0
     warnings: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
+    changes: list[dict[str, Any]] = field(default_factory=list)  # the writes, as previewed
     preview: Preview = field(default_factory=lambda: Preview([], [], {}))
     # By item id, the revision (a hash of the item's values) that the store had when the plan was
     # made. It is kept only for items that staff have edited in an exported file.

@@ -13,7 +13,7 @@ from bisect import bisect_left, insort
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from heapq import merge
-from itertools import groupby
+from itertools import groupby, islice
 from typing import Any
 
 from msgspec.structs import replace
@@ -337,7 +337,7 @@ class Inventory:
         if start is None:
             return None
         lists = (self._users.get(name, []) for name in used)
-        places = merge(*(each[bisect_left(each, start) :] for each in lists))
+        places = merge(*(islice(each, bisect_left(each, start), None) for each in lists))
         return _page_of((self._all[place] for place, _ in groupby(places)), limit)
 
     def search(

@@ -15,14 +15,14 @@ from emporium.cli._shared.confirmation import require_yes
 from emporium.cli._shared.console import Console
 from emporium.client.http_client import Client, StoreError
 from emporium.contracts._preview.prediction import Fields
-from emporium.contracts._preview.records import Preview, PreviewedItem, ValueChange
-from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
+from emporium.contracts._preview.records import Effect, Preview, PreviewedItem, ValueChange
+from emporium.contracts._rules.attributes import ITEM_KINDS
 from emporium.contracts._rules.prices import format_price
 from emporium.contracts._rules.supply_rules import limit_problem
 from emporium.local.errors import LocalError
 
 MAX_SHOWN: Final = 100
-_KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES}
+_MAX_EFFECTS: Final = 20
 
 
 def warn(texts: Iterable[str]) -> None:
@@ -50,8 +50,10 @@ def review(
             return {}
 
     def judge() -> Preview:
-        stored = items.related([*([] if is_new else [name]), *(changes[0].get("uses") or ())])
-        if is_new == (name in stored) or {*(changes[0].get("uses") or ())} - stored.keys():
+        used = {*(changes[0].get("uses") or ())}
+        is_local = changes[0].keys() <= {"item", "price", "title", "topic", "limit_per_customer"}
+        stored = items.related({name, *used}, with_users=not is_local)
+        if is_new == (name in stored) or used - stored.keys():
             return Preview([], [], {})  # the store rejects the write, and names the cause
         if problem := limit_problem({} if is_new else fields_in(stored[name]), changes[0]):
             raise LocalError(f"{name}: {' '.join(problem)}", "nothing was changed")
@@ -98,14 +100,18 @@ def show(
 
 
 def _first(texts: list[str]) -> list[str]:
-    more = len(texts[MAX_SHOWN:])
-    return texts[:MAX_SHOWN] + [f"and {more:,} more; --dry-run --json lists all"] * bool(more)
+    more = len(texts[_MAX_EFFECTS:])
+    return texts[:_MAX_EFFECTS] + [f"and {more:,} more; --dry-run --json lists all"] * bool(more)
 
 
 def _row(change: PreviewedItem, preview: Preview, decimals: int) -> tuple[str, ...]:
     def text(name: str, value: Any) -> str:
-        if name in _KINDS:
-            return "none" if value is None else _KINDS[name].shown(_KINDS[name].from_json(value))
+        if name in ITEM_KINDS:
+            return (
+                "none"
+                if value is None
+                else ITEM_KINDS[name].shown(ITEM_KINDS[name].from_json(value))
+            )
         return (
             format_price(value, decimals)
             if name == "price"
@@ -125,13 +131,8 @@ def confirm(shown: Preview, judge_again: Callable[[], Preview]) -> None:
     """Ask for consent, and then check that the preview still holds. Raises LocalError."""
     require_yes(Console(sys.stderr), "write", "Write these changes?")
     now = judge_again()
-    # Sales continue while the user reads, so stocks and the numbers in effects may differ.
-    known = {(each.kind, name) for each in shown.effects if each.harmful for name in each.items}
-    news = [
-        each.text
-        for each in now.effects
-        if each.harmful and any((each.kind, name) not in known for name in each.items)
-    ]
+    known = {_harm(each) for each in shown.effects}
+    news = [each.text for each in now.effects if each.harmful and _harm(each) not in known]
     before, after = map(_values, (shown, now))
     news += [f"{x} has changed" for x in sorted({*before, *after}) if before.get(x) != after.get(x)]
     if news:
@@ -141,6 +142,17 @@ def confirm(shown: Preview, judge_again: Callable[[], Preview]) -> None:
         )
 
 
+def _harm(effect: Effect) -> object:
+    # The text of this effect has the current stock, which sales lower while the user reads.
+    return (effect.kind, *effect.items) if effect.kind == "units_resold" else effect.text
+
+
 def _values(preview: Preview) -> dict[str, object]:
-    values = {x.item: {**x.values, "stock": None} for x in preview.changes}
-    return {name: each for name, each in values.items() if len(each) > 1}
+    """The changes by item. Sales change the stock, so only its difference must stay the same."""
+    return {
+        each.item: {
+            name: value.new - (value.old or 0) if name == "stock" else value
+            for name, value in each.values.items()
+        }
+        for each in preview.changes
+    }

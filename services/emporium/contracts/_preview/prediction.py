@@ -11,12 +11,11 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
+from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES, ITEM_KINDS
 from emporium.contracts._rules.supply_rules import NO_OWN_LIMIT, with_defaults
 
 Fields = Mapping[str, Any]
 DEDUCT: Final = "deduct_earlier_sales"
-_KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES}
 DEFAULTS: Final = {
     "title": None,
     "topic": "",
@@ -93,8 +92,8 @@ class Prediction:
     def _write(self, name: str, change: Fields) -> None:
         old = self.before.get(name)
         values = dict(change if old else with_defaults(change))
-        for field in values.keys() & _KINDS:  # for example, convert times to UTC
-            values[field] = _KINDS[field].to_json(_KINDS[field].from_json(values[field]))
+        for field in values.keys() & ITEM_KINDS:  # for example, convert times to UTC
+            values[field] = ITEM_KINDS[field].to_json(ITEM_KINDS[field].from_json(values[field]))
         self.changes[name] = values
         if old is None:
             values.setdefault("title", name)

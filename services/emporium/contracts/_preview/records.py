@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Any, Final, Literal
+from typing import Any, Literal
 
 from msgspec import Struct
 
-_MAX_NAMED: Final = 20
 Kind = Literal[
     "seats_lost",
     "seats_resold",
@@ -61,9 +59,3 @@ class Preview(Struct):
     changes: list[PreviewedItem]
     effects: list[Effect]
     available: dict[str, ValueChange]
-
-
-def listed(names: Sequence[str]) -> str:
-    """Join item ids for an effect's text, and truncate a long list."""
-    more = f" and {len(names) - _MAX_NAMED:,} more" if names[_MAX_NAMED:] else ""
-    return ", ".join(names[:_MAX_NAMED]) + more

@@ -6,14 +6,14 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 from emporium.contracts._preview.prediction import Item, Prediction
-from emporium.contracts._preview.records import Effect, Kind, listed
+from emporium.contracts._preview.records import Effect, Kind
 from emporium.contracts._rules.attribute_kinds import time_text
-from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES, ItemAttributes
+from emporium.contracts._rules.attributes import ITEM_KINDS, ItemAttributes
 from emporium.contracts._rules.still_selling import RULES, WINDOW, still_selling
+from emporium.contracts._rules.text import listed
 
 _JUMP: Final = 100  # the factor of a lost decimal mark
 _LIMITS: Final = ("limit_per_customer", *WINDOW)
-_KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES if each.name in RULES}
 _ABSENT: Final = Item({"on_sale": False, "price": 0}, ordered=0)  # an item before its creation
 _Applies = Callable[[Item, Item], object]
 
@@ -90,9 +90,7 @@ def _still_selling(result: Prediction, now_ms: int) -> Iterator[Effect]:
     }
     related = {*result.users, *(name for names in result.users.values() for name in names)}
     items = {
-        name: ItemAttributes(
-            **{field: kind.from_json(result.after[name][field]) for field, kind in _KINDS.items()}
-        )
+        name: ItemAttributes(**{x: ITEM_KINDS[x].from_json(result.after[name][x]) for x in RULES})
         for name in sorted(related & result.after.keys())
     }
     for names, text in still_selling(items, changed, closed, now_ms):

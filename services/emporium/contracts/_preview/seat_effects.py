@@ -6,9 +6,10 @@ from collections import Counter
 from collections.abc import Iterator
 
 from emporium.contracts._preview.prediction import DEDUCT, Item, Prediction
-from emporium.contracts._preview.records import Effect, listed
+from emporium.contracts._preview.records import Effect
 from emporium.contracts._rules.attribute_kinds import time_text
 from emporium.contracts._rules.attributes import OCCUPANCY_LEVEL
+from emporium.contracts._rules.text import listed
 
 
 def seat_effects(result: Prediction, now_ms: int, level: int) -> Iterator[Effect]:
@@ -29,7 +30,7 @@ def seat_effects(result: Prediction, now_ms: int, level: int) -> Iterator[Effect
             yield from _limiting_tickets(result, name, now)
         elif new["capacity"] is None:
             yield from _earlier_sales(result, name, level)
-        if old and old["capacity"] is None:
+        if old and None in {old["capacity"], new["capacity"]}:
             yield from _resold_units(result, name, level)
 
 
@@ -150,7 +151,11 @@ def _earlier_sales(result: Prediction, name: str, level: int) -> Iterator[Effect
         excess = new.count("uncounted_units") - new.count("stock")
         text = f"earlier orders have not taken {lacking:,} of the units of {name} that they need"
         text += f", which is {excess:,} more than its stock" if excess > 0 else ""
-        text += "; the store deducts them" if new[DEDUCT] else "; they can be sold again"
+        text += (
+            "; the store deducts them"
+            if new[DEDUCT]
+            else "; they can be sold again unless you deduct them"
+        )
         remedy = command if advice or not new[DEDUCT] else ""
         yield Effect(
             "seats_missing",
@@ -176,8 +181,8 @@ def _resold_units(result: Prediction, name: str, level: int) -> Iterator[Effect]
     if new.is_room and new.count("stock") + result.moved[name] > old["stock"]:
         text = f"with a capacity, {rise}; check that {new['capacity']:,} units exist"
     elif "stock" in change and old.ordered != old.count("held"):
-        orders = f"{old.ordered:,} are" if old.ordered else "some may be"
-        text = f"{rise}, and {orders} sold or held already; an outdated count sells them again"
+        orders = f"orders already have {old.ordered:,}" if old.ordered else "it may have orders"
+        text = f"{rise}, and {orders}; a number that includes sold units sells them again"
     elif "restock" in change and (old.count("uncounted_units") or old.count("deducted_units")):
         advice, command = _remedy(name, level)
         text = f"{rise}, but a restock does not move earlier orders, so the new units must exist"

@@ -97,6 +97,7 @@ SHOWN_ITEM_ATTRIBUTES: Final = tuple(each for each in declared(ItemAttributes) i
 ITEM_ATTRIBUTES: Final = tuple(each for each in EDIT_ATTRIBUTES if each.shown)
 """The attributes that an operator sets. EDIT_ATTRIBUTES adds an edit's precondition
 (`if_revision`), and SHOWN_ITEM_ATTRIBUTES adds the counts that the store maintains."""
+ITEM_KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES}
 ORDER_ATTRIBUTES: Final = tuple(each for each in declared(OrderAttributes) if each.shown)
 CART_ATTRIBUTES: Final = tuple(each for each in declared(OrderAttributes) if each.given)
 LATER_ITEM_ATTRIBUTES: Final = later(ITEM_ATTRIBUTES)

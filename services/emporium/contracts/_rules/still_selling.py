@@ -11,10 +11,10 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Final
 
 from emporium.contracts._rules.attributes import ItemAttributes
+from emporium.contracts._rules.text import listed
 
 WINDOW: Final = ("sale_starts_at", "sale_ends_at")
 RULES: Final = frozenset({"on_sale", "uses", *WINDOW})
-_MAX_NAMED: Final = 20
 _NEVER: Final = float("inf")
 
 
@@ -36,12 +36,11 @@ def still_selling(
                 if used in closed or start < opens or closes < end:
                     users[used].append(name)
     for used, names in users.items():
-        more = f" and {len(names) - _MAX_NAMED:,} more" if names[_MAX_NAMED:] else ""
         rule, advice = f"the sale window of {used}", "give them the window too"
         if used in closed:
             rule, advice = f"closing {used}", "close them too"
         text = (
             f"{rule} stops only direct orders, so the items that use it still sell:"
-            f" {', '.join(names[:_MAX_NAMED])}{more}; to stop them, {advice}"
+            f" {listed(names)}; to stop them, {advice}"
         )
         yield [used, *names], text

@@ -12,8 +12,10 @@ could change how a line of a log reads, so `in_a_line` escapes them.
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from typing import Final
 
+_MAX_NAMED: Final = 20
 NO_TEXT: Final = "\\x00-\\x1f\\x7f-\\x9f\\u2028\\u2029"
 """The forbidden characters, for a regex character class. It omits the surrogates, which UTF-8
 cannot encode."""
@@ -41,3 +43,9 @@ def in_a_line(value: str) -> str:
 
 def _escape(match: re.Match[str]) -> str:
     return _NAMED.get(match[0], f"\\u{ord(match[0]):04x}")
+
+
+def listed(names: Sequence[str]) -> str:
+    """Join item ids for a message, and truncate a long list."""
+    more = f" and {len(names) - _MAX_NAMED:,} more" if names[_MAX_NAMED:] else ""
+    return ", ".join(names[:_MAX_NAMED]) + more

@@ -17,9 +17,7 @@ from emporium.editions.item_files.columns import SALE_RULES, fields_in, key_of, 
 
 NO_VALUE: Final = frozenset({"", "-", "n/a", "none", "null"})
 _RULES: Final = {key: rule for rule, ranks in SALE_RULES.items() for key in " ".join(ranks).split()}
-# An id with units, as in "hall:2", or one word that is neither a number nor capitalized like prose.
-_REFERENCE: Final = re.compile(r"([\w.-]+ )*[\w.-]*[a-zA-Z][\w.-]* ?: ?\d.*|\d+:\d+( .+)?")
-_ONE_ID: Final = re.compile(r"(?!\d+$|[A-Z][a-z]+$)[\w.-]+( [x*]?\d+)?")
+_WITH_UNITS: Final = re.compile(r"(^|[,;] *)([\w.:-]+ )*[\w.-]*[a-zA-Z][\w.-]* ?: ?\d+($|[ ,;.])")
 
 
 def rule_named(name: str) -> str:
@@ -46,7 +44,9 @@ def rule_header(
         elif rule in WINDOW:
             is_other = has_discounts and (name != rule or options.apply_discounts)
         else:
-            is_other = rule == "uses" and _is_prose(name, texts, _ids(header, values, options))
+            is_other = rule == "uses" and _is_prose(
+                name, texts, header, _ids(header, values, options)
+            )
         # In an import, an empty column removes the rule, so its name must leave no doubt.
         if is_other or not (any(values(at)) or name == rule or key_of(name) == "limitpercustomer"):
             names[at] = ""
@@ -61,15 +61,16 @@ def _ids(
     return {text.casefold() for at in naming for text in values(at) if not text.isdigit()}
 
 
-def _is_prose(name: str, texts: list[str], ids: set[str]) -> bool:
-    """Whether a "Uses" column describes products, as in "Cleans floors", instead of naming items.
-    `ids` are the file's own ids. Under the exact name `uses`, one cell that names items decides."""
+def _is_prose(name: str, texts: list[str], header: Sequence[str], ids: set[str]) -> bool:
+    """Whether a "Uses" column describes products, as in "Cleans floors": no cell names items.
+    `ids` are the file's own ids. An import also compares such a column with the store's items."""
+    has_rooms = "capacity" in map(key_of, header)
 
     def names_items(text: str) -> bool:
         words = {*re.findall(r"[\w.-]+", text.casefold())}
-        has_only_ids = words & ids and not "".join(words - ids).strip("x0123456789")
-        is_plain = _ONE_ID.fullmatch(text) or (name == "uses" and text.islower())
-        return bool(text.casefold() in ids or has_only_ids or is_plain or _REFERENCE.match(text))
+        has_ids = words & ids and (has_rooms or not "".join(words - ids).strip("x0123456789"))
+        is_plain = name == "uses" and (text.islower() or " " not in text)
+        return bool(text.casefold() in ids or has_ids or is_plain or _WITH_UNITS.search(text))
 
-    naming = sum(map(names_items, texts))
-    return bool(texts) and (not naming if name == "uses" else 2 * naming < len(texts))
+    is_numeric = all(re.fullmatch(r"(\d+:\d+ ?)+", text) for text in texts)
+    return not (is_numeric or any(map(names_items, texts)))

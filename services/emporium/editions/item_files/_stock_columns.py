@@ -134,6 +134,8 @@ class StockColumns:
         that also has prices and a column such as "In stock" is a catalog."""
         stocks = self._named(lambda name: _IN_STORE.search(key_of(name)))
         for at in self._quantities(_DELIVERED):
+            if key_of(self._header[at]) in {"added", "restock"} and self._named(price_role):
+                continue  # in a catalog, these are a date and a threshold
             others = [each for each in stocks if each != at and self._has_numbers(each)]
             if not (others and self._named(price_role)):
                 name = shlex.quote(self._header[at])

@@ -52,6 +52,9 @@ class Unused:
             if at not in sheet.used and any(map(str.strip, sheet.distinct(at)))
         }
         sheet.report.unread_capacity = left.get(sheet.keys.get("capacity", -1), "")
+        if not {"stock", "capacity"} & sheet.fields.keys():
+            numbers = (at for at in left if all(map(str.isdigit, sheet.distinct(at))))
+            sheet.report.may_have_quotas = any(left[at] for at in numbers)
         if (uses := sheet.keys.get("uses")) in left:
             cells = (sheet.cell(row, uses) for row in sheet.rows)
             sheet.report.unread_uses = [cell for cell in cells if cell.text]

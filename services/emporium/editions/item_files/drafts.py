@@ -54,6 +54,7 @@ class ItemFile:
     exported: dict[int, ExportCells] = field(default_factory=dict)  # by line
     may_be_valuation: bool = False  # the prices may be inventory costs instead of selling prices
     unread_capacity: str = ""  # the name of a column `Capacity` whose values were not used
+    may_have_quotas: bool = False  # it has no stock or capacity, but an unused column of integers
     # The cells of a column `Uses` that was taken for prose, although they may name a store's items.
     unread_uses: list[FileCell] = field(default_factory=list)
 

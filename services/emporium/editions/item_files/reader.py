@@ -223,7 +223,8 @@ def _validated(
         try:
             _check_id(draft.item, {} if is_delivery else first_lines)
             quantity = stocks.of(draft)
-            attributes = _attributes(draft, mark, options, has_stock=quantity is not None)
+            has_stock = quantity is not None or report.may_have_quotas
+            attributes = _attributes(draft, mark, options, has_stock=has_stock)
             # An item with a capacity starts with that much stock. An import keeps the row's stock
             # instead, because it detects edits by comparing it with the stock at export time.
             is_compared = options.is_import and draft.stock.text

@@ -221,8 +221,13 @@ def _check_sold_units(plan: ImportPlan, store: Client, file: ItemFile, level: in
 
 
 def _preview_again(plan: ImportPlan, store: Client, level: int) -> Preview:
-    items, requests = StoreItems(store), [each.request() for each in plan.writes]
-    return judged(items.all(), requests, level, items.versions, items.supply)
+    items = StoreItems(store)
+    stored, changes = items.all(), []
+    for change, write in zip(plan.changes, plan.writes, strict=True):
+        # A stock is sent as a difference, so the sales since the plan lower the result.
+        units = "stock" in change and write.request().get("restock")
+        changes.append(change | {"stock": stored[write.item].stock + units} if units else change)
+    return judged(stored, changes, level, items.versions, items.supply)
 
 
 def _warnings(file: ItemFile, plan: ImportPlan) -> list[dict[str, Any]]:
@@ -265,8 +270,6 @@ def _print_summary(
         console.line(f"  updates: {', '.join(f'{name} ({n:,})' for name, n in fields.items())}")
     if count := summary["stock_kept"]:
         console.line(f"  stock differs from the file and is kept: {count:,} ({stock_advice})")
-    if (name := summary.get("delivery")) and summary["added_earlier"] is None:
-        console.line(f"  not checked: whether delivery {name} has already been added")
     if count := summary.get("added_earlier"):
         console.line(f"  already added by an earlier run of this delivery: {count:,}")
     if count := summary["not_in_file"]:

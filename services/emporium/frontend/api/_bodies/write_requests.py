@@ -109,9 +109,10 @@ def check_limit(before: Document, change: Document, prefix: str) -> None:
         raise errors.BadRequest(prefix + name, f"{prefix}{name} {rule}")
 
 
-def json_of(write: ItemState | ItemEdit) -> Document:
+def json_of(write: ItemState | ItemEdit | ChangeItem) -> Document:
     """The fields that a new item or an edit sets, in the API's JSON form."""
-    values = edited_values(write) if isinstance(write, ItemEdit) else item_values(write)
+    values = item_values(write) if isinstance(write, ItemState) else {}
+    values |= edited_values(write) if isinstance(write, ItemEdit) else {}
     own = {name: getattr(write, name, None) for name in _OWN_FIELDS}
     return without_nulls(own) | {
         each.name: each.kind.to_json(values[each.name])

@@ -25,14 +25,16 @@ from emporium.contracts._messages.shop_requests import (
     Rejection,
     SearchItems,
 )
+from emporium.contracts._rules.attributes import OCCUPANCY_LEVEL
 from emporium.contracts._rules.extended import without_resets
-from emporium.contracts._rules.supply_rules import NO_OWN_LIMIT
 from emporium.frontend.api._bodies import fields, rejections, responses, write_requests
 from emporium.frontend.api._bodies.read_responses import read_reply
 from emporium.frontend.api._bodies.representations import item_of
 from emporium.frontend.api._bodies.response_headers import write_headers
+from emporium.frontend.api._routes.item_export import PAGE_ITEMS
 from emporium.frontend.api._routes.sales import ItemIds
 from emporium.frontend.dependencies import FrontendDependencies
+from emporium.frontend.routing import feature_level
 from emporium.frontend.routing.permits import single_permit
 from emporium.http._web import audit, documents, logged_keys, validation, web
 from emporium.http._web.access import require_manager
@@ -127,8 +129,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     def change_item(item: str) -> Response:
         started, key = clock.now_ms(), _authorized_key(limits)
         change = write_requests.item_change(key, item, validation.body(fields.ItemChange))
-        if isinstance(change, EditItems):
-            _check_limits(dependencies, change, is_batch=False)
+        _check_limits(dependencies, change, is_batch=False)
         items, _, headers = _write(dependencies, change, started)
         return web.answer(items[0], 200, headers)
 
@@ -144,21 +145,31 @@ def _authorized_key(limits: web.Limits) -> str:
     return new_request_id() if key is None else fields.KEY.parse(key)
 
 
-def _check_limits(dependencies: FrontendDependencies, edits: EditItems, *, is_batch: bool) -> None:
+def _check_limits(
+    dependencies: FrontendDependencies, write: ChangeItem | EditItems, *, is_batch: bool
+) -> None:
     """Reject an edit after which nothing would limit an item. The catalog cannot check that,
     because it treats NO_OWN_LIMIT as an ordinary capacity, as earlier releases do."""
+    edits = [write] if isinstance(write, ChangeItem) else write.items
+    changes = [*map(write_requests.json_of, edits)]
+    names = [each["item"] for each in changes if each.keys() & {"uses", "capacity", "restock"}]
 
-    async def check() -> None:
+    async def read() -> dict[str, ItemView]:
+        views: dict[str, ItemView] = {}
         async with single_permit():
-            for at, change in enumerate(map(write_requests.json_of, edits.items)):
-                lifts = change.get("capacity", 0) in {None, NO_OWN_LIMIT}
-                if lifts or not change.get("uses", True):
-                    answer = (await dependencies.reader.item_async(change["item"])).answer
-                    if answer and isinstance(answer.value, ItemFound):
-                        prefix = f"items[{at}]." if is_batch else ""
-                        write_requests.check_limit(shown(answer.value.view), change, prefix)
+            for start in range(0, len(names), PAGE_ITEMS):
+                page = tuple(names[start : start + PAGE_ITEMS])
+                answer = (await dependencies.reader.offers_async(page)).answer
+                if answer is None or not isinstance(answer.value, ItemList):
+                    raise errors.NotServing("the catalog returned no result")
+                views |= {each.item: each for each in answer.value.items}
+        return views
 
-    run_blocking(check())
+    if names and feature_level.known_enabled(dependencies.cluster, OCCUPANCY_LEVEL):
+        views = run_blocking(read())
+        for at, change in enumerate(changes):
+            if view := views.get(change["item"]):
+                write_requests.check_limit(shown(view), change, f"items[{at}]." if is_batch else "")
 
 
 def _write(

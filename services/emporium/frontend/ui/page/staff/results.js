@@ -1,4 +1,4 @@
-// The store's response to a change, in the staff's words. Only a result says that money is owed,
+// The store's response to a change, in the staff's words. Only a result asks for a refund,
 // because two people can see the same question, but only one of their requests changes the order.
 
 import { capitalized, dateTime } from "../dom.js";
