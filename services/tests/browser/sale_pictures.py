@@ -18,15 +18,15 @@ from tests.browser.browsing import Browser
 from tests.browser.running_store import RunningStore
 
 SECONDS = 45
-TICKETS = {"early": ("Early bird", 19900, 500), "regular": ("Regular", 29900, 2000)}
+TICKETS = {"early": ("Early bird", 19900, 500), "regular": ("Regular", 29900, None)}
 TICKETS["student"] = ("Student", 9900, 300)
 
 
 def sell(shop: Client) -> int:
     """Run a sale that starts with a rush. Returns the number of a paid order with two lines."""
-    shop.create_item("hall", title="Main hall", price=0, capacity=2000, on_sale=False)
-    for item, (title, price, stock) in TICKETS.items():
-        shop.create_item(item, title=title, price=price, stock=stock, uses={"hall": 1})
+    shop.create_item("hall", title="Main hall", capacity=2000)
+    for item, (title, price, quota) in TICKETS.items():
+        shop.create_item(item, title=title, price=price, capacity=quota, uses={"hall": 1})
     chance, began = random.Random(1), time.monotonic()
     for second in range(SECONDS):
         rate = 5 + 36 * min(second + 1, 4) / 4 * math.exp(-second / 14)

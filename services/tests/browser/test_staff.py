@@ -12,8 +12,6 @@ from urllib.parse import quote
 
 import pytest
 
-from emporium.contracts._messages.catalog_requests import ItemList
-from emporium.contracts._messages.reports import ListUsers
 from tests.browser import staff
 from tests.browser.browsing import CONFIRM, Browser, reaches, says
 from tests.browser.running_store import SMALL, RunningStore
@@ -42,17 +40,6 @@ def store(browser: Browser, tmp_path_factory: pytest.TempPathFactory) -> Iterato
     with contextlib.closing(started):
         create(started, *(f"filler-{number}" for number in range(30)))
         yield started
-
-
-@pytest.fixture
-def fake() -> FakeFrontend:
-    """A fake frontend that can preview changes. None of its items uses another."""
-    frontend = FakeFrontend()
-    respond, nothing = frontend.store.respond, ItemList("", (), 1, "")
-    frontend.store.respond = lambda role, replica, payload: (
-        nothing if isinstance(payload, ListUsers) else respond(role, replica, payload)
-    )
-    return frontend
 
 
 @contextlib.contextmanager

@@ -58,7 +58,13 @@ from emporium.contracts._messages.order_requests import (
     PurchaseRefused,
     ReadOrder,
 )
-from emporium.contracts._messages.reports import ListNewest, ReadFigures, ReadHistory, ReadSales
+from emporium.contracts._messages.reports import (
+    ListNewest,
+    ListUsers,
+    ReadFigures,
+    ReadHistory,
+    ReadSales,
+)
 from emporium.contracts._messages.shop_requests import ShopRecord
 from emporium.contracts._rules.extended import LevelProbe
 from emporium.replication.messages import (
@@ -139,6 +145,8 @@ class FakeStore:
             case QueryTopic(topic=topic):
                 views = [view for view in self.items.values() if topic in ("", view.topic)]
                 return self._page(views, payload)
+            case ListUsers():
+                return ItemList("", (), 1, "")
             case Purchase():
                 return self.buy(payload.item, payload.quantity, payload.side, payload.request_id)
             case ChangeItem():
