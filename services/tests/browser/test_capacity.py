@@ -138,7 +138,8 @@ def test_a_size_that_frees_seats_must_be_typed(browser: Browser, store: RunningS
 
 def test_the_parts_of_a_bundle_keep_their_stock(browser: Browser, store: RunningStore) -> None:
     """Only an item with orders gets a note about its new title."""
-    cap, pack = new_item(store), new_item(store)
+    cap, pack, sold = (new_item(store) for _ in range(3))
+    order(store, sold)
     with signed_in(browser, store, "view=items") as page:
         move(page, store, pack, cap)
         agree(page)
@@ -150,6 +151,10 @@ def test_the_parts_of_a_bundle_keep_their_stock(browser: Browser, store: Running
         order(store, pack, hold_seconds=600)
         page.wait_for_selector('dialog [data-effect="retitled"]')
         inspect(page, "title")
+        page.on("dialog", lambda leaving: leaving.accept())
+        move(page, store, sold, cap)
+        agree(page)
+    assert seats(store, cap) == (None, None, 9)
 
 
 def test_a_hall_deducts_until_the_upgrade_and_then_converts(

@@ -123,6 +123,8 @@ def test_the_history_keeps_what_is_owed(browser: Browser, store: RunningStore) -
         says(page, '[data-owed="1250"]', "12.50")
         says(page, '[data-owed="-3750"]', "37.50")
         inspect(page, "owed")
+        page.goto(f"{store.address}?view=order&id={held}")
+        says(page, "[data-owed]", "25.00")
 
 
 def test_the_commands_on_the_pages_work(browser: Browser, store: RunningStore, tmp_path) -> None:

@@ -31,7 +31,7 @@ from tests.browser.staff import (
 from tests.browser.test_staff import MARKUP, new_item, order, signed_in
 from tests.support.waiting import eventually
 
-store, fake, demo = test_staff.store, test_staff.fake, test_ticket_shop.demo
+store, demo = test_staff.store, test_ticket_shop.demo
 PREVIEW = "**/v1/item-preview"
 SAVE = "Save changes"
 FUTURE = "2040-03-01T10:00"
@@ -122,12 +122,18 @@ def test_only_a_previewed_change_can_be_sent(browser: Browser, store: RunningSto
         for size in (7, 5):
             enter(page, capacity=size)
             assert page.locator(CONFIRM).is_disabled()
-        eventually(lambda: page.evaluate("1") and len(held) > 1, "both previews")
-        with page.expect_request_finished(lambda each: each == held[0].request):
-            held[0].continue_()
+
+        def of_size(size: int) -> list[Any]:
+            return [x for x in held if x.request.post_data_json["change"][0]["capacity"] == size]
+
+        eventually(lambda: page.evaluate("1") and of_size(7) and of_size(5), "both previews")
+        held.remove(late := of_size(7)[0])
+        with page.expect_request_finished(lambda each: each == late.request):
+            late.continue_()
+        page.evaluate("fetch('healthz').then(() => new Promise(requestAnimationFrame))")
         assert page.locator(CONFIRM).is_disabled()
         page.route(PREVIEW, lambda route: route.continue_())
-        for route in held[1:]:
+        for route in held:
             route.continue_()
         changes(page, 10, 5)
 

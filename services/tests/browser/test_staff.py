@@ -197,6 +197,7 @@ def test_mistakes_are_named_at_their_fields(browser: Browser, store: RunningStor
     answers = {("item", "filler-1"): "Create item", ("topic", "x" * 201): "Keep editing"}
     with signed_in(browser, store, "view=item", timezone_id="Europe/Berlin") as page:
         staff.describe_item(page, "goods", **good)
+        press(page, "On sale", "checkbox")  # or it would be the shared store's next opening
         for name, text in [*mistakes, *answers]:
             page.locator(f'[name="{name}"]').fill(text)
             page.get_by_role("button", name="Create item").click()

@@ -93,8 +93,8 @@ def test_an_import_succeeds_wherever_its_batches_end(
 def test_a_late_uses_reports_earlier_sales_and_deducts_them_once(run, root, command):
     """Sold and held units count, and the offer can be taken later."""
     room, ticket = f"{command}-room", f"{command}-ticket"
-    for item in (room, ticket):
-        run("add-item", item, "--price=1", "--stock=400")
+    for item, price in ((room, 0), (ticket, 1)):
+        run("add-item", item, f"--price={price}", "--stock=400")
     run("buy", f"{ticket}:100")
     run("buy", f"{ticket}:37", "--hold=600")
     (root / "late").write_text(f"sku,uses\n{ticket},{room}:1\n")

@@ -279,6 +279,22 @@ def test_a_restock_does_not_turn_the_reserved_capacity_into_a_number(desk):
     assert desk.request("PATCH", "/v1/items", batch).json["field"] == "items[1].restock"
 
 
+def test_the_advice_for_an_added_lunch_keeps_it_goods(desk):
+    """Its deliveries then work, and need no warning."""
+    desk.client.buy("jazz", 5)
+    warning = desk.run("edit-item", "jazz", "--uses=hall lunch").err
+    desk.run(*re.search("`emporium (.*)`", warning)[1].split())
+    assert "warning" not in desk.load("id,qty\nlunch,10", "--add-stock")
+    assert desk.available("lunch") == [35]
+
+
+@pytest.mark.parametrize(("room", "warns"), [("hall", True), ("hall2", False)])
+def test_a_new_event_in_the_old_room_has_a_warning(desk, room, warns):
+    """Its tickets would take the seats of the earlier event."""
+    output = desk.load(f"id,price,capacity,uses\nhall2,,20,\njazz2,9,,{room}", "")
+    assert ("warning" in output) == warns
+
+
 def test_the_advice_lets_a_moved_show_fill_its_new_room(desk):
     """Its own number was a copy of the old room's size."""
     desk.client.buy("folk", 8)

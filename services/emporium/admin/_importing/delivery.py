@@ -65,11 +65,11 @@ class Delivery:
             plan.lines[name] = line
             before, units = stored.get(name), self._units[name]
             if before is None:
-                advice = "create a new item first, with `emporium add-item --stock 0`"
+                advice = f"if it is new, run `emporium add-item {name} --stock 0 --price N` first"
                 advice = advice if "id" in file.columns else NO_ID_COLUMN
                 causes[line] = unknown.cause(name, item.title, advice)
             elif has_capacity(before):
-                causes[line] = f"{name} has a capacity; see `emporium edit-item --capacity`"
+                causes[line] = f"{name} has a capacity; see `emporium restock {name} {units}`"
             elif units > (room := min(QUANTITY_LIMIT, MOST_STOCK - before.stock - before.held)):
                 causes[line] = f"{name} can get at most {room:,} units, not {units:,}"
             elif "stock" not in source.given:

@@ -137,7 +137,8 @@ class Edits:
             if not row.record.had(name, now[name]):
                 yield f"{name} was edited, but has also changed in the store"
             elif name == "capacity" and new is None:
-                command = f'emporium edit-item {version.item.item} --capacity ""'
+                value = "unlimited" if version.item.uses else '""'
+                command = f"emporium edit-item {version.item.item} --capacity {value}"
                 yield f"an import never removes a capacity; restore the cell, or run `{command}`"
             elif name in _TEXTS and _has_lost_letters(now[name], new):
                 yield f"the {name} has ? in place of letters; restore them, and save as UTF-8"

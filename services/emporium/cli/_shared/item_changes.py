@@ -61,15 +61,9 @@ def review(
 
     shown = judge()
     asks = any(each.harmful for each in shown.effects) and may_ask(arguments)
-    # The command prints a new item afterwards anyway.
-    values = shown.changes if asks or not is_new else []
-    show(
-        Preview(values, shown.effects, shown.available),
-        arguments,
-        console,
-        decimals_of(store),
-        asks=asks,
-    )
+    if is_new and not asks:
+        shown.changes = []  # the command prints the item afterwards
+    show(shown, arguments, console, decimals_of(store), asks=asks)
     if asks:
         confirm(shown, judge)
 
@@ -105,26 +99,23 @@ def _first(texts: list[str]) -> list[str]:
 
 
 def _row(change: PreviewedItem, preview: Preview, decimals: int) -> tuple[str, ...]:
-    def text(name: str, value: Any) -> str:
-        if name in ITEM_KINDS:
-            return (
-                "none"
-                if value is None
-                else ITEM_KINDS[name].shown(ITEM_KINDS[name].from_json(value))
-            )
-        return (
-            format_price(value, decimals)
-            if name == "price"
-            else json.dumps(value, ensure_ascii=False)
-        )
-
     def step(name: str, value: ValueChange) -> str:
-        is_alone = change.is_new or value.old == value.new
-        return " -> ".join(text(name, x) for x in [value.old, value.new][is_alone:])
+        shown = [value.new] if change.is_new or value.old == value.new else [value.old, value.new]
+        return " -> ".join(_text(name, each, decimals) for each in shown)
 
     values = ", ".join(f"{name} {step(name, each)}" for name, each in change.values.items())
     action = "create" if change.is_new else "update"
     return action, change.item, step("available", preview.available[change.item]), values
+
+
+def _text(name: str, value: Any, decimals: int) -> str:
+    if value is None:
+        return "none"
+    if kind := ITEM_KINDS.get(name):
+        return kind.shown(kind.from_json(value))
+    if name == "price":
+        return format_price(value, decimals)
+    return json.dumps(value, ensure_ascii=False)
 
 
 def confirm(shown: Preview, judge_again: Callable[[], Preview]) -> None:

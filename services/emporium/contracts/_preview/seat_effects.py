@@ -32,6 +32,18 @@ def seat_effects(result: Prediction, now_ms: int, level: int) -> Iterator[Effect
             yield from _earlier_sales(result, name, level)
         if old and None in {old["capacity"], new["capacity"]}:
             yield from _resold_units(result, name, level)
+    yield from _unused_rooms(result)
+
+
+def _unused_rooms(result: Prediction) -> Iterator[Effect]:
+    """A copied event whose tickets still name the original's room, and so would take its seats."""
+    new = {name: result.after[name] for name in result.changes if name not in result.before}
+    closed = (x for x, each in new.items() if each.is_room and not each["on_sale"])
+    unused = [x for x in closed if not (new[x].uses or result.users[x])]
+    tickets = [x for x, each in new.items() if unused and each.uses.keys() & result.before.keys()]
+    if tickets:
+        text = f"no ticket uses the new room {listed(unused)}; check the uses of {listed(tickets)}"
+        yield Effect("occupancy", [*unused, *tickets], text, harmful=True)
 
 
 def _of_move(result: Prediction, name: str) -> Iterator[Effect]:
@@ -129,20 +141,25 @@ def _is_outgrown(result: Prediction, ticket: str, room: str) -> bool:
     )
 
 
-def _remedy(name: str, level: int) -> tuple[str, str]:
-    """The advice and the command for a used item with a stock. The advice is conditional, because
-    the item may be a part of a bundle, whose sold units have left the store."""
+def _is_goods(item: Item) -> bool:
+    return bool(item["on_sale"] and item["price"])
+
+
+def _remedy(name: str, item: Item, level: int) -> tuple[str, str]:
+    """The advice and the command for a used item with a stock. A capacity suits only a room,
+    because the sold parts of a bundle have left the store."""
+    deduct = "" if item[DEDUCT] else f"emporium edit-item {name} --deduct-earlier-sales"
     if level < OCCUPANCY_LEVEL:
-        return "", f"emporium edit-item {name} --deduct-earlier-sales"
+        return "", deduct
     advice = f"; if {name} is a room, give it a capacity that counts all its seats, sold or not"
-    return advice, f"emporium edit-item {name} --capacity N"
+    return advice, deduct if _is_goods(item) else f"emporium edit-item {name} --capacity N"
 
 
 def _earlier_sales(result: Prediction, name: str, level: int) -> Iterator[Effect]:
     """The effects on a used item that has a stock, and so does not follow moves of orders."""
     new = result.after[name]
     old = result.before.get(name, Item({}))
-    advice, command = _remedy(name, level)
+    advice, command = _remedy(name, new, level)
     deducted = new.count("deducted_units") - old.count("deducted_units")
     if deducted < 0:
         text = f"earlier orders lose {-deducted:,} of the units of {name}, which can be sold again"
@@ -151,45 +168,34 @@ def _earlier_sales(result: Prediction, name: str, level: int) -> Iterator[Effect
         excess = new.count("uncounted_units") - new.count("stock")
         text = f"earlier orders have not taken {lacking:,} of the units of {name} that they need"
         text += f", which is {excess:,} more than its stock" if excess > 0 else ""
-        text += (
-            "; the store deducts them"
-            if new[DEDUCT]
-            else "; they can be sold again unless you deduct them"
-        )
-        remedy = command if advice or not new[DEDUCT] else ""
-        yield Effect(
-            "seats_missing",
-            [name],
-            text + advice,
-            command=remedy,
-            harmful=bool(new.count("uncounted_units")),
-        )
+        text += "; the store deducts them" if new[DEDUCT] else "; unless deducted, they sell again"
+        harmful = new.count("uncounted_units") > 0
+        yield Effect("seats_missing", [name], text + advice, harmful, command)
     if kept := result.kept[name]:
         text = (
             f"earlier orders still occupy {kept:,} of the units of {name} that they no longer need;"
             f" do not restock those, because a refund returns them too{advice}"
         )
-        yield Effect("seats_kept", [name], text, command=command if advice else "", harmful=True)
+        remedy = command if advice and not _is_goods(new) else ""
+        yield Effect("seats_kept", [name], text, harmful=True, command=remedy)
 
 
 def _resold_units(result: Prediction, name: str, level: int) -> Iterator[Effect]:
-    """A new number for an item with a stock, which may count sold or absent units."""
+    """A new stock or a first capacity, which may count sold or absent units."""
     old, new, change = result.before[name], result.after[name], result.changes.get(name, {})
     rise = f"the stock of {name} rises from {old['stock']:,} to {new.count('stock'):,}"
     if new.count("stock") <= old["stock"]:
         return
+    remedy, has_moved_orders = "", old.count("uncounted_units") or old.count("deducted_units")
     if new.is_room and new.count("stock") + result.moved[name] > old["stock"]:
         text = f"with a capacity, {rise}; check that {new['capacity']:,} units exist"
     elif "stock" in change and old.ordered != old.count("held"):
         orders = f"orders already have {old.ordered:,}" if old.ordered else "it may have orders"
         text = f"{rise}, and {orders}; a number that includes sold units sells them again"
-    elif "restock" in change and (old.count("uncounted_units") or old.count("deducted_units")):
-        advice, command = _remedy(name, level)
+    elif "restock" in change and has_moved_orders and not _is_goods(new):
+        advice, command = _remedy(name, new, level)
         text = f"{rise}, but a restock does not move earlier orders, so the new units must exist"
-        yield Effect(
-            "units_resold", [name], text + advice, harmful=True, command=advice and command
-        )
-        return
+        text, remedy = text + advice, command if advice else ""
     else:
         return
-    yield Effect("units_resold", [name], text, harmful=True)
+    yield Effect("units_resold", [name], text, harmful=True, command=remedy)

@@ -143,7 +143,8 @@ def edit_item(arguments: argparse.Namespace, console: Console) -> int:
         decimals = decimals_of(store)
         fields["price"] = minor_units(arguments.price, decimals)
         changes = [_change_of(arguments, decimals)]
-        changes += [{"item": used, DEDUCT: True} for used in (fields["uses"] if deduct else ())]
+        used = map(store.lookup, fields["uses"] if deduct else ())
+        changes += [{"item": each.item, DEDUCT: True} for each in used if each.capacity is None]
         item_changes.review(arguments, console, store, changes)
         if deduct:
             item = store.change_items(changes)[0]

@@ -71,7 +71,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
             users = await _users(reader, items)
             items |= await _read(dependencies, users - items.keys(), level)
         if repeated := new & items.keys():
-            raise errors.BadRequest("create", f"item {min(repeated)} exists or is also changed")
+            raise errors.BadRequest("item", f"item {min(repeated)} already exists")
         for at, change in enumerate(edits):
             write_requests.check_limit({**items[change["item"]].fields}, change, f"items[{at}].")
         result = preview(items, created + edits, dependencies.clock.stamp_ms(), level)

@@ -33,7 +33,7 @@ async function ask({ question, no = "Cancel", yes, kind, subject, plan, inputs =
     turn += 1;
     const own = turn;
     const next = await plan(state);
-    if (own !== turn) return;
+    if (own !== turn || !dialog.open) return;
     const { risks = [] } = next;
     known ??= risks;
     if (risks.some((each) => !shown.risks?.includes(each))) reviewed.checked = false;

@@ -12,6 +12,7 @@ import { button, card, table } from "./parts.js";
 
 const PAGE_GUESTS = 25;
 const MAX_IDS = 25; // in one request or command
+const REST_FACTOR = 10; // during a sale, the searches get a tenth of the time
 const COLUMNS = [
   ["Order", "main"],
   ["Customer", "wide"],
@@ -56,6 +57,7 @@ export function guestList(signal) {
   let titles = new Map(); // by item
   let after = 0;
   let last = 0;
+  let due = 0;
   const ids = () => [...titles.keys()];
   const list = make("div", {}, make("p", { class: "empty" }, "Loading guests…"));
   const turnTo = (number) => {
@@ -68,7 +70,9 @@ export function guestList(signal) {
   const { said, refresh } = keepLoaded(signal, async () => {
     const [asked, start] = [titles, after];
     if (!asked.size) return;
+    const started = performance.now();
     const found = await readGuests(ids(), start, signal);
+    due = started + REST_FACTOR * (performance.now() - started);
     const rows = found.slice(0, PAGE_GUESTS).map((order) => cells(order, asked));
     patch(list, rows.length ? table(COLUMNS, rows) : make("p", { class: "empty" }, "No confirmed guests"));
     last = found[PAGE_GUESTS - 1]?.number;
@@ -80,7 +84,7 @@ export function guestList(signal) {
   let shown = "";
   const show = (items) => {
     const now = JSON.stringify(items);
-    if (now === shown) return;
+    if (now === shown || performance.now() < due) return;
     shown = now;
     titles = new Map(items.map(({ item, title }) => [item, title]));
     refresh();

@@ -128,16 +128,16 @@ function roomOffer(id, grows) {
   const sizing = field(`Size of ${id}`, size, REAL_SIZE);
   const label = capacitiesEnabled() ? `Give ${id} a capacity` : `Deduct earlier sales from ${id}`;
   const root = make("div", { class: "stack" }, field(label, box, "For seats, not for goods."), sizing);
-  const edits = ([ticket, ...rooms]) => {
+  const edits = (rooms) => {
     const room = rooms.find(({ item }) => item.item === id);
     const isPlain = room && isChecked(room) && !hasCapacity(room.item);
     root.hidden = !isPlain || !(capacitiesEnabled() || (grows && !room.item.deduct_earlier_sales));
-    // Freeing units is never the default, because goods may have been shipped. The user's choice prevails.
-    box.defaultChecked = grows && (ticket.sold + ticket.item.held > 0 || !room?.item.on_sale);
+    // Never the default for goods, which may have been shipped, or for an item that the ticket leaves.
+    box.defaultChecked = grows && !(room?.item.on_sale && room.item.price);
     sizing.hidden = size.disabled = root.hidden || !box.checked || !capacitiesEnabled();
     if (root.hidden || !box.checked) return [];
     if (size.disabled) return [editOf(room, { deduct_earlier_sales: true })];
-    set(size, "value", suggestedCapacity(room));
+    if (!size.value) set(size, "value", suggestedCapacity(room));
     return [editOf(room, { capacity: Number(size.value) })];
   };
   return { root, edits };

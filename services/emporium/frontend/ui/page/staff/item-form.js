@@ -3,7 +3,7 @@
 import { capacitiesEnabled, hasScope } from "../access.js";
 import { call, having, withQuery } from "../api.js";
 import { dateTime, make, report } from "../dom.js";
-import { hasCapacity } from "./capacity.js";
+import { hasCapacity, isRoom } from "./capacity.js";
 import { isIdle, isPending } from "./changes.js";
 import { makeFields, number, simple } from "./item-fields.js";
 import { keepLoaded } from "./loading.js";
@@ -54,16 +54,17 @@ function ticketFields(signal) {
   const select = make("select", { name: "room", required: "" }, new Option("Choose a room", ""));
   const room = simple("Room", select, linkTo("item", { kind: "room" }, "Add a room first, if it is not listed."));
   let after = null;
-  const { said } = keepLoaded(signal, async () => {
+  const { said, refresh } = keepLoaded(signal, async () => {
+    if (!select.isConnected) return false;
     const { items, next } = await call(withQuery("v1/items", { after }), having("items", "next"));
-    const rooms = items.filter((each) => !each.uses && (hasCapacity(each) || !each.price));
+    const rooms = items.filter(isRoom);
     select.append(...rooms.map(({ item, title }) => new Option(title === item ? item : `${title} (${item})`, item)));
     after = next ?? items.at(-1)?.item ?? after;
     return Boolean(next);
   });
   room.root.append(said);
   const hint = "Empty if only the room limits this ticket.";
-  return { room, own_limit: number("Own limit", { name: "own_limit", min: 0 }, hint) };
+  return { room: { ...room, refresh }, own_limit: number("Own limit", { name: "own_limit", min: 0 }, hint) };
 }
 
 const bodyOf = ({ room, own_limit: capacity, ...body }) =>
@@ -122,12 +123,12 @@ export function itemForm(isNew, signal, save) {
     body.replaceChildren(...layoutOf(kind).map(groupOf), footer);
     preset = KINDS[kind]?.preset;
     take("topic", preset?.topic);
+    if (body.isConnected) fields.room?.refresh();
   };
   const deducting = fields.deduct_earlier_sales.root;
   deducting.hidden = true;
   const follow = (item) => {
-    deducting.hidden =
-      hasCapacity(item) || !(item.deduct_earlier_sales || (item.uncounted_units && !capacitiesEnabled()));
+    deducting.hidden = hasCapacity(item) || !(item.deduct_earlier_sales || item.uncounted_units);
     for (const name of Object.keys(fields)) take(name, item[name]);
   };
   if (!isNew) show();

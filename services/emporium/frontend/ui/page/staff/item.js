@@ -49,7 +49,7 @@ export function itemPage({ id }, signal) {
   const seats = make("div", { class: "stack" });
   const actions = make("div", { class: "buttons", hidden: "" }, sizing, restocking, toggle);
   const room = roomReport(id, signal);
-  const callingOff = commandHint("Call off", "The command stops the sale, removes these items from all orders, and lists the refunds. It shows the orders and asks first.");
+  const callingOff = commandHint("Call off", "The command stops the sale of the items that it names, such as a room and its tickets, removes them from all orders, and lists the refunds. It shows the orders and asks first.");
   form.root.hidden = true;
   const { said } = keepLoaded(signal, async () => {
     const [entry] = await readEntries([id]);
@@ -70,7 +70,7 @@ export function itemPage({ id }, signal) {
     actions.hidden = !hasScope("manage");
     await room.load(entry); // last, because it may search a large catalog
     patch(figures, ...tiles(entry, room.revenue(entry)));
-    callingOff.show(hasScope("manage") ? inBatches(room.ids()).map((ids) => `cancel-item ${ids.join(" ")}`) : []);
+    callingOff.show(hasScope("manage") ? inBatches(room.ids(item)).map((ids) => `cancel-item ${ids.join(" ")}`) : []);
   }, LIVE_MS);
   return [pageHead(back(), [title, facts], actions), said, seats, figures, room.root, form.root, callingOff.root];
 }

@@ -13,7 +13,8 @@ export function owedNote(order, history, successor) {
   const states = history.map(({ state }) => state);
   const dearer = cents < 0 ? `Order ${successor.number} costs ${money(-cents)} more than order ${order.number}.` : "";
   if (!states.includes("confirmed") && !states.includes("placed")) {
-    return note(0, `Hold ${order.number} was never confirmed, so nothing is owed unless it was paid late. ${dearer}`);
+    const paid = cents > 0 ? `If it was paid anyway, ${money(cents)} is to refund. ${CHECK}` : dearer;
+    return note(0, `Hold ${order.number} was never confirmed. ${paid}`);
   }
   if (cents < 0) return note(cents, make("b", {}, dearer), make("small", {}, "The store does not record payments."));
   if (!cents) return note(0, "Nothing is owed.");

@@ -8,7 +8,8 @@ import { explain } from "./results.js";
 
 function effectLine({ kind, harmful, items, text }) {
   const sentence = items.includes(text.split(" ")[0]) ? text : capitalized(text); // an id keeps its case
-  return make("p", { class: harmful && "warning", "data-effect": kind }, `${sentence}.`);
+  const remedy = kind === "limits_room" ? " You can remove that limit on the ticket's page." : "";
+  return make("p", { class: harmful && "warning", "data-effect": kind }, `${sentence}.${remedy}`);
 }
 
 function row({ label, describe }, values, isNew) {
@@ -39,7 +40,9 @@ export async function preview(body) {
     const [harmful, others] = [true, false].map((wanted) => effects.filter((each) => each.harmful === wanted));
     const values = [...changes.map(changeSection), remainingSection(available)];
     const content = [...harmful.map(effectLine), ...values, ...others.map(effectLine)];
-    return { content, risks: harmful.map(({ kind, items }) => `${kind} ${items}`), isEmpty: !changes.length };
+    // Other numbers change with every sale, but a larger excess needs a new decision.
+    const risks = harmful.map(({ kind, items, text }) => (kind === "overfull" ? text : `${kind} ${items}`));
+    return { content, risks, isEmpty: !changes.length };
   } catch (error) {
     if (![400, 404].includes(error.problem?.status)) throw error;
     const said = make("p", { class: "problem", "data-state": "rejected" }, explain(error.problem));

@@ -2,19 +2,16 @@
 
 import { call, having, withQuery } from "../api.js";
 import { make, patch, write } from "../dom.js";
-import { hasCapacity, unitsIn } from "./capacity.js";
+import { hasCapacity, isRoom, unitsIn } from "./capacity.js";
 import { guestList, inBatches } from "./guests.js";
 import { readEntries } from "./loading.js";
 import { card, warning } from "./parts.js";
 import { stockTable } from "./stock.js";
 
 const MAX_TYPES = 500;
-const REST_FACTOR = 10; // finding the ticket types scans the catalog, so it gets a tenth of the time
+const REST_FACTOR = 10; // many ticket types take many requests, so they get a tenth of the time
 const MAX_REST_MS = 30000;
 const COUNTED = "The revenue and the guest list cover these ticket types in full, and direct orders of the room.";
-
-/** A room may have a stock instead of a capacity, and then differs from goods by having no price. */
-const isRoom = (item) => !item.uses && (hasCapacity(item) || !item.price);
 
 /** The ids of the items that use the room. The search ends once it has more than `MAX_TYPES`. */
 async function findTypes(room, signal) {
@@ -34,15 +31,16 @@ async function readTypes(room, ids) {
   return types.filter(({ item }) => unitsIn(item.uses, room));
 }
 
-/** Returns {root, load, revenue, ids}. `load(entry)` takes the entry of any item. `ids()` lists its
- * ticket types and itself, and `revenue(entry)` is their sum, or null while that is unknown. */
+/** Returns {root, load, revenue, ids}. `load(entry)` takes the entry of any item. `ids(item)` lists what
+ * to cancel with it, and `revenue(entry)` includes its ticket types, or is null while that is unknown. */
 export function roomReport(id, signal) {
   const [list, omitted, guests] = [make("div"), warning(""), guestList(signal)];
   const typesCard = card("Ticket types", list);
   const root = make("div", { class: "stack", hidden: "" }, omitted, typesCard, guests.root);
   let types = null;
   let due = 0;
-  const ids = () => [...types.map(({ item }) => item.item), id];
+  // An item with a price, such as a lunch, can be cancelled without the tickets that use it.
+  const ids = ({ price }) => (price ? [id] : omitted.hidden ? [...types.map(({ item }) => item.item), id] : []);
 
   async function load({ item }) {
     const started = performance.now();
