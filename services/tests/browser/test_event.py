@@ -91,6 +91,7 @@ def test_a_room_with_many_ticket_types_and_guests(browser: Browser, store: Runni
     store.write("PATCH", "v1/items/arena", {"price": 100, "on_sale": True})
     numbers = [buy(store, {"row-0": 1, "row-29": 1}), buy(store, {"arena": 1})]
     numbers += [buy(store, {each: 1}) for each in reversed(tickets)]
+    store.write("PATCH", "v1/items/arena", {"on_sale": False})
     with signed_in(browser, store, "view=item&id=arena") as page:
         figures_are(page, Revenue="1,249.00")
         assert page.locator(f"{TYPES} tbody tr").count() == 30

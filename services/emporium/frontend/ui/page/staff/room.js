@@ -39,8 +39,10 @@ export function roomReport(id, signal) {
   const root = make("div", { class: "stack", hidden: "" }, omitted, typesCard, guests.root);
   let types = null;
   let due = 0;
-  // An item with a price, such as a lunch, can be cancelled without the tickets that use it.
-  const ids = ({ price }) => (price ? [id] : omitted.hidden ? [...types.map(({ item }) => item.item), id] : []);
+  const ids = ({ price, on_sale: onSale }) => {
+    if (price && onSale) return [id]; // such as a lunch, which can be cancelled without its tickets
+    return omitted.hidden ? [...types.map(({ item }) => item.item), id] : [];
+  };
 
   async function load({ item }) {
     const started = performance.now();
