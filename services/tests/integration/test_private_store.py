@@ -36,9 +36,10 @@ READS = {"public", "one order", "ledger", "read"}
 def check_route(endpoint, method, rule, read_token):
     """The read token goes first, so that the fast paths know the request."""
     policy, paths = POLICIES[method, rule]
+    body = {"change": []} if rule == "/v1/item-preview" else None
     for path in (each.format(n=1) for each in paths):
         for token, key in product((read_token, "", "a-revoked-token"), ("", CART_KEY)):
-            status, text = send(endpoint, method, path, None, token, key)
+            status, text = send(endpoint, method, path, body, token, key)
             case = (endpoint.name, method, path, token, key)
             if rule in OPEN:
                 assert status == 200, case

@@ -172,9 +172,11 @@ def _export_and_import(store, root):
     file = target / "catalog0/catalog.csv"
     assert _import(root, file) == []
     store.change_items([{"item": "new", **DEFAULTS}, {"item": "old", **SET}])
-    file.write_text(file.read_text().replace("\nnew,", "\ncopy,"))
+    [row] = (line for line in file.read_text().splitlines() if line.startswith("new,"))
+    file.write_text(f"{file.read_text()}copy,{row.removeprefix('new,')}\n")
     assert [values(each) for each in _import(root, file)] == [SET]
     file.write_text(file.read_text().replace(",exported", ",", 1))  # now every cell applies
+    file.write_text(file.read_text().replace(f"{row}\n", ""))
     assert [values(each) for each in _import(root, file)] == [DEFAULTS]
     assert [values(store.lookup(each)) for each in ("old", "copy")] == [DEFAULTS, SET]
     store.change("new", **SET)

@@ -111,6 +111,7 @@ def _admit(limits: Limits) -> None:
         raise errors.Forbidden(cross_site.FOREIGN_HOST)
     if environ["REQUEST_METHOD"] not in cross_site.SAFE_METHODS:
         refuse_foreign_pages()
+    if private_store.is_write(environ):
         audit.begin_write(limits)
     if limits.private:
         private_store.require_token(limits)

@@ -38,7 +38,6 @@ _SELLING: Final = frozenset(
 )
 """The routes of ordinary selling, which is not audited. A shop's backend calls them thousands of
 times per second, and the ledger already records the orders."""
-_READ_ONLY: Final = "/v1/item-preview"  # it uses POST only for its body
 
 
 @dataclass(slots=True)
@@ -65,7 +64,7 @@ def begin_write(limits: Limits, *, cancels: bool = False) -> None:
     route. Raises NotServing if the audit log cannot be written."""
     environ = current_request().environ
     holder, route = access.caller(limits, environ), environ.get(ROUTE)
-    if not (limits.audit and holder.role and route) or _WRITE in environ or route == _READ_ONLY:
+    if not (limits.audit and holder.role and route) or _WRITE in environ:
         return
     if (holder.role == "sell" or holder.name == ANONYMOUS) and route in _SELLING and not cancels:
         return

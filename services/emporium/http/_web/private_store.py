@@ -36,6 +36,12 @@ def denies(limits: Limits, environ: WSGIEnvironment) -> bool:
     return limits.private and not access.caller_token(limits, environ)
 
 
+def is_write(environ: WSGIEnvironment) -> bool:
+    """Whether the request's method marks a write. The preview uses POST only for its body."""
+    is_safe = environ["REQUEST_METHOD"] in cross_site.SAFE_METHODS
+    return not is_safe and environ.get(ROUTE) != "/v1/item-preview"
+
+
 def require_token(limits: Limits) -> None:
     """Enforce a private store's token requirement on the current request. Outside `OPEN_ROUTES`, a
     read needs any valid token, and a write at least the sell token. The route may require more.
@@ -49,9 +55,7 @@ def require_token(limits: Limits) -> None:
         access.require_archiver(limits)
     elif denies(limits, environ):
         raise SignInRequired("this store is private and requires a valid bearer token")
-    elif environ["REQUEST_METHOD"] not in cross_site.SAFE_METHODS and not access.has(
-        limits, access.SELL
-    ):
+    elif is_write(environ) and not access.has(limits, access.SELL):
         raise errors.Unauthorized("the read token cannot write to a private store")
 
 
