@@ -10,8 +10,10 @@ export async function createItems(): Promise<Schemas["Item"][]> {
   const hall = { item: "hall", price: 0, stock: 2000 };
   const one = await shop.POST("/v1/items", { body: hall });
   one.data?.stock satisfies number | undefined;
-  // @ts-expect-error: an item needs a price
-  await shop.POST("/v1/items", { body: { item: "poster", stock: 1 } });
+  // @ts-expect-error: an item needs an id
+  await shop.POST("/v1/items", { body: { price: 1, stock: 1 } });
+  const { data: preview } = await shop.POST("/v1/item-preview", { body: { create: [{ item: "hall", capacity: 9 }] } });
+  preview?.effects.filter(({ harmful }) => harmful).map(({ text }) => text.length);
 
   const student = { item: "student", price: 9900, stock: 300, uses: { hall: 1 } };
   const items = [{ ...student, sale_starts_at: "2030-05-04T10:00:00+02:00", sale_ends_at: null }];

@@ -34,7 +34,9 @@ def test_a_bare_id_in_uses_takes_one_unit(header, cell, uses):
     assert list(map(dict, rules(text, "uses", **IMPORT))) == [uses, {}]
 
 
-@pytest.mark.parametrize("cell", ["Cooking", "DIY", "cleans floors", "Dilute 1:10", "30", "3 months"])
+@pytest.mark.parametrize(
+    "cell", ["Cooking", "DIY", "cleans floors", "Dilute 1:10", "30", "3 months"]
+)
 def test_prose_under_uses_is_no_rule(cell):
     """An import gets the cell, because only the store knows whether it names an item."""
     found = parsed(f"id,price,stock,Uses\na,1,1,{cell}", **IMPORT)
