@@ -7,7 +7,7 @@ import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from difflib import get_close_matches
-from functools import cache
+from functools import cache, cached_property
 from typing import Final
 
 from emporium.admin._importing.converted_ids import ConvertedIds
@@ -125,8 +125,13 @@ class UnknownIds:
         has_unknown = any(name not in stored for name in ids)
         unlisted = [stored[name] for name in sorted(stored.keys() - ids)] if has_unknown else []
         self.converted = ConvertedIds(unlisted)
-        self.by_hash = by_hash(each.item for each in unlisted)
+        self._unlisted = unlisted
         self._by_title = {each.title.casefold(): each.item for each in unlisted}
+
+    @cached_property
+    def by_hash(self) -> dict[str, str]:
+        """The ids that the file does not list, for `RowRecord.owner`. Only exports need them."""
+        return by_hash(each.item for each in self._unlisted)
 
     def namesake(self, title: str) -> str:
         """The id of an item with this title that the file does not list, or an empty string."""

@@ -73,13 +73,12 @@ class StoreItems:
                     look_up(items[name].uses or ())
 
         look_up(names)
-        try:
-            items |= (
-                {each.item: each for each in self._users([*items])} if items and with_users else {}
-            )
-        except StoreError:  # earlier releases cannot list the users of an item
-            return self.all()
-        look_up(used for each in [*items.values()] for used in each.uses or ())
+        if items and with_users:
+            try:
+                items |= {each.item: each for each in self._users([*items])}
+            except StoreError:  # earlier releases cannot list the users of an item
+                return self.all()
+            look_up(used for each in [*items.values()] for used in each.uses or ())
         return items
 
     def _users(self, names: list[str]) -> Iterator[ReadItem]:

@@ -10,13 +10,13 @@ from typing import Any, Final
 
 from emporium.admin._importing.store_items import StoreItems, Version, fields_in, judged, level_of
 from emporium.cli._selection.advice import complete
-from emporium.cli._shared.amounts import decimals_of
 from emporium.cli._shared.confirmation import require_yes
 from emporium.cli._shared.console import Console
 from emporium.client.http_client import Client, StoreError
 from emporium.contracts._preview.prediction import Fields
 from emporium.contracts._preview.records import Effect, Preview, PreviewedItem, ValueChange
 from emporium.contracts._rules.attributes import ITEM_KINDS
+from emporium.contracts._rules.price_decimals import DEFAULT_DECIMALS
 from emporium.contracts._rules.prices import format_price
 from emporium.contracts._rules.supply_rules import limit_problem
 from emporium.local.errors import LocalError
@@ -37,10 +37,11 @@ def review(
     store: Client,
     changes: Sequence[Fields],
     *,
+    decimals: int = DEFAULT_DECIMALS,
     is_new: bool = False,
 ) -> None:
     """Show the preview of a command's changes, the first of which names its item, and ask if they
-    are harmful. Raises StoreError and LocalError."""
+    are harmful. Only a change of a price needs `decimals`. Raises StoreError and LocalError."""
     items, name, level = StoreItems(store), changes[0]["item"], level_of(store)
 
     def versions(names: list[str]) -> dict[str, Version]:
@@ -63,7 +64,7 @@ def review(
     asks = any(each.harmful for each in shown.effects) and may_ask(arguments)
     if is_new and not asks:
         shown.changes = []  # the command prints the item afterwards
-    show(shown, arguments, console, decimals_of(store), asks=asks)
+    show(shown, arguments, console, decimals, asks=asks)
     if asks:
         confirm(shown, judge)
 

@@ -29,13 +29,13 @@ def print_items(
     rows = [
         (
             each.item,
-            "-" if _values(each)["capacity"] == NO_OWN_LIMIT else str(each.stock),
+            "-" if values["capacity"] == NO_OWN_LIMIT else str(each.stock),
             str(each.held if isinstance(each, ReadItem) else 0),
             format_price(each.price, decimals),
-            *texts_of(_values(each), SHOWN_ITEM_ATTRIBUTES),
+            *texts_of(values, SHOWN_ITEM_ATTRIBUTES),
             *(getattr(each, name) for name in texts),
         )
-        for each in items
+        for each, values in zip(items, map(_values, items), strict=True)
     ]
     optional = {
         "limit" if name == "limit_per_customer" else name: text

@@ -102,9 +102,8 @@ class Prediction:
             self.after[name] = Item(values, ordered=0)
             return
         fields = {**old.fields, **values}
-        fields["stock" if fields.get("capacity") is None else "capacity"] += values.get(
-            "restock", 0
-        )
+        units = "stock" if fields.get("capacity") is None else "capacity"
+        fields[units] += values.get("restock", 0)
         self.after[name] = Item(fields, old.ordered, old.taken, old.occupied)
         if "uses" in values and old.ordered:
             self._move(old, self.after[name], old.ordered)

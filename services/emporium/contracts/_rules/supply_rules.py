@@ -43,10 +43,11 @@ def limit_problem(before: Mapping[str, Any], change: Mapping[str, Any]) -> tuple
     if after.get("capacity") == NO_OWN_LIMIT:
         if not after.get("uses"):
             return "capacity", "must be a number for an item without uses, or nothing limits it"
-        for name in change.keys() & {"stock", "restock"}:
-            return name, "cannot be used, because only its uses limit the item; set a capacity"
-    elif before.get("capacity") == NO_OWN_LIMIT and {after["capacity"], change.get("stock")} == {
-        None
-    }:
+        for name in ("stock", "restock"):
+            if name in change:
+                return name, "cannot be used, because only its uses limit the item; set a capacity"
+        return None
+    loses_capacity = before.get("capacity") == NO_OWN_LIMIT and after["capacity"] is None
+    if loses_capacity and change.get("stock") is None:
         return "stock", "is required to give the item a stock of its own"
     return None

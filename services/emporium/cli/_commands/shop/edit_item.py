@@ -124,7 +124,7 @@ def add_item(arguments: argparse.Namespace, console: Console) -> int:
     with operator_of(arguments) as store:
         decimals = decimals_of(store)
         new = with_defaults(_change_of(arguments, decimals))
-        item_changes.review(arguments, console, store, [new], is_new=True)
+        item_changes.review(arguments, console, store, [new], decimals=decimals, is_new=True)
         item = store.create_item(**new)
     shop_output.print_item(console, item, as_json=arguments.json, decimals=decimals)
     return 0
@@ -145,7 +145,7 @@ def edit_item(arguments: argparse.Namespace, console: Console) -> int:
         changes = [_change_of(arguments, decimals)]
         used = map(store.lookup, fields["uses"] if deduct else ())
         changes += [{"item": each.item, DEDUCT: True} for each in used if each.capacity is None]
-        item_changes.review(arguments, console, store, changes)
+        item_changes.review(arguments, console, store, changes, decimals=decimals)
         if deduct:
             item = store.change_items(changes)[0]
         else:
@@ -183,7 +183,8 @@ def set_price(arguments: argparse.Namespace, console: Console) -> int:
     with operator_of(arguments) as store:
         decimals = decimals_of(store)
         price = minor_units(arguments.cents, decimals)
-        item_changes.review(arguments, console, store, [{"item": arguments.item, "price": price}])
+        change = {"item": arguments.item, "price": price}
+        item_changes.review(arguments, console, store, [change], decimals=decimals)
         item = store.change(arguments.item, price=price)
     text = f"{item['title']}: the price is {format_price(item['price'], decimals)}"
     console.line(json.dumps(item) if arguments.json else text)
