@@ -15,6 +15,7 @@ from werkzeug.routing import Rule
 # The entry point is missing where the package is only on the path.
 from emporium._testing.plugin import emporium_store  # noqa: F401
 from emporium.cli import main as cli
+from emporium.ops import descriptors
 
 TESTS = Path(__file__).parent
 MARK_OF_FOLDER = {"integration": "local", "simulation": "simulation"}
@@ -28,6 +29,8 @@ LONGEST = (
 
 collect_ignore = ["browser"]
 """`make test-page` installs their driver and names the directory, which overrides this list."""
+
+descriptors.raise_limit()  # macOS starts with 256 open files, and some tests open more sockets
 
 # At the default of 700 allocations, garbage collection takes a third of the time to load the tests.
 gc.set_threshold(20_000)

@@ -21,7 +21,6 @@ from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.local.layout import Endpoint
 from emporium.local.readiness import status_of, wait_until_serves
-from emporium.ops import descriptors
 from tests.support.up_process import Up, config_text
 from tests.support.waiting import eventually
 
@@ -106,7 +105,6 @@ class Crowd:
 @pytest.mark.acceptance
 def test_a_store_with_few_descriptors_sells_among_strangers(tmp_path: Path) -> None:
     """No process ends, probes are answered, a killed frontend and a killed replica come back."""
-    descriptors.raise_limit()  # this process has all of the strangers' sockets
     config = tmp_path / "config"
     config.write_text(config_text(COUNTS))
     folder = StoreFolder(tmp_path / "data")

@@ -25,7 +25,6 @@ RECEIVE_BYTES = 2_048
 @contextlib.contextmanager
 def strangers(port: int, count: int, words: bytes) -> Iterator[list[socket.socket]]:
     """Connections that say this much and then nothing."""
-    descriptors.raise_limit()  # macOS starts with 256
     made: list[socket.socket] = []
     try:
         for _ in range(count):
