@@ -27,10 +27,15 @@ INSTALLER_PYTHON = $(firstword $(shell for each in $(CANDIDATES); do \
   "$$each" -c 'import tomllib' 2>/dev/null && echo "$$each" && break; done) $(CANDIDATES))
 INSTALLER = $(INSTALLER_PYTHON) images/install.py --namespace="$(NAMESPACE)" \
   --release="$(or $(RELEASE),shop)"
+INSTALL_OPTIONS = --context="$(CONTEXT)" --registry="$(REGISTRY)" --platforms="$(PLATFORMS)" -- $(ARGS)
+
+.PHONY: images-load
+images-load: ## Build the images and load them into a local cluster, for `helm install`
+	@$(INSTALLER) --load-only $(INSTALL_OPTIONS)
 
 .PHONY: install
 install: ## Build and install or upgrade a store on the current context (REGISTRY=HOST/PATH NAMESPACE=shop RELEASE=shop ARGS="-f values.yaml")
-	@$(INSTALLER) --context="$(CONTEXT)" --registry="$(REGISTRY)" --platforms="$(PLATFORMS)" -- $(ARGS)
+	@$(INSTALLER) $(INSTALL_OPTIONS)
 
 .PHONY: kind-tools
 kind-tools:

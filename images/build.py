@@ -3,7 +3,7 @@
 
 Docker Bake builds them if available. Otherwise buildah does, on a base image that mmdebstrap makes
 from the machine's Debian sources, with Python from conda-forge. Base image and wheels are kept in
-the user's cache folder.
+the user's cache folder. Without mmdebstrap, buildah pulls the Dockerfile's base image.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ sys.dont_write_bytecode = True
 HERE: Final = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "services")]
 
-from emporium_images import archive, buildah, docker  # noqa: E402 - the folders come first
+from emporium_images import archive, base, buildah, docker  # noqa: E402 - the folders come first
 from emporium_images.source import LABEL, PLATFORMS, ROLES, ROOT, Source, read_source  # noqa: E402
 from emporium_tools import signals  # noqa: E402
 from emporium_tools.errors import ToolError  # noqa: E402
@@ -71,12 +71,13 @@ def _build_here(roles: Sequence[str], source: Source, target: Path) -> dict[str,
         for reference, digest in found.items():
             size = archive.unpacked_bytes(layout, digest)
             print(f"{reference}: {size / 1e6:.1f} MB unpacked", file=sys.stderr)
-            if size > MAX_IMAGE_BYTES and "/client:" not in reference:
+            if size > MAX_IMAGE_BYTES and "/client:" not in reference and base.can_build():
                 raise ToolError(
                     f"{reference} exceeds the size limit of {MAX_IMAGE_BYTES / 1e6:.0f} MB"
                 )
+        archive.add_names(layout, {source.reference(r): source.references(r) for r in roles})
         archive.write_archive(layout, target)
-    return found
+        return archive.manifests(layout)
 
 
 def _layout(roles: Sequence[str], source: Source, layout: Path) -> dict[str, str]:
@@ -141,7 +142,6 @@ def _push_with_buildah(
                 buildah.publish(role, source, target, platforms or PLATFORMS, bases)
             return platforms or PLATFORMS
     for role, target in targets.items():
-        print(f"Building {role} for {native[0]} ...", file=sys.stderr)
         buildah.push(buildah.build([role], source)[source.reference(role)], target)
     return native
 

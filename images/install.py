@@ -1,18 +1,20 @@
 #!/usr/bin/env python3
 """Build the images, and install or upgrade a store on a Kubernetes cluster.
 
-This is `make install`. It needs only Python's standard library, and validates the tools, the
-cluster and the values before it builds.
+This is `make install`, and with --load-only `make images-load`. It needs only Python's standard
+library, and validates the tools, the cluster and the values before it builds.
 """
 
 from __future__ import annotations
 
 import argparse
 import re
+import shlex
 import sys
 import tempfile
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 sys.dont_write_bytecode = True
@@ -20,7 +22,7 @@ sys.dont_write_bytecode = True
 import build  # noqa: E402 - checks the Python version and extends the import path
 
 # isort: split
-from emporium_images._install import helm, loaders  # noqa: E402
+from emporium_images._install import helm, loaders, preflight  # noqa: E402
 from emporium_images._install.rollout import Rollout, restore_log  # noqa: E402
 from emporium_images._install.target import Target, current_context, node_platforms  # noqa: E402
 from emporium_images.source import REGISTRY, ROLES, Source, content_tag, read_source  # noqa: E402
@@ -29,9 +31,15 @@ from emporium_tools.errors import ToolError  # noqa: E402
 
 
 def _install(
-    target: Target, registry: str, platforms: Sequence[str], options: Sequence[str]
+    target: Target,
+    registry: str,
+    platforms: Sequence[str],
+    options: Sequence[str],
+    *,
+    load_only: bool,
 ) -> None:
     helm.check(options)
+    target.log_in()
     nodes = target.get("nodes") or []
     loader = None if registry else loaders.choose(target, nodes)
     platforms = platforms or node_platforms(nodes)
@@ -40,8 +48,19 @@ def _install(
     if not platforms:
         print("No nodes are visible. To choose the images' platforms, set PLATFORMS.", flush=True)
     source = read_source(content_tag(platforms))
-    kind = bool(loaders.kind_cluster(nodes))
-    plan = helm.plan(target, registry or REGISTRY, source.version, options, kind=kind)
+
+    def checked_plan() -> helm.Plan:
+        kind = bool(loaders.kind_cluster(nodes))
+        plan = helm.plan(target, registry or REGISTRY, source.version, options, kind=kind)
+        preflight.check(target, plan.manifest, nodes)
+        return plan
+
+    if loader and load_only:
+        next_step = _next_step(checked_plan)
+        _build_and_load(loader, source, platforms)
+        print(f"\nThe nodes have the images. {next_step}")
+        return
+    plan = checked_plan()
     if plan.is_new:
         print("This is a new release: it has no earlier values, only those in ARGS.", flush=True)
     if loader:
@@ -60,7 +79,21 @@ def _install(
     print(plan.how_to_open)
 
 
+def _next_step(checked_plan: Callable[[], helm.Plan]) -> str:
+    """What follows `make images-load`. A problem is only a warning, because the user's own Helm
+    command may have another namespace or other values."""
+    try:
+        plan = checked_plan()
+    except ToolError as error:
+        print(f"WARNING: {error}", file=sys.stderr, flush=True)
+        return f"However, the installation would fail:\n{error}"
+    if plan.is_new:
+        return f"To install the store, run:\n  {shlex.join(plan.first_install)}"
+    return "The release exists already; `make install` upgrades or repairs it."
+
+
 def _build_and_load(loader: loaders.Loader, source: Source, platforms: Sequence[str]) -> None:
+    source = replace(source, second_tag=read_source().version)  # for a plain `helm install`
     # Tools that are installed as snaps cannot read /tmp.
     build.ARCHIVE.parent.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="install-", dir=build.ARCHIVE.parent) as directory:
@@ -111,6 +144,11 @@ def _read_arguments(arguments: Sequence[str]) -> argparse.Namespace:
         default=[],
         help="Platforms to build (default: those of the nodes).",
     )
+    parser.add_argument(
+        "--load-only",
+        action="store_true",
+        help="Load the images into a local cluster, and install nothing (default: off).",
+    )
     parser.add_argument("options", nargs="*", help="Options for `helm upgrade`, after `--`.")
     given = parser.parse_args(arguments)
     label = "lowercase letters, digits and inner hyphens"
@@ -121,6 +159,11 @@ def _read_arguments(arguments: Sequence[str]) -> argparse.Namespace:
     ):
         if not re.fullmatch(pattern, value := vars(given)[name]):
             raise ToolError(f"{name.upper()} must be {allowed}, not {value!r}")
+    if given.load_only and given.registry:
+        raise ToolError(
+            f"images are loaded without a registry, but REGISTRY is {given.registry!r}",
+            "use `make install` or `make images-push` with that registry",
+        )
     return given
 
 
@@ -133,12 +176,19 @@ def main(arguments: Sequence[str]) -> int:
         namespace = given.namespace or ("default" if context == "kind-emporium" else "shop")
         names = (context, namespace, given.release)
         print(
-            f"Installing on context {context}, namespace {namespace}, release {given.release},",
+            "Loading images for" if given.load_only else "Installing on",
+            f"context {context}, namespace {namespace}, release {given.release},",
             f"registry {given.registry}" if given.registry else "without a registry",
             flush=True,
         )
         with cache.only_one(f"install-{given.release}-{cache.key_of(*names)}"):
-            _install(Target(*names), given.registry, given.platforms, given.options)
+            _install(
+                Target(*names),
+                given.registry,
+                given.platforms,
+                given.options,
+                load_only=given.load_only,
+            )
     except ToolError as error:
         print(f"install: {error}", file=sys.stderr)
         return 1

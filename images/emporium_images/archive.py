@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import tarfile
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
@@ -27,6 +28,17 @@ def write_archive(layout: Path, target: Path) -> None:
                 with path.open("rb") as content:
                     out.addfile(member, content)
     part.rename(target)
+
+
+def add_names(layout: Path, names: Mapping[str, Sequence[str]]) -> None:
+    """List each image under all of its names, which `names` has by the current name."""
+    index = _json(layout / "index.json")
+    index["manifests"] = [
+        entry | {"annotations": entry["annotations"] | {REFERENCE: name}}
+        for entry in index["manifests"]
+        for name in names[entry["annotations"][REFERENCE]]
+    ]
+    (layout / "index.json").write_text(json.dumps(index), "utf-8")
 
 
 def _write_docker_manifest(layout: Path) -> None:

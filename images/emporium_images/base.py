@@ -49,9 +49,14 @@ INSTALL: Final = "run `make cluster-packages` as root on Debian, or start Docker
 ROOT_FILES: Final = "rootfs.tar"
 
 
+def can_build() -> bool:
+    """Whether this machine has mmdebstrap, which is a tool of Debian."""
+    return shutil.which("mmdebstrap") is not None
+
+
 def base_root() -> Path:
     """The folder with the root file system as a tar."""
-    if shutil.which("mmdebstrap") is None:
+    if not can_build():
         raise ToolError(f"mmdebstrap is required to build the base image; {INSTALL}")
     sources = _sources()
     listed = sources.read_bytes() if sources else b""

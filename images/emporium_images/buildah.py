@@ -1,4 +1,4 @@
-"""Builds with buildah. Only a build for other platforms needs a registry and a network."""
+"""Builds with buildah. With mmdebstrap, only a build for other platforms needs a registry."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from typing import Final
 
 from emporium_images.base import (
     DEBIAN_PYTHON,
-    INSTALL,
     PYTHON_PACKAGES,
     ROOT_FILES,
     base_root,
+    can_build,
 )
 from emporium_images.interpreter import PREFIX, VERSION, interpreter
 from emporium_images.source import DOCKERFILE, ROOT, Source, stage
@@ -57,9 +57,13 @@ def build(roles: Sequence[str], source: Source, *, fresh: bool = False) -> dict[
     of each by its name: a hash of its settings and files."""
     _require_buildah()
     with only_one(LOCK):
-        python = interpreter()
-        base = _base_image(python)
-        wheelhouse = wheels(VERSION if python else DEBIAN_PYTHON)
+        if can_build():
+            python = interpreter()
+            base = _base_image(python)
+            wheelhouse = wheels(VERSION if python else DEBIAN_PYTHON)
+        else:
+            (base,) = pull_bases([]).values()
+            wheelhouse = None  # the base image's pip downloads the packages
         return {
             source.reference(role): _build(role, source, base, wheelhouse, fresh=fresh)
             for role in roles
@@ -147,7 +151,10 @@ def write_sboms(roles: Sequence[str], source: Source, directory: Path) -> None:
 
 def _require_buildah() -> None:
     if shutil.which("buildah") is None:
-        raise ToolError(f"neither Docker with Buildx nor buildah is available; {INSTALL}")
+        raise ToolError(
+            "neither Docker with Buildx nor buildah is available",
+            "start Docker, or install your distribution's package `buildah`",
+        )
 
 
 def _tls_options(image: str) -> list[str]:
@@ -176,14 +183,17 @@ def _base_image(python: Path | None) -> str:
     return name
 
 
-def _build(role: str, source: Source, base: str, wheelhouse: Path, *, fresh: bool) -> str:
-    pip = f"python3 /tmp/wheels/{pip_wheel(wheelhouse)}/pip"
-    given = {"BASE_IMAGE": base, "PIP": pip, "PIP_ARGS": "--no-index"}
+def _build(role: str, source: Source, base: str, wheelhouse: Path | None, *, fresh: bool) -> str:
+    print(f"Building {role} ...", file=sys.stderr)
+    given = {"BASE_IMAGE": base}
     with tempfile.TemporaryDirectory(prefix="emporium-image-") as name:
         context = Path(name)
         stage(context, source)
-        for wheel in wheelhouse.iterdir():
-            shutil.copy(wheel, context / "images" / "wheels")
+        if wheelhouse:
+            pip = f"python3 /tmp/wheels/{pip_wheel(wheelhouse)}/pip"
+            given |= {"PIP": pip, "PIP_ARGS": "--no-index"}
+            for wheel in wheelhouse.iterdir():
+                shutil.copy(wheel, context / "images" / "wheels")
         return buildah(
             *("bud", "--quiet", "--pull-never", "--identity-label=false", "--layers"),
             *(["--no-cache"] if fresh else []),

@@ -37,10 +37,13 @@ def answers() -> bool:
 
 def build(roles: Sequence[str], source: Source, target: Path, platform: str = "") -> dict[str, str]:
     """Build images for one platform and save them in one archive. Returns their IDs."""
-    names = [source.reference(role) for role in roles]
+    names = [name for role in roles for name in source.references(role)]
     variables = {"PLATFORMS": platform} if platform else {}
     with tempfile.TemporaryDirectory(prefix="emporium-image-") as context:
         _bake(context, source, "--load", *roles, **variables)
+    if source.second_tag:
+        for role in roles:
+            run(["docker", "tag", *source.references(role)], ASK_S)
     run(["docker", "save", "--output", target, *names], BUILD_S)
     ids = run(["docker", "image", "inspect", "--format={{.Id}}", *names], ASK_S)
     return dict(zip(names, ids.decode().split(), strict=True))

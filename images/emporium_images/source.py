@@ -55,6 +55,8 @@ class Source:
     """The commit's time, in seconds since 1970."""
     next_message_version: bool = False
     """Build from a copy whose newest message version is one higher: `next_version`."""
+    second_tag: str = ""
+    """Another tag under which an archive has the same images."""
 
     @property
     def created(self) -> str:
@@ -75,6 +77,10 @@ class Source:
     def reference(self, role: str) -> str:
         """The name of a role's image."""
         return f"{REGISTRY}/{role}:{self.version}"
+
+    def references(self, role: str) -> list[str]:
+        """The names of a role's image in an archive."""
+        return [f"{REGISTRY}/{role}:{tag}" for tag in (self.version, self.second_tag) if tag]
 
 
 def requirements(role: str) -> Path:

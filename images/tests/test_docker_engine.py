@@ -14,6 +14,7 @@ import socket
 import subprocess
 import tempfile
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -132,11 +133,12 @@ def assert_runs(image: str, role: str) -> None:
 
 def test_an_archive_has_working_images(tmp_path):
     """This is the build of `make install` for a local cluster."""
-    source, archive = read_source("saved"), tmp_path / "images.tar"
+    source, archive = replace(read_source("saved"), second_tag="plain"), tmp_path / "images.tar"
     cli("rmi", *build.build(ROLES, source, archive, buildah.native_platform()))
     cli("load", "--input", archive)
     for role in ROLES:
-        assert_runs(source.reference(role), role)
+        for tag in ("saved", "plain"):
+            assert_runs(f"localhost/emporium/{role}:{tag}", role)
 
 
 def test_a_pushed_image_can_be_pulled(registry):
@@ -147,9 +149,16 @@ def test_a_pushed_image_can_be_pulled(registry):
     assert_runs(image, "order")
 
 
-def test_docker_loads_an_archive_from_buildah(tmp_path, monkeypatch):
-    """A minikube node runs Docker even if its host does not."""
+@pytest.mark.parametrize("system", ["debian", "fedora"])
+def test_docker_loads_an_archive_from_buildah(tmp_path, monkeypatch, system):
+    """A minikube node runs Docker even if its host does not. Fedora has no mmdebstrap."""
     monkeypatch.setattr(docker, "answers", lambda: False)
-    (image,) = build.build(["cache"], read_source("buildah"), tmp_path / "images.tar")
+    if system == "fedora":
+        cli("push", os.environ["BASE_IMAGE"])
+        which = shutil.which
+        monkeypatch.setattr(shutil, "which", lambda n: None if n == "mmdebstrap" else which(n))
+    source = replace(read_source(system), second_tag=f"{system}-plain")
+    build.build(["cache"], source, tmp_path / "images.tar")
     cli("load", "--input", tmp_path / "images.tar")
-    assert_runs(image, "cache")
+    for tag in (system, f"{system}-plain"):
+        assert_runs(f"localhost/emporium/cache:{tag}", "cache")

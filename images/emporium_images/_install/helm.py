@@ -9,10 +9,12 @@ import re
 import shlex
 import subprocess
 import sys
+import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from emporium_images._install import obstacles
 from emporium_images._install.rollout import Rollout
 from emporium_images._install.target import QUERY_S, Object, Target
 from emporium_images.source import REGISTRY, ROOT
@@ -21,6 +23,8 @@ from emporium_tools.programs import run, started
 
 KEEP_VALUES: Final = "--reset-then-reuse-values"
 POLL_S: Final = 3
+STALLED_S: Final = 20
+"""A rollout without progress for this long is explained. A healthy start causes warnings too."""
 WAIT_S: Final = 600
 RESERVED: Final = {
     r"-n.*|--namespace(=.*)?": "set NAMESPACE",
@@ -39,6 +43,10 @@ class Plan:
     is_new: bool
     has_test: bool
     how_to_open: str
+    manifest: str
+    """The objects of the release and its hooks, as YAML."""
+    first_install: list[str]
+    """The plain `helm install` that has the same result once the images are loaded."""
 
 
 def check(options: Sequence[str]) -> None:
@@ -66,16 +74,20 @@ def plan(target: Target, registry: str, tag: str, options: Sequence[str], *, kin
     release = _dry_run(target, command, options)
     values, is_new = release["config"], release["version"] == 1
     _check_images(values["image"], image, loaded=registry == REGISTRY)
-    # kind's NetworkPolicy enforcement drops DNS on some hosts, such as OrbStack.
     if kind and is_new and "enabled" not in (values.get("networkPolicy") or {}):
-        command += ["--set", "networkPolicy.enabled=false"]
+        options = ["-f", f"{charts}/kind-values.yaml", *options]
+    hooks = release.get("hooks", [])
     how_to_open = "".join(re.findall(r"Open the store:(?:\n.+)+", release["info"]["notes"]))
     return Plan(
         [*command, *options],
         is_new=is_new,
-        has_test=any("test" in hook["events"] for hook in release.get("hooks", [])),
+        has_test=any("test" in hook["events"] for hook in hooks),
         how_to_open=how_to_open.replace(
             f"kubectl -n {target.namespace}", shlex.join(target.kubectl())
+        ),
+        manifest="\n---\n".join(each["manifest"] for each in (release, *hooks)),
+        first_install=target.helm(
+            "install", f"{charts}/emporium", "--create-namespace", "--wait", *options
         ),
     )
 
@@ -125,15 +137,16 @@ def upgrade(target: Target, command: Sequence[str]) -> None:
             with contextlib.suppress(subprocess.TimeoutExpired):
                 helm.wait(WAIT_S)
     if helm.returncode:
+        causes = obstacles.explain(target, Rollout(target))
+        inspect = f"inspect the pods: {shlex.join(target.kubectl('get', 'pods'))}"
         raise ToolError(
             "Helm failed; see its error above",
-            f"inspect the pods: {shlex.join(target.kubectl('get', 'pods'))}\n"
-            "then repeat the command, including its ARGS",
+            "\n".join([*(causes or [inspect]), "then repeat the command, including its ARGS"]),
         )
 
 
 def _follow(target: Target, helm: subprocess.Popen[bytes]) -> None:
-    printed = set()
+    printed, quiet_since = {""}, time.monotonic()
     while True:
         with contextlib.suppress(subprocess.TimeoutExpired):
             helm.wait(POLL_S)
@@ -141,7 +154,13 @@ def _follow(target: Target, helm: subprocess.Popen[bytes]) -> None:
         try:
             rollout = Rollout(target)
             lines = [f"Replacing {pod}, which cannot start" for pod in rollout.replace_stuck_pods()]
-            lines += rollout.progress()
+            lines.append(rollout.progress())
+            if not printed.issuperset(lines):
+                quiet_since = time.monotonic()
+            elif time.monotonic() - quiet_since >= STALLED_S:
+                quiet_since = time.monotonic()
+                if causes := obstacles.explain(target, rollout):
+                    lines += [*causes, "Helm keeps waiting. To change ARGS, press Ctrl-C."]
         except ToolError as error:  # Helm decides whether the upgrade has failed
             lines = [str(error)]
         for line in lines:

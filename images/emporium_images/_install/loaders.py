@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 import sys
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -15,6 +16,7 @@ from emporium_tools.errors import ToolError
 from emporium_tools.programs import Words, run, shown
 
 LOAD_S: Final = 900
+NODE_IMAGES: Final = ("ctr", "--namespace=k8s.io", "images")
 USE_REGISTRY: Final = (
     "log in to a registry that the cluster can read, and run: make install REGISTRY=HOST/PATH"
 )
@@ -30,11 +32,11 @@ def kind_cluster(nodes: Sequence[Object]) -> str:
 
 def choose(target: Target, nodes: Sequence[Object]) -> Loader:
     """The loader for a cluster. Raises ToolError unless a tool on this machine manages it."""
-    if target.context == "docker-desktop":
+    containers = [node["metadata"]["name"] for node in nodes]
+    if _shares_docker_engine(nodes):
+        return partial(_load, ["docker", "load", "--input"])
+    if target.context == "docker-desktop" and kind_cluster(nodes):
         _require(["docker", "info", "--format={{.OperatingSystem}}"], "Docker Desktop")
-        if not kind_cluster(nodes):  # the kubeadm provisioner shares the engine's images
-            return partial(_load, ["docker", "load", "--input"])
-        containers = [node["metadata"]["name"] for node in nodes]
         _require(["docker", "exec", containers[0], "true"])
         return partial(_load_into_containers, containers)
     if name := kind_cluster(nodes):
@@ -43,7 +45,7 @@ def choose(target: Target, nodes: Sequence[Object]) -> Loader:
     if target.context.startswith("k3d-"):
         name = target.context.removeprefix("k3d-")
         _require(["k3d", "cluster", "list", name])
-        return partial(_load, ["k3d", "image", "import", "--cluster", name])
+        return partial(_load_into_k3d, name, containers)
     for node in nodes:
         if profile := node["metadata"].get("labels", {}).get("minikube.k8s.io/name"):
             _require(["minikube", "--profile", profile, "status"])
@@ -53,7 +55,8 @@ def choose(target: Target, nodes: Sequence[Object]) -> Loader:
         return partial(_load, [*tool, "load"])
     raise ToolError(
         f"context {target.context} requires REGISTRY, because images can be loaded only into kind,"
-        " k3d, minikube, Docker Desktop and the cluster of `make cluster-up`",
+        " k3d, minikube, the cluster of `make cluster-up`, and a cluster that runs on the"
+        " current Docker engine (Docker Desktop, OrbStack, Colima, Rancher Desktop)",
         USE_REGISTRY,
     )
 
@@ -67,6 +70,18 @@ def _require(command: Sequence[str], *lines: str) -> None:
         raise ToolError(f"{problem}: {error}", remedy) from None
     if missing := set(lines).difference(output.splitlines()):
         raise ToolError(f"{problem}: `{shown(command)}` does not show {min(missing)}", remedy)
+
+
+def _shares_docker_engine(nodes: Sequence[Object]) -> bool:
+    """Whether the only node runs its containers on the engine that `docker` uses."""
+    runtimes = [node["status"]["nodeInfo"]["containerRuntimeVersion"] for node in nodes]
+    if len(runtimes) != 1 or not runtimes[0].startswith("docker://"):
+        return False
+    try:
+        engine = run(["docker", "info", "--format={{.Name}}"], QUERY_S).decode()
+    except ToolError:
+        return False
+    return bool(engine.strip().lower() == nodes[0]["metadata"]["name"])
 
 
 def _is_test_cluster(target: Target, tool: Words) -> bool:
@@ -91,9 +106,19 @@ def _load_into_minikube(profile: str, archive: Path, images: Sequence[str]) -> N
     _require([*command, "ls"], *images)
 
 
+def _load_into_k3d(name: str, nodes: Sequence[str], archive: Path, images: Sequence[str]) -> None:
+    """A failed import exits with status 0 (k3d-io/k3d#1072), so the result is checked."""
+    _load(["k3d", "image", "import", "--cluster", name], archive, images)
+    if not shutil.which("docker"):
+        print("The import was not checked, because docker is not installed.", flush=True)
+        return
+    for node in nodes:
+        _require(["docker", "exec", node, *NODE_IMAGES, "list", "--quiet"], *images)
+
+
 def _load_into_containers(nodes: Sequence[str], archive: Path, _images: Sequence[str]) -> None:
     """Docker Desktop runs kind's nodes, but does not install the `kind` command."""
-    ctr = ("ctr", "--namespace=k8s.io", "images", "import", "-")
+    ctr = (*NODE_IMAGES, "import", "-")
     content = archive.read_bytes()
     for node in nodes:
         run(["docker", "exec", "--interactive", node, *ctr], LOAD_S, stdin=content, show_all=True)

@@ -1,8 +1,7 @@
-"""The pods of a release: whether a rollout is safe, its progress, and what blocks it."""
+"""The pods of a release: whether a rollout is safe, and its progress."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
@@ -11,12 +10,8 @@ from emporium_images.source import ROLES
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
 
-PULL_FAILURES: Final = ("ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull")
-FAILURES: Final = (*PULL_FAILURES, "CrashLoopBackOff", "CreateContainerConfigError")
-PULL_ADVICE: Final = (
-    "The nodes cannot pull an image. If the registry is private, press Ctrl-C, create a pull secret"
-    " in the namespace, and add --set image.pullSecrets={NAME} to ARGS."
-)
+STARTING: Final = (None, "ContainerCreating", "PodInitializing")
+"""Any other reason for which a container waits is a failure."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,6 +19,7 @@ class Pod:
     """A pod of a StatefulSet, Deployment or hook."""
 
     name: str
+    uid: str
     image: str
     ready: bool
     running: bool
@@ -36,10 +32,10 @@ class Pod:
 
 def restore_log(target: Target, seconds: float) -> list[str]:
     """The distinct lines that any `restore` containers have logged within this time."""
-    pods = f"app.kubernetes.io/instance={target.release},app.kubernetes.io/component=catalog"
+    pods = f"{target.selector},app.kubernetes.io/component=catalog"
     options = ("--container=restore", "--tail=-1", f"--since={seconds + 1:.0f}s")
     try:
-        log = run(target.kubectl("logs", f"--selector={pods}", *options), QUERY_S)
+        log = run(target.kubectl("logs", pods, *options), QUERY_S)
     except ToolError:
         return []
     return list(dict.fromkeys(log.decode(errors="replace").splitlines()))
@@ -51,9 +47,8 @@ class Rollout:
     def __init__(self, target: Target) -> None:
         """Read the snapshot. Raises ToolError."""
         self._target = target
-        selector = f"--selector=app.kubernetes.io/instance={target.release}"
-        objects = target.get("statefulsets,pods", selector) or []
-        self._sets = {o["metadata"]["name"]: o for o in objects if o["kind"] == "StatefulSet"}
+        objects = target.get("statefulsets,pods", target.selector) or []
+        self.sets = {o["metadata"]["name"]: o for o in objects if o["kind"] == "StatefulSet"}
         self._pods = {
             each["metadata"]["name"]: self._pod(each)
             for each in objects
@@ -68,7 +63,7 @@ class Rollout:
     def require_spare_replicas(self) -> None:
         """Raise ToolError if a rollout would stop sales. Kubernetes replaces the last pod even
         while another is down. A role that is down already may need the upgrade."""
-        for name in self._sets:
+        for name in self.sets:
             members = self._members(name)
             down = [m for m in members if m not in self._pods or not self._pods[m].ready]
             majority, role = len(members) // 2 + 1, name.rpartition("-")[2]
@@ -90,36 +85,41 @@ class Rollout:
             run(self._target.kubectl("delete", "pod", *stuck, *options), QUERY_S)
         return stuck
 
-    def progress(self) -> Iterator[str]:
-        """Lines that describe the state."""
-        members = {member for name in self._sets for member in self._members(name)}
-        current = [pod for pod in self._pods.values() if not pod.outdated]
-        if waiting := members - {pod.name for pod in current if pod.ready}:
-            yield f"Waiting for {len(waiting)} of {len(members)} pods"
-        for pod in current:
-            if pod.failure:
-                yield f"{pod.name}: {pod.failure}"
-            if pod.failure.startswith(PULL_FAILURES):
-                yield PULL_ADVICE
+    def has_members(self) -> bool:
+        """Whether any StatefulSet has a pod."""
+        return any(member in self._pods for name in self.sets for member in self._members(name))
+
+    def waiting_pods(self) -> list[Pod]:
+        """The pods that are not ready."""
+        return [pod for pod in self._pods.values() if not pod.ready]
+
+    def progress(self) -> str:
+        """The number of pods that are outdated or not ready, as a sentence, or ""."""
+        members = {member for name in self.sets for member in self._members(name)}
+        waiting = members - {p.name for p in self._pods.values() if p.ready and not p.outdated}
+        return f"Waiting for {len(waiting)} of {len(members)} pods" if waiting else ""
 
     def _members(self, name: str) -> list[str]:
-        return [f"{name}-{index}" for index in range(self._sets[name]["spec"]["replicas"])]
+        return [f"{name}-{index}" for index in range(self.sets[name]["spec"]["replicas"])]
 
     def _pod(self, pod: Object) -> Pod:
         name, status = pod["metadata"]["name"], pod["status"]
         conditions = {each["type"]: each for each in status.get("conditions", [])}
         containers = status.get("initContainerStatuses", []) + status.get("containerStatuses", [])
         states = [each["state"].get("waiting", {}) for each in containers]
+        if conditions.get("PodScheduled", {}).get("status") == "False":
+            states.append(conditions["PodScheduled"])
         failures = (
             f"{state['reason']}: {state.get('message', '')}"
-            for state in (*states, *conditions.values())
-            if state.get("reason") in (*FAILURES, "Unschedulable")
+            for state in states
+            if state.get("reason") not in STARTING
         )
         revision = pod["metadata"]["labels"].get("controller-revision-hash")
         role = pod["metadata"]["labels"].get("app.kubernetes.io/component")
-        owner = self._sets.get(name.rpartition("-")[0], {}).get("status", {})
+        owner = self.sets.get(name.rpartition("-")[0], {}).get("status", {})
         return Pod(
             name,
+            uid=pod["metadata"]["uid"],
             image=pod["spec"]["containers"][0]["image"],
             ready=conditions.get("Ready", {}).get("status") == "True",
             running=any(each["name"] == role and "running" in each["state"] for each in containers),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import subprocess
 import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -24,6 +25,22 @@ class Target:
     namespace: str
     release: str
 
+    @property
+    def selector(self) -> str:
+        """kubectl's option that selects the release's objects."""
+        return f"--selector=app.kubernetes.io/instance={self.release}"
+
+    def log_in(self) -> None:
+        """Make the first request with the user's terminal and without a deadline, because a
+        credential plugin may prompt for a login. Raises ToolError."""
+        command = self.kubectl("get", "--raw=/version")
+        try:
+            status = subprocess.run(command, stdout=subprocess.DEVNULL, check=False).returncode
+        except FileNotFoundError:
+            raise ToolError("kubectl is not installed") from None
+        if status:
+            raise ToolError(f"cannot query the cluster of context {self.context}; see above")
+
     def kubectl(self, *words: str) -> list[str]:
         """A kubectl command for the namespace."""
         return ["kubectl", "--context", self.context, "-n", self.namespace, *words]
@@ -41,7 +58,7 @@ class Target:
         except ProgramError as error:
             if "(Forbidden)" in error.output:
                 return None
-            cause = tail(error.output.strip().rpartition("\n")[2])
+            cause = tail(error.output)
             raise ToolError(f"cannot query the cluster of context {self.context}{cause}") from None
         if not output.strip():
             return []

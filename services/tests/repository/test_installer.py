@@ -16,7 +16,7 @@ import install
 import pytest
 from emporium_images import source
 from emporium_images._install import helm
-from emporium_images._install.rollout import PULL_ADVICE, Rollout
+from emporium_images._install.rollout import Rollout
 from emporium_images._install.target import Target
 
 from emporium_tools.errors import ToolError
@@ -29,13 +29,25 @@ UPGRADE = "helm *upgrade shop *"
 DRY_RUN = "helm *--dry-run=server*"
 
 
-def node(name: str = "n", arch: str = "amd64", kind: str = "", profile: str = "") -> dict[str, Any]:
+def node(name="n", arch="amd64", kind="", profile="", runtime="containerd") -> dict[str, Any]:
     """A node, optionally of a kind cluster or a minikube profile."""
+    system = {"operatingSystem": "linux", "architecture": arch}
     return {
         "metadata": {"name": name, "labels": {"minikube.k8s.io/name": profile}},
         "spec": {"providerID": f"kind://docker/{kind}/{name}"} if kind else {},
-        "status": {"nodeInfo": {"operatingSystem": "linux", "architecture": arch}},
+        "status": {"nodeInfo": system | {"containerRuntimeVersion": f"{runtime}://1"}},
     }
+
+
+def storage_class(name, default="false", provisioner="any"):
+    """`default` is the annotation's value."""
+    annotations = {"storageclass.kubernetes.io/is-default-class": default}
+    return {"metadata": {"name": name, "annotations": annotations}, "provisioner": provisioner}
+
+
+def event(uid, reason, message, kind="Warning"):
+    """The fake objects have their names as UIDs."""
+    return {"involvedObject": {"uid": uid}, "type": kind, "reason": reason, "message": message}
 
 
 class Tools:
@@ -51,7 +63,10 @@ class Tools:
         self.answer("helm upgrade --help", helm.KEEP_VALUES)
         self.answer("kind get clusters", "dev\nemporium")
         self.answer("docker info*", "Docker Desktop")
-        self.answer("minikube *image ls", "\n".join(IMAGES))
+        self.answer("docker info*Name*", "Colima")
+        self.answer("minikube *image ls|docker *images list*", "\n".join(IMAGES))
+        self.objects("storageclasses", storage_class("standard", "true"))
+        self.rendered()
         self.cluster("kind-dev", node(kind="dev"))
         self.release()
 
@@ -67,6 +82,18 @@ class Tools:
         text = output if isinstance(output, str) else json.dumps(output)
         self.script(pattern, f"printf %s {shlex.quote(text)}; exit {status}")
 
+    def objects(self, kinds: str, *items: object) -> None:
+        self.answer(f"kubectl *get {kinds} *", {"items": items})
+
+    def rendered(self, **claim: str) -> None:
+        """The chart's workloads, which kubectl converts to consecutive JSON documents."""
+        pod = {"containers": [{"name": "order", "image": "i", "resources": {}}]}
+        spec = {"replicas": 3, "template": {"spec": pod}}
+        spec["volumeClaimTemplates"] = [{"metadata": {"name": "data"}, "spec": claim}]
+        owner = {"kind": "StatefulSet", "metadata": {"name": "s-order"}, "spec": spec}
+        test = {"kind": "Pod", "metadata": {"name": "s-test"}, "spec": pod}
+        self.answer("kubectl *--dry-run=client*", f"{json.dumps(owner)}\n{json.dumps(test)}\n")
+
     def cluster(self, context: str, *nodes: object) -> None:
         self.answer("kubectl config current-context", context)
         self.answer("kubectl *get nodes*", {"items": nodes})
@@ -75,7 +102,8 @@ class Tools:
         image = {"registry": "localhost", "repository": "emporium", "tag": TAG}
         config = values | {"image": image | values.get("image", {})}
         notes = "First\n\nOpen the store:\n  kubectl -n shop port-forward\n\nLast"
-        release = {"version": version, "config": config, "hooks": [{"events": [hook]}]}
+        hooks = [{"events": [hook], "manifest": "kind: Pod"}]
+        release = {"version": version, "config": config, "hooks": hooks, "manifest": ""}
         self.answer(DRY_RUN, release | {"info": {"notes": notes}})
 
     def remote(self, *nodes: object) -> None:
@@ -86,6 +114,10 @@ class Tools:
         self, *states: str, role: str = "catalog", revision: str = "new", image: str = ""
     ) -> None:
         """Each state is `ready`, `sidecar` (which crashes), or the reason for waiting."""
+
+        def waiting(reason):
+            return {"waiting": {"reason": reason, "message": f'image "{image}"'}}
+
         sidecar = [
             {"name": "mesh", "state": {"waiting": {"reason": "CrashLoopBackOff"}}},
             {"name": role, "state": {"running": {}}},
@@ -95,6 +127,7 @@ class Tools:
                 "kind": "Pod",
                 "metadata": {
                     "name": f"s-{role}-{index}",
+                    "uid": f"s-{role}-{index}",
                     "labels": {
                         "controller-revision-hash": revision,
                         "app.kubernetes.io/component": role,
@@ -105,16 +138,16 @@ class Tools:
                     "conditions": [{"type": "Ready", "status": str(state == "ready")}],
                     "containerStatuses": sidecar
                     if state == "sidecar"
-                    else [{"name": role, "state": {"waiting": {"reason": state}}}],
+                    else [{"name": role, "state": {} if state == "ready" else waiting(state)}],
                 },
             }
             for index, state in enumerate(states)
         ]
         owner = {
             "kind": "StatefulSet",
-            "metadata": {"name": f"s-{role}"},
-            "spec": {"replicas": len(pods)},
-            "status": {"updateRevision": "new"},
+            "metadata": {"name": f"s-{role}", "uid": f"s-{role}"},
+            "spec": {"replicas": len(pods) or 3},
+            "status": {"updateRevision": "new", "replicas": len(pods)},
         }
         self.answer("kubectl *get statefulsets,pods*", {"items": [owner, *pods]})
 
@@ -130,8 +163,9 @@ def tools(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Tools:
     """The only programs besides git, grep and make."""
     fakes = Tools(tmp_path)
 
-    def build_archive(_roles: object, _source: object, archive: Path, *platform: str) -> list[str]:
+    def build_archive(_roles: object, built: Any, archive: Path, *platform: str) -> list[str]:
         fakes.builds.append(platform)
+        fakes.references = built.references("order")
         archive.touch()
         return IMAGES
 
@@ -143,7 +177,7 @@ def tools(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Tools:
     monkeypatch.setattr(build, "build", build_archive)
     monkeypatch.setattr(build, "push", lambda *given: fakes.builds.append((given[2], *given[3])))
     monkeypatch.setattr(install, "content_tag", lambda _: TAG)
-    monkeypatch.setattr(install, "read_source", source.Source)
+    monkeypatch.setattr(install, "read_source", lambda tag="0.5.0": source.Source(tag))
     return fakes
 
 
@@ -153,7 +187,7 @@ def tools(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Tools:
         ("renamed", [node(kind="dev")], "kind load image-archive --name dev /"),
         ("k3d-a-b", [node()], "k3d image import --cluster a-b /"),
         ("lab", [node(profile="lab")], "minikube --profile lab image load /"),
-        ("docker-desktop", [node()], "docker load --input /"),
+        ("any", [node("colima", runtime="docker")], "docker load --input /"),
         ("docker-desktop", [node(n, kind="desktop") for n in "ab"], "exec --interactive b ctr"),
     ],
 )
@@ -169,6 +203,110 @@ def test_a_local_cluster_gets_the_images(tools, capfd, context, nodes, load):
     assert context in lines[0] and f"--context {context} -n shop port-forward" in lines[-1]
     for call in tools.calls("kubectl ")[1:] + tools.calls("helm ")[1:]:
         assert f"-context {context} " in call
+
+
+@pytest.mark.parametrize("arguments", [[], ["--load-only"]])
+def test_the_nodes_get_the_tag_of_a_plain_helm_install(tools, arguments):
+    """`make images-load` installs nothing."""
+    assert install.main(arguments) == 0 and tools.calls("kind load")
+    assert {name.rpartition(":")[2] for name in tools.references} == {TAG, "0.5.0"}
+    assert bool(tools.upgrades()) != bool(arguments)
+
+
+def test_loading_reports_what_would_stop_helm(tools, capfd):
+    """It still loads, because the user's Helm command may have other values."""
+    assert install.main(["--load-only"]) == 0
+    assert "kind-values.yaml" in capfd.readouterr().out.splitlines()[-1]
+    tools.objects("storageclasses", storage_class("gp2"))
+    assert install.main(["--load-only"]) == 0 and len(tools.builds) == 2
+    assert "storageClass=gp2" in capfd.readouterr().err
+
+
+def test_a_login_prompt_is_shown(tools, capfd):
+    """A credential plugin prints it during a call that then succeeds."""
+    tools.script("kubectl *--raw*", "echo 'enter code ABCD' >&2")
+    assert install.main([]) == 0 and "ABCD" in capfd.readouterr().err
+    assert "--raw" in tools.calls("--context")[0]
+
+
+def test_a_failed_import_of_k3d_is_noticed(tools):
+    """k3d exits with status 0."""
+    tools.cluster("k3d-a", node("server"), node("agent"))
+    tools.answer("docker exec agent *images list*", "")
+    assert install.main([]) == 1 and not tools.upgrades()
+
+
+BOUND = [{"metadata": {"name": f"data-s-order-{n}"}, "spec": {"volumeName": "v"}} for n in "012"]
+
+
+@pytest.mark.parametrize(
+    "prepare",
+    [
+        lambda t: t.objects("persistentvolumes", {"spec": {}, "status": {"phase": "Available"}}),
+        lambda t: t.objects("persistentvolumeclaims", *BOUND),
+        lambda t: t.answer("*get storageclasses*", "(Forbidden)", 1),
+        lambda t: t.answer("*get persistentvolumes *", "(Forbidden)", 1),
+    ],
+)
+def test_only_a_certain_failure_stops_the_run_early(tools, prepare):
+    """Volumes can exist without a class, and a policy may reject only the trial pod."""
+    tools.objects("storageclasses")
+    tools.answer("*create --dry-run=server*", "pods need an owner", 1)
+    prepare(tools)
+    assert install.main([]) == 0
+
+
+@pytest.mark.parametrize(("names", "status"), [("a", 0), ("ab", 1)])
+def test_the_default_volumes_of_minikube_need_a_single_node(tools, names, status):
+    """On its other nodes, they belong to root."""
+    tools.cluster("minikube", *(node(name, profile="minikube") for name in names))
+    tools.objects("storageclasses", storage_class("standard", "true", "k8s.io/minikube-hostpath"))
+    assert install.main([]) == status
+
+
+def test_the_advised_cpu_limits_fit_the_quota(tools, capfd):
+    """Four containers and one hook share the unused part. A running store is counted already."""
+    tools.answer("*create --dry-run=server*", "failed quota: q: must specify limits.cpu", 1)
+    quota = {"hard": {"limits.cpu": "3"}, "used": {"limits.cpu": "500m"}}
+    tools.objects("resourcequotas", {"status": quota})
+    assert install.main([]) == 1 and "order.resources.limits.cpu=500m" in capfd.readouterr().err
+    tools.pods("ready", role="order")
+    assert install.main([]) == 0
+
+
+def test_a_stalled_install_shows_its_events_while_helm_waits(tools, monkeypatch, capfd):
+    """There is no pod to inspect. The events of other objects are omitted."""
+    monkeypatch.setattr(helm, "POLL_S", 0.01)
+    monkeypatch.setattr(helm, "STALLED_S", 0)
+    tools.pods()
+    tools.objects("events", event("s-catalog", "FailedCreate", "denied"), event("x", "Old", "gone"))
+    tools.script(UPGRADE, f"until grep -q 'get events' {tools.directory}/log; do :; done; exit 1")
+    tools.release()
+    assert install.main([]) == 1
+    for output in capfd.readouterr():
+        assert "denied" in output and "gone" not in output
+
+
+@pytest.mark.parametrize(
+    ("state", "image", "named", "omitted"),
+    [
+        ("ErrImagePull", "registry.invalid/order", "pullSecrets", "probe"),
+        ("ErrImagePull", "localhost/emporium/order", "images-load", "pullSecrets"),
+        ("CrashLoopBackOff", "", "cannot write /data", "probe"),
+        ("ContainerCreating", "", "no such secret", "probe"),
+    ],
+)
+def test_a_failed_install_names_its_cause(tools, capfd, state, image, named, omitted):
+    """The failed probes of other pods are only a consequence."""
+    tools.pods(state, "PodInitializing", image=image)
+    mount = event("s-catalog-0", "FailedMount", "no such secret")
+    tools.objects("events", mount, event("s-catalog-1", "Unhealthy", "probe"))
+    tools.answer("kubectl *logs s-catalog-0*", "cannot write /data")
+    tools.answer(UPGRADE, "", 1)
+    tools.release()
+    assert install.main([]) == 1
+    error = capfd.readouterr().err
+    assert named in error and omitted not in error
 
 
 def test_a_registry_gets_the_supported_platforms_of_the_nodes(tools):
@@ -209,6 +347,13 @@ def test_permissions_in_the_namespace_are_enough(tools):
     ("prepare", "named"),
     [
         (lambda t: t.remote(node()), "REGISTRY"),
+        (lambda t: t.cluster("far", node("far", runtime="docker")), "REGISTRY"),
+        (lambda t: t.cluster("colima", node("colima")), "REGISTRY"),
+        (lambda t: t.objects("storageclasses"), "storage class"),
+        (lambda t: t.objects("storageclasses", storage_class("gp2")), "storageClass=gp2"),
+        (lambda t: t.rendered(storageClassName="typo"), "typo"),
+        (lambda t: t.answer("*create --dry-run=server*", "exceeded quota: q", 1), "quota: q"),
+        (lambda t: t.script("*--raw*", "echo 'sso login\nfailed' >&2; exit 1"), "sso login"),
         (lambda t: t.cluster("kind-far", node(kind="far")), "REGISTRY"),
         (lambda t: t.cluster("k3d-a", node(), node(arch="arm64")), "REGISTRY"),
         (lambda t: t.cluster("k3d-a", node(arch="s390x")), "s390x"),
@@ -251,7 +396,7 @@ def test_kind_starts_without_network_policies(tools, release, disabled):
     """An installed release and an explicit value keep them."""
     tools.release(**release)
     assert install.main([]) == 0
-    assert bool(tools.calls("networkPolicy.enabled=false")) == disabled
+    assert bool(tools.calls("kind-values.yaml")) == disabled
 
 
 @pytest.mark.parametrize(
@@ -288,10 +433,10 @@ def test_an_edit_during_the_build_stops_the_run(tools, monkeypatch):
 def test_an_interrupt_lets_helm_unlock_the_release(tools, monkeypatch):
     """Helm gets SIGTERM, and time to handle it."""
 
-    def interrupt(_rollout: Rollout) -> list[str]:
+    def interrupt(_rollout: Rollout) -> str:
         if tools.calls("kind waiting"):
             raise KeyboardInterrupt
-        return []
+        return ""
 
     monkeypatch.setattr(helm, "POLL_S", 0.01)
     monkeypatch.setattr(Rollout, "progress", interrupt)
@@ -319,10 +464,10 @@ def test_a_rollout_must_not_stop_sales(tools, role, states, safe):
 
 
 def test_only_outdated_pods_that_cannot_run_are_replaced(tools):
-    """The failure of an up-to-date pod is reported instead."""
+    """A pod that starts or runs is left to Kubernetes."""
     states = ("ready", "ImagePullBackOff", "ContainerCreating", "sidecar")
     tools.pods(*states)
-    assert not Rollout(TARGET).replace_stuck_pods() and PULL_ADVICE in Rollout(TARGET).progress()
+    assert not Rollout(TARGET).replace_stuck_pods()
     tools.pods(*states, revision="old")
     Rollout(TARGET).replace_stuck_pods()
     assert tools.calls("delete pod s-catalog-1 --")

@@ -1,0 +1,96 @@
+"""Explains a stalled rollout with the cluster's own messages, and adds advice."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from emporium_images._install.rollout import Rollout
+from emporium_images._install.target import QUERY_S, Object, Target
+from emporium_images.source import REGISTRY
+from emporium_tools.errors import ToolError
+from emporium_tools.programs import run, tail
+
+
+def setting_advice(*values: str) -> str:
+    """Unlike `helm install`, `make install` also repairs a failed installation."""
+    return f"run `make install` with this added to ARGS: --set {','.join(values)}"
+
+
+_LOWER_RESOURCES: Final = "adjust the values under ROLE.resources (docs/operating/sizing.md)"
+QUOTA_ADVICE: Final = f"ask for a larger quota, or {_LOWER_RESOURCES}"
+_PULL_FAILED: Final = r"^(ErrImage|ImagePull)"
+ADVICE: Final = {
+    f'{_PULL_FAILED}.*"{REGISTRY}/': "a node lacks the images; run `make images-load`",
+    _PULL_FAILED: "if the registry is private, create a pull secret in the namespace, and "
+    + setting_advice("image.pullSecrets={NAME}"),
+    r"(failed|exceeded) quota|usage per (Container|Pod)": QUOTA_ADVICE,
+    r"Insufficient (memory|cpu)": f"give the cluster more memory or CPUs, or {_LOWER_RESOURCES}",
+    r"^FailedBinding": setting_advice(
+        "catalog.persistence.storageClass=NAME", "order.persistence.storageClass=NAME"
+    ),
+}
+"""The first pattern that matches `Reason: message` applies. Other messages appear without advice.
+"""
+
+
+def explain(target: Target, rollout: Rollout) -> list[str]:
+    """One paragraph per reason for which objects of the release wait. Raises ToolError."""
+    by_reason: dict[str, dict[str, str]] = {}
+    for name, message in _messages(target, rollout):
+        by_reason.setdefault(message.partition(":")[0], {})[name] = message
+    if len(by_reason) > 1:
+        by_reason.pop("Unhealthy", None)  # running pods fail their probes until their peers start
+    paragraphs = []
+    for reason, messages in by_reason.items():
+        name, message = min(messages.items())
+        others = f" and {len(messages) - 1} more" if len(messages) > 1 else ""
+        paragraph = f"{name}{others}: {message}"
+        if advice := [text for pattern, text in ADVICE.items() if re.search(pattern, message)]:
+            paragraph += f"\n  {advice[0]}"
+        if reason in {"CrashLoopBackOff", "BackOff", "Unhealthy"}:
+            paragraph += _log_of(target, name)
+        paragraphs.append(paragraph)
+    return paragraphs
+
+
+def _messages(target: Target, rollout: Rollout) -> Iterator[tuple[str, str]]:
+    """The name and the newest message of each object that waits. Events outlive their objects,
+    so they are matched by UID."""
+    newest = {}
+    for event in target.get("events", "--sort-by=.lastTimestamp") or []:
+        # Kubernetes reports a missing storage class or provisioner as a normal event.
+        if event["type"] == "Warning" or event["reason"] in {
+            "FailedBinding",
+            "ExternalProvisioning",
+        }:
+            uid = event["involvedObject"].get("uid")
+            newest[uid] = f"{event['reason']}: {event.get('message', '')}"
+    others = target.get("replicasets,jobs,persistentvolumeclaims", target.selector) or []
+    for each in (*rollout.sets.values(), *others):
+        if _waits(each) and (message := newest.get(each["metadata"]["uid"])):
+            yield each["metadata"]["name"], message
+    for pod in rollout.waiting_pods():
+        if message := pod.failure or newest.get(pod.uid):
+            yield pod.name, message
+
+
+def _waits(resource: Object) -> bool:
+    """Whether a claim lacks its volume, or a controller lacks pods."""
+    status = resource["status"]
+    match resource["kind"]:
+        case "PersistentVolumeClaim":
+            return bool(status["phase"] != "Bound")
+        case "Job":
+            return not (status.get("active") or status.get("succeeded"))
+        case _:
+            return bool(status["replicas"] < resource["spec"]["replicas"])
+
+
+def _log_of(target: Target, pod: str) -> str:
+    options = ("--all-containers", "--ignore-errors", "--tail=5")
+    with contextlib.suppress(ToolError):
+        return tail(run(target.kubectl("logs", pod, *options), QUERY_S).decode(errors="replace"))
+    return ""
