@@ -139,7 +139,8 @@ acknowledge:
   dataLossWithoutPersistence: false
 
 image:
-  # -- Image registry
+  # -- Image registry. `localhost` means the images of `make images-load`, and gives a new store
+  # smaller memory requests where they are `auto`; see docs/operating/sizing.md
   registry: localhost
   # -- Repository prefix. Images are named REGISTRY/REPOSITORY/ROLE
   repository: emporium
@@ -370,13 +371,13 @@ extraContainers: []
 # -- Additional manifests, installed verbatim
 extraObjects: []
 # @schema {additionalProperties: true}
-# -- Security context of all pods. On OpenShift, set `runAsUser`, `runAsGroup` and `fsGroup` to
-# `null` to remove them
+# -- Security context of all pods. An ID of `auto` is 10001, except that OpenShift assigns its own;
+# null removes a field
 podSecurityContext:
   runAsNonRoot: true
-  runAsUser: 10001
-  runAsGroup: 10001
-  fsGroup: 10001
+  runAsUser: auto
+  runAsGroup: auto
+  fsGroup: auto
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile:
     type: RuntimeDefault
@@ -477,7 +478,7 @@ frontend:
     annotations: {}
   # @schema {$ref: '#/definitions/resources'}
   resources:
-    requests: {cpu: 50m, memory: 256Mi, ephemeral-storage: 64Mi}
+    requests: {cpu: 50m, memory: auto, ephemeral-storage: 64Mi}
     limits: {memory: 512Mi, ephemeral-storage: 256Mi}
   podAnnotations: {}
   priorityClassName: ""
@@ -503,7 +504,7 @@ cache:
     annotations: {}
   # @schema {$ref: '#/definitions/resources'}
   resources:
-    requests: {cpu: 50m, memory: 256Mi, ephemeral-storage: 64Mi}
+    requests: {cpu: 50m, memory: auto, ephemeral-storage: 64Mi}
     limits: {memory: 256Mi, ephemeral-storage: 256Mi}
   podAnnotations: {}
   priorityClassName: ""
@@ -536,7 +537,7 @@ catalog:
     annotations: {}
   # @schema {$ref: '#/definitions/resources'}
   resources:
-    requests: {cpu: 100m, memory: 384Mi, ephemeral-storage: 64Mi}
+    requests: {cpu: 100m, memory: auto, ephemeral-storage: 64Mi}
     limits: {memory: 1280Mi, ephemeral-storage: 256Mi}
   podAnnotations: {}
   priorityClassName: ""
@@ -577,7 +578,7 @@ order:
     annotations: {}
   # @schema {$ref: '#/definitions/resources'}
   resources:
-    requests: {cpu: 100m, memory: 384Mi, ephemeral-storage: 64Mi}
+    requests: {cpu: 100m, memory: auto, ephemeral-storage: 64Mi}
     limits: {memory: 384Mi, ephemeral-storage: 256Mi}
   podAnnotations: {}
   priorityClassName: ""
@@ -612,7 +613,7 @@ client:
     nodeSelector: {}
   # @schema {$ref: '#/definitions/resources'}
   resources:
-    requests: {cpu: 100m, memory: 384Mi, ephemeral-storage: 64Mi}
+    requests: {cpu: 100m, memory: auto, ephemeral-storage: 64Mi}
     limits: {memory: 384Mi, ephemeral-storage: 256Mi}
 
 backup:
@@ -650,7 +651,7 @@ backup:
     existingSecret: ""
   # @schema {$ref: '#/definitions/resources'}
   resources:
-    requests: {cpu: 100m, memory: 256Mi, ephemeral-storage: 64Mi}
+    requests: {cpu: 100m, memory: auto, ephemeral-storage: 64Mi}
     limits: {memory: 2Gi, ephemeral-storage: 256Mi}
 
 archive:
@@ -675,7 +676,7 @@ archive:
   replicas: 2
   # @schema {$ref: '#/definitions/resources'}
   resources:
-    requests: {cpu: 50m, memory: 128Mi, ephemeral-storage: 64Mi}
+    requests: {cpu: 50m, memory: auto, ephemeral-storage: 64Mi}
     limits: {memory: 256Mi, ephemeral-storage: 256Mi}
 
 restore:

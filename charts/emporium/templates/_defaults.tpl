@@ -17,6 +17,7 @@ are absent. Every template starts by restoring them. Templates cannot read value
 {{- end -}}
 {{- include "emporium.addMissingKeys" (dict "values" .Values "defaults" $defaults) -}}
 {{- $_ := set .Values "chartDefaults" $defaults -}}
+{{- include "emporium.resolveAutomatic" . -}}
 {{- end -}}
 {{- end }}
 

@@ -13,8 +13,18 @@
 request above the limit. The side that still has its default then follows the override. */}}
 {{- define "emporium.resources" -}}
 {{- $resources := deepCopy ((index .root.Values .role).resources | default dict) -}}
-{{- $defaults := (index .root.Values.chartDefaults .role).resources -}}
+{{- $defaults := deepCopy (index .root.Values.chartDefaults .role).resources -}}
+{{- $memory := get (include "emporium.memoryRequests" . | fromYaml) .role -}}
+{{- /* The reused values of earlier releases have this default instead of `auto`. */ -}}
+{{- $_ := set $defaults.requests "memory" $memory.standard -}}
+{{- if eq (toString ($resources.requests).memory) "auto" -}}
+{{- if .root.Values.localRequests }}{{ $_ = set $defaults.requests "memory" $memory.local }}{{ end -}}
+{{- $_ = set $resources.requests "memory" $defaults.requests.memory -}}
+{{- end -}}
 {{- range $name, $limit := $resources.limits -}}
+{{- if eq (toString $limit) "auto" -}}
+{{- fail (printf "%s.resources.limits.%s is auto: must be a quantity. Only the memory request can be auto" $.role $name) -}}
+{{- end -}}
 {{- $request := get ($resources.requests | default dict) $name -}}
 {{- $maximum := include "emporium.quantity" $limit -}}
 {{- if and $maximum (gt (float64 (include "emporium.quantity" $request)) (float64 $maximum)) -}}

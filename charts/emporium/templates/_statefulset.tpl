@@ -11,6 +11,13 @@ would go down to one pod when the autoscaler is turned on. */}}
 {{- end -}}
 {{- end }}
 
+{{/* The annotations that the next upgrade reads. */}}
+{{- define "emporium.recordedChoices" -}}
+{{- if and (eq .role "frontend") .root.Values.localRequests }}
+emporium/requests: local
+{{- end }}
+{{- end }}
+
 {{/* The StatefulSet of a role. Pods start in parallel, and have DNS names before they are ready. */}}
 {{- define "emporium.statefulset" -}}
 {{- $v := .root.Values -}}
@@ -23,7 +30,7 @@ metadata:
   namespace: {{ .root.Release.Namespace | quote }}
   labels:
     {{- include "emporium.labels" . | nindent 4 }}
-  {{- with $v.annotations }}
+  {{- with merge (include "emporium.recordedChoices" . | fromYaml) $v.annotations }}
   annotations:
     {{- include "emporium.strings" . | nindent 4 }}
   {{- end }}

@@ -15,6 +15,7 @@ under `helm template`. `size` is the group's configured size, which `kubectl sca
 {{- $_ = set $found "replicas" .spec.replicas -}}
 {{- $_ = set $found "pods" (max .spec.replicas (dig "status" "replicas" 0 .)) -}}
 {{- $_ = set $found "persistent" (not (empty .spec.volumeClaimTemplates)) -}}
+{{- range .spec.volumeClaimTemplates }}{{ $_ = set $found "storageClass" (include "emporium.classOfClaim" .) }}{{ end -}}
 {{- $_ = set $found "env" $env -}}
 {{- end -}}
 {{- toJson $found -}}

@@ -69,6 +69,7 @@
 {{- include "emporium.checkPromises" . }}
 {{- include "emporium.checkTlsValues" . }}
 {{- include "emporium.checkTlsRollout" . }}
+{{- include "emporium.checkStorageClass" . }}
 {{- include "emporium.checkFinalize" . }}
 {{- include "emporium.checkFullStop" . }}
 {{- if gt (len .Values.items) 1000000 }}

@@ -161,3 +161,21 @@ tests:
     asserts:
       - notMatchRegexRaw:
           pattern: restore\.ifExists=true
+
+  - it: a plain install first names the command that provides its images
+    asserts:
+      - matchRegexRaw:
+          pattern: '^.*make images-load'
+      - matchRegexRaw:
+          pattern: -n shop get events --field-selector type=Warning
+
+  - it: a registry has its images
+    set: {image.registry: registry.example}
+    asserts:
+      - notMatchRegexRaw: &load
+          pattern: images-load
+
+  - it: images with their own tag were loaded in another way
+    set: {image.tag: mine}
+    asserts:
+      - notMatchRegexRaw: *load

@@ -108,7 +108,7 @@ tests:
     asserts:
       - equal:
           path: spec.template.spec.containers[0].resources.requests.memory
-          value: 384Mi
+          value: 128Mi
         template: catalog/statefulset.yaml
       - equal:
           path: spec.template.spec.containers[0].resources.limits.memory

@@ -92,7 +92,8 @@ def test_new_features_can_be_enabled_with_reused_values(reusing):
     assert {"Job", "CronJob", "Certificate"} <= {each["kind"] for each in documents}
     (archiver,) = of_kind(documents, "Deployment")
     (container,) = archiver["spec"]["template"]["spec"]["containers"]
-    assert container["resources"] == chart.values()["archive"]["resources"]
+    assert container["resources"]["limits"] == chart.values()["archive"]["resources"]["limits"]
+    assert container["resources"]["requests"]["memory"].endswith("Mi")
 
 
 @pytest.mark.parametrize("key", ["image.registry", "catalog.replicas", "podSecurityContext"])
@@ -115,11 +116,12 @@ def test_every_template_applies_the_defaults_first():
         assert path.read_text("utf-8").startswith('{{- include "emporium.applyDefaults" .'), path
 
 
-def memory_of_every_role(**sides):
+def memory_of_every_role(registry="registry.example", source=CHART, **sides):
     """The distinct (request, limit) pairs when every role has these overrides."""
     resources = {side: {"memory": quantity} for side, quantity in sides.items()}
     values = {role: {"resources": resources} for role in ROLES}
-    pods = chart.pods(render("--set=backup.enabled=true", values=values)).values()
+    options = f"--set=backup.enabled=true,image.registry={registry}"
+    pods = chart.pods(render(options, source=source, values=values)).values()
     assert len(pods) >= len(ROLES)
     found = [pod["containers"][0]["resources"] for pod in pods]
     return {(each["requests"].get("memory"), each["limits"].get("memory")) for each in found}
@@ -131,6 +133,13 @@ def memory_of_every_role(**sides):
 def test_the_default_request_follows_a_lower_limit(limit):
     """Quantities are compared by value in every notation."""
     assert memory_of_every_role(limits=limit) == {(limit, limit)}
+
+
+@pytest.mark.parametrize("released", ["a25a3e3a"], indirect=True)
+def test_local_and_reused_requests_follow_a_lower_limit(reusing):
+    """Both are defaults too."""
+    for source in (CHART, reusing):
+        assert memory_of_every_role("localhost", source, limits="60Mi") == {("60Mi", "60Mi")}
 
 
 @pytest.mark.parametrize("wanted", ["2560Mi", "3Gi", "2.5G", "2500000k", "3e+9", 2**31 + 1, "1E"])

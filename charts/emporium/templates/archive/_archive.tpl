@@ -93,7 +93,7 @@ stops within 2 s, and the archivers then need a catalog with a majority to copy 
 {{- include "emporium.checkText" (dict "path" "restore.history" "text" $v.restore.history "form" "^[0-9a-f]{16}-[0-9]+$" "allowed" "must be a history ID from the restore's log, such as 0123456789abcdef-1") -}}
 {{- $source := include "emporium.restoreSource" . -}}
 {{- if and $v.restore.ifExists (not $source) -}}
-{{- fail "restore.ifExists is true, but archive.url is empty: set both or neither" -}}
+{{- fail "restore.ifExists is true, but archive.url is empty. Set archive.url=s3://BUCKET/PREFIX; see docs/operating/archive.md" -}}
 {{- end -}}
 {{- range $key, $text := pick $v.restore "until" "history" -}}
 {{- if and $text (not $source) -}}
