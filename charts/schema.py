@@ -3,14 +3,13 @@
 A value's default says most: its type, and that a value which is empty by default may be empty, or
 null. A value that may not be null has to be there, and an object takes no further keys. What else
 is allowed stands above the key, before the description that helm-docs takes:
-`# @schema {minimum: 1, maximum: 9}`. A block between two lines `# @schema.root` is for the whole.
+`# @schema {minimum: 1, maximum: 9}`. `ROOT` has the parts that belong to no single value.
 Its `optional` list names the keys that may be absent, along with everything below them.
 """
 
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, Final
@@ -20,7 +19,6 @@ import yaml
 Schema = dict[str, Any]
 
 DRAFT: Final = "http://json-schema.org/draft-07/schema#"
-ROOT_MARK: Final = "# @schema.root\n"
 MARK: Final = "# @schema "
 DESCRIPTION: Final = "# -- "
 TYPES: Final = {
@@ -32,6 +30,87 @@ TYPES: Final = {
     "seq": "array",
     "null": "null",
 }
+ROOT: Final = """
+title: Emporium chart values
+# Keys added since the first release, which `helm upgrade --reuse-values` may omit:
+optional: [upgrade, reads, requests.waiting, requests.purchaseRate, requests.purchaseRateBy,
+  requests.refusalsMib, restock, simulate, tls.certManager, podSecurityContext, serviceAccount,
+  frontend.autoscaling, frontend.service.externalTrafficPolicy, catalog.mode, order.mode,
+  order.acknowledge, client.job.run, backup, ingress.paths, ingress.pathType, itemsOptions,
+  monitoring.deprecatedMetrics, monitoring.traces, monitoring.prometheusRule.legacyAlertNames,
+  monitoring.prometheusRule.failingPurchases, monitoring.prometheusRule.objective, clockReset,
+  monitoring.prometheusRule.leaderChanges, monitoring.prometheusRule.failingRequests,
+  monitoring.prometheusRule.slowDiskSeconds, monitoring.prometheusRule.fullRefusals,
+  monitoring.prometheusRule.freeVolume, monitoring.prometheusRule.runbooks, zoneSpread,
+  networkPolicy.dnsPorts, secrets.sellTokenGeneration, secrets.readTokenGeneration,
+  secrets.tokenRotation, secrets.manageTokenGeneration, order.needsToken, priceDecimals, tls.mode,
+  tls.plainHttp, tls.httpsBackend, ports.httpsOffset, client.syncJobs, archive, restore,
+  httpRoute.paths, httpRoute.filters, httpRoute.timeouts, ingress.serversTransport,
+  monitoring.prometheusRule.fullMemory, monitoring.prometheusRule.certificateDays, private]
+properties:
+  global: {type: object, description: Set by Helm for subcharts; unused}
+definitions:
+  publicPort: {type: integer, minimum: 1, maximum: 15535, description: Public port; the
+      internal and health ports are offset from it}
+  threads: {type: integer, minimum: 4, maximum: 512}
+  resources:
+    type: [object, 'null']
+    additionalProperties: false
+    properties:
+      requests:
+        type: [object, 'null']
+        additionalProperties:
+          type: [string, number]
+      limits:
+        type: [object, 'null']
+        additionalProperties:
+          type: [string, number]
+  times:
+    type: object
+    additionalProperties: false
+    properties:
+      periodSeconds: {type: integer, minimum: 1, maximum: 300}
+      timeoutSeconds: {type: integer, minimum: 1, maximum: 300}
+      failureThreshold: {type: integer, minimum: 1, maximum: 1000}
+    required: [periodSeconds, timeoutSeconds, failureThreshold]
+  groupSize:
+    enum: [1, 3, 5]
+    description: Number of replicas; 1 requires acknowledge.fewerThanThreeReplicas
+  tolerations:
+    type: [array, 'null']
+    items:
+      type: object
+      additionalProperties: false
+      properties:
+        key: {type: string}
+        operator:
+          enum: [Exists, Equal]
+        value: {type: string}
+        effect:
+          enum: [NoSchedule, PreferNoSchedule, NoExecute, '']
+        tolerationSeconds: {type: integer}
+  certificates:
+    type: [array, 'null']
+    items:
+      type: object
+      additionalProperties: false
+      properties:
+        hosts:
+          type: array
+          items: {type: string}
+        secretName: {type: string}
+  parents:
+    type: [array, 'null']
+    items:
+      type: object
+      properties:
+        group: {type: string}
+        kind: {type: string}
+        namespace: {type: string}
+        name: {type: string}
+        sectionName: {type: string}
+        port: {type: integer}
+"""
 
 
 class ValuesError(Exception):
@@ -41,16 +120,11 @@ class ValuesError(Exception):
 def generate(values: Path, definitions: Schema | None = None) -> str:
     """The schema's text, with further `definitions` for `$ref`. Raises ValuesError."""
     text = values.read_text("utf-8")
-    if text.count(ROOT_MARK) != 2:  # noqa: PLR2004 - before and after
-        raise ValuesError(
-            f"{values.name} must have 2 `# @schema.root` lines; found {text.count(ROOT_MARK)}"
-        )
-    _, block, _ = text.split(ROOT_MARK)
-    root = _parsed(re.sub(r"(?m)^# ?", "", block), "@schema.root")
-    root["definitions"] = root.get("definitions", {}) | (definitions or {})
-    generator = Generator(text, root["definitions"], root.pop("optional", ()))
+    root = yaml.safe_load(ROOT)
+    root["definitions"] |= definitions or {}
+    generator = Generator(text, root["definitions"], root.pop("optional"))
     made = generator.object(yaml.compose(text), "")
-    made["properties"] |= root.pop("properties", {})
+    made["properties"] |= root.pop("properties")
     return json.dumps({"$schema": DRAFT} | root | made, indent=2) + "\n"
 
 

@@ -1,142 +1,12 @@
 # yaml-language-server: $schema=values.schema.json
 
-# @schema.root
-# title: Emporium chart values
-# # Keys added since the first release, which `helm upgrade --reuse-values` may omit:
-# optional: [upgrade, reads, requests.waiting, requests.purchaseRate, requests.purchaseRateBy,
-#   requests.refusalsMib, restock, simulate, tls.certManager, podSecurityContext, serviceAccount,
-#   frontend.autoscaling, frontend.service.externalTrafficPolicy, catalog.mode, order.mode,
-#   order.acknowledge, client.job.run, backup, ingress.paths, ingress.pathType, itemsOptions,
-#   monitoring.deprecatedMetrics, monitoring.traces, monitoring.prometheusRule.legacyAlertNames,
-#   monitoring.prometheusRule.failingPurchases, monitoring.prometheusRule.objective, clockReset,
-#   monitoring.prometheusRule.leaderChanges, monitoring.prometheusRule.failingRequests,
-#   monitoring.prometheusRule.slowDiskSeconds, monitoring.prometheusRule.fullRefusals,
-#   monitoring.prometheusRule.freeVolume, monitoring.prometheusRule.runbooks, zoneSpread,
-#   networkPolicy.dnsPorts, secrets.sellTokenGeneration, secrets.readTokenGeneration,
-#   secrets.tokenRotation, secrets.manageTokenGeneration, order.needsToken, priceDecimals,
-#   tls.mode, tls.plainHttp, tls.httpsBackend, ports.httpsOffset, client.syncJobs,
-#   archive, restore, httpRoute.paths, httpRoute.filters, httpRoute.timeouts, ingress.serversTransport,
-#   monitoring.prometheusRule.fullMemory, monitoring.prometheusRule.certificateDays, private]
-# properties:
-#   global: {type: object, description: Set by Helm for subcharts; unused}
-# definitions:
-#   publicPort: {type: integer, minimum: 1, maximum: 15535, description: Public port; the
-#       internal and health ports are offset from it}
-#   threads: {type: integer, minimum: 4, maximum: 512}
-#   resources:
-#     type: [object, 'null']
-#     additionalProperties: false
-#     properties:
-#       requests:
-#         type: [object, 'null']
-#         additionalProperties:
-#           type: [string, number]
-#       limits:
-#         type: [object, 'null']
-#         additionalProperties:
-#           type: [string, number]
-#   times:
-#     type: object
-#     additionalProperties: false
-#     properties:
-#       periodSeconds: {type: integer, minimum: 1, maximum: 300}
-#       timeoutSeconds: {type: integer, minimum: 1, maximum: 300}
-#       failureThreshold: {type: integer, minimum: 1, maximum: 1000}
-#     required: [periodSeconds, timeoutSeconds, failureThreshold]
-#   groupSize:
-#     enum: [1, 3, 5]
-#     description: Number of replicas; 1 requires acknowledge.fewerThanThreeReplicas
-#   tolerations:
-#     type: [array, 'null']
-#     items:
-#       type: object
-#       additionalProperties: false
-#       properties:
-#         key: {type: string}
-#         operator:
-#           enum: [Exists, Equal]
-#         value: {type: string}
-#         effect:
-#           enum: [NoSchedule, PreferNoSchedule, NoExecute, '']
-#         tolerationSeconds: {type: integer}
-#   certificates:
-#     type: [array, 'null']
-#     items:
-#       type: object
-#       additionalProperties: false
-#       properties:
-#         hosts:
-#           type: array
-#           items: {type: string}
-#         secretName: {type: string}
-#   parents:
-#     type: [array, 'null']
-#     items:
-#       type: object
-#       properties:
-#         group: {type: string}
-#         kind: {type: string}
-#         namespace: {type: string}
-#         name: {type: string}
-#         sectionName: {type: string}
-#         port: {type: integer}
-# @schema.root
-
-# -- Overrides the chart name in labels and object names
-nameOverride: ""
-# -- Overrides the prefix of all object names
-fullnameOverride: ""
-# -- Cluster DNS domain
-clusterDomain: cluster.local
-
 # @schema {enum: [shop, bookstore, stocks, toys]}
 # -- Store edition: `shop` for real sales, or `bookstore`, `stocks` or `toys`. It cannot change later
 edition: bookstore
-# @schema {pattern: "^[a-z0-9]*$"}
-# -- Response format of the edition's routes: `course` (if empty), `002` (stocks), `003` or `004`
-# (toys). See docs/teaching/presets.md
-dialect: ""
-# @schema {maxLength: 4}
-# -- Currency symbol in the web UI, such as `$`
-currency: ""
-# @schema {minimum: 0, maximum: 3}
-# -- Decimal places of the currency in the shop edition, such as 0 for yen. It cannot change later
-priceDecimals: 2
 # @schema {type: [boolean, "null"]}
 # -- Require a token on every route with the store's data, even with an order's key. Use it for real sales.
 # Null means false, but is rejected if the installed store is private
 private: null
-# @schema {enum: [primary-backup, leader, raft]}
-# -- Election mode: `primary-backup` (lowest ID leads), `leader` (frontends nominate the highest ID)
-# or `raft`. Fixed when a group forms; see docs/operating/groups.md
-mode: primary-backup
-# -- Initial catalog (`--set-file items=FILE`; see docs/reference/item-files.md), used only when the
-# catalog group forms. Empty uses the edition's items
-items: ""
-# @schema {propertyNames: {$ref: "#/definitions/itemField"}}
-# -- Nonstandard column names in `items`, such as `{price: Retail EUR}`
-itemsColumns: {}
-itemsOptions:
-  # -- Reject `items` if a column or sheet is not used
-  strict: false
-  # -- Sheet of a workbook; empty uses the first visible sheet with a header row
-  sheet: ""
-  # -- Round prices that have too many decimal places
-  roundPrices: false
-  # -- Columns of `items` to ignore
-  ignoreColumns: []
-# @schema {type: [integer, "null"], minimum: 0, maximum: 1000000000}
-# -- Initial stock of every item; null uses the stock in `items`
-itemsStock: null
-
-# Values that weaken the store's guarantees must be acknowledged here.
-acknowledge:
-  # -- Allow a single-replica group. Its downtime stops the store, and losing its disk loses the
-  # orders
-  fewerThanThreeReplicas: false
-  # -- Allow `persistence.enabled: false`. Deleting a majority of a group's pods then loses the
-  # orders
-  dataLossWithoutPersistence: false
 
 image:
   # -- Image registry. `localhost` means the images of `make images-load`, and gives a new store
@@ -165,278 +35,81 @@ image:
   # -- Names of image pull Secrets
   pullSecrets: []
 
-upgrade:
-  # -- Raise the feature level with a hook Job, after which older releases cannot run. Set it in a
-  # separate upgrade that changes no image; see docs/operating/upgrading.md
-  finalize: false
-  # @schema {minimum: 1, maximum: 3600}
-  # -- Time that the Job waits for every process to support the level; keep it below Helm's
-  # `--timeout`
-  waitSeconds: 120
+## Replicas and storage
 
-heartbeat:
-  # @schema {minimum: 1, maximum: 900000}
-  # -- Heartbeat interval
-  intervalMs: 250
-  # @schema {type: [integer, 'null'], minimum: 4, maximum: 3600000}
-  # -- Time without a heartbeat before a replica is considered failed; null means 4 intervals
-  failureTimeoutMs: null
-lease:
-  # @schema {type: [integer, 'null'], minimum: 1, maximum: 1800000}
-  # -- Cache lease duration; null means min(400, failure timeout / 2). Fixed when the catalog group
-  # forms
-  ms: null
-# @schema {enum: [lease, round]}
-# -- How the catalog leader serves linearizable reads: `lease`, or `round` (a round trip to a
-# majority, independent of clocks)
-reads: lease
-# @schema {enum: [auto, manual]}
-# -- How cluster time follows a step of the catalog's clocks: `auto` (after 15 s), or `manual` (with
-# `emporium reset-clock`)
-clockReset: auto
-requests:
-  # @schema {minimum: 1, maximum: 3600000}
-  # -- Deadline for a public request, including retries
-  timeoutMs: 5000
-  # @schema {minimum: 0, maximum: 100000}
-  # -- Maximum queued requests per process; more are rejected as overloaded
-  waiting: 10000
-  # @schema {type: [integer, 'null'], minimum: 1, maximum: 3600000}
-  # -- Maximum queue wait; null means half of `timeoutMs`
-  patienceMs: null
-  # @schema {minimum: 256, maximum: 16777216}
-  # -- Maximum request body size; larger bodies get 413. Unless it is lowered, carts and item
-  # batches may have at least 1 MiB
-  maxBodyBytes: 65536
-  # @schema {minimum: 0, maximum: 1000000}
-  # -- Maximum purchases per client per minute; more get 429. 0 disables the limit
-  purchaseRate: 0
-  # @schema {enum: [address, key]}
-  # -- Identify clients by `address` (shared behind an ingress controller) or by `key` (the
-  # idempotency key up to its first colon)
-  purchaseRateBy: address
-  # @schema {minimum: 1, maximum: 65536}
-  # -- Memory per catalog replica for the idempotency keys of rejected purchases, which are kept for
-  # 24 hours. At feature level 5, further rejections are kept for at least a minute
-  refusalsMib: 64
-restock:
-  # @schema {type: [integer, 'null'], minimum: 0, maximum: 3600000}
-  # -- Automatic restock interval; 0 disables it, null uses the edition's default
-  intervalMs: null
-  # @schema {type: [integer, 'null'], minimum: 1, maximum: 1000000}
-  # -- Restock items whose stock is below this number; null means 1
-  below: null
-  # @schema {type: [integer, 'null'], minimum: 1, maximum: 1000000}
-  # -- Stock after an automatic restock; null means 100
-  level: null
-simulate:
-  # @schema {type: [integer, 'null'], minimum: 0, maximum: 60000}
-  # -- Simulated latency of catalog and order replicas
-  storeDelayMs: null
-  # @schema {pattern: '^(order-[0-9]+@order=[1-9][0-9]*)?$'}
-  # -- Simulate one disk failure: `order-2@order=5` fails replica order-2 at order 5
-  failStore: ""
-journal:
-  # @schema {minimum: 0, maximum: 600000}
-  # -- Time to wait for a locked data directory
-  lockWaitMs: 10000
-  # @schema {minimum: 1, maximum: 10000}
-  # -- Maximum log entries per message
-  batchEntries: 256
-  # @schema {minimum: 1, maximum: 10000000}
-  # -- Log entries between snapshots
-  snapshotEntries: 1000
-  # @schema {minimum: 0, maximum: 10000000}
-  # -- Log entries retained before a snapshot, so that replicas can catch up
-  keepEntries: 2000
-  # @schema {minimum: 1, maximum: 1000000}
-  # -- Maximum writes in flight; more are rejected as overloaded
-  pendingProposals: 1024
-  # @schema {minimum: 1, maximum: 10000}
-  # -- Maximum events batched into one step and fsync
-  stepEvents: 1024
-# -- Open all routes, including fault injection, without authentication. Use only for lessons on a
-# private cluster
-faults: false
-# @schema {enum: [debug, info, warning, error]}
-# -- `debug`, `info`, `warning` or `error`
-logLevel: info
-# -- Listen address; use `"::"` in an IPv6 cluster
-host: 0.0.0.0
-ports:
-  # @schema {minimum: 1, maximum: 50000}
-  # -- Offset from a role's public port to its internal port
-  internalOffset: 1000
-  # @schema {minimum: 1, maximum: 50000}
-  # -- Offset from a role's public port to its health and metrics port
-  healthOffset: 2000
-  # @schema {minimum: 1, maximum: 50000}
-  # -- Offset from a role's public port to its HTTPS port
-  httpsOffset: 443
-tls:
-  # -- Secret with `tls.crt`, `tls.key` and `ca.crt`, which enables HTTPS and internal TLS. The
-  # certificate must name every role; see docs/operating/tls.md
-  existingSecret: ""
-  certManager:
-    # -- Issue a certificate per role with cert-manager, so that one role cannot impersonate another
-    enabled: false
-    issuer:
-      # -- Issuer name; empty creates a CA for this release
-      name: ""
-      # -- `Issuer`, `ClusterIssuer` or an external issuer kind
-      kind: Issuer
-      group: cert-manager.io
-    # @schema {enum: [auto, always, never]}
-    # -- Whether to certify `localhost` and the Services' short names: `always`, `never`, or `auto` if the
-    # release has its own CA or the installed certificates have them
-    shortNames: auto
-    # @schema {additionalProperties: true}
-    # -- Fields merged into each role's Certificate, such as `commonName`, `duration` and `privateKey`.
-    # Names and usages cannot be changed
-    extraSpec: {}
-  # -- Additional DNS names in the certificate that cert-manager issues for the frontends
-  dnsNames: []
-  # -- ConfigMap whose `ca.crt` has the trusted CAs; empty uses `ca.crt` of the certificates' Secrets
-  caConfigMap: ""
-  # @schema {enum: [accept, prefer, require]}
-  # -- A running store without TLS needs one upgrade each with `accept`, `prefer` and `require`.
-  # Archivers and jobs use HTTPS from `prefer` on. It has no effect without certificates
-  mode: require
-  # -- Make the Ingress and the HTTPRoute connect to the frontends with HTTPS
-  httpsBackend: false
-  # -- Also serve plain HTTP. Set it to false when all clients use HTTPS
-  plainHttp: true
+catalog:
+  # @schema {$ref: '#/definitions/groupSize'}
+  # -- 3 or 5; 1 requires `acknowledge.fewerThanThreeReplicas`. Changing it adds or removes voters
+  replicas: 3
+  persistence:
+    # -- Use persistent volumes; false requires `acknowledge.dataLossWithoutPersistence`
+    enabled: true
+    # -- Volume size per replica; see docs/operating/sizing.md
+    size: 1Gi
+    # -- Empty uses the default class; `-` uses none, for manually provisioned volumes
+    storageClass: ""
+    # @schema {minItems: 1, maxItems: 1, items: {enum: [ReadWriteOnce, ReadWriteOncePod]}}
+    accessModes: [ReadWriteOnce]
+    annotations: {}
+  # @schema {enum: ["", primary-backup, leader, raft]}
+  # -- Overrides `mode` for this group
+  mode: ""
+  # @schema {$ref: '#/definitions/publicPort'}
+  port: 8001
+  # @schema {$ref: '#/definitions/threads'}
+  threads: 16
+  service:
+    annotations: {}
+  # @schema {$ref: '#/definitions/resources'}
+  resources:
+    requests: {cpu: 100m, memory: auto, ephemeral-storage: 64Mi}
+    limits: {memory: 1280Mi, ephemeral-storage: 256Mi}
+  podAnnotations: {}
+  priorityClassName: ""
+  nodeSelector: {}
+  # @schema {$ref: '#/definitions/tolerations'}
+  tolerations: []
 
-secrets:
-  # -- Existing Secret with `internal` and `operator-token`, and optionally `manage-token`,
-  # `sell-token` and `read-token`, each with one or two lines, newest first. If empty, the chart
-  # generates one and keeps it across upgrades
-  existing: ""
-  # -- Secret whose key `tokens` has the hashes of named tokens; empty uses `FULLNAME-tokens`. It is
-  # optional, and `emporium token add` creates it
-  namedTokens: ""
-  # @schema {minimum: 1, maximum: 1000000}
-  # -- Increase to rotate the internal secret; follow the two steps in docs/operating/rotation.md
-  generation: 1
-  # -- Also accept the previous generation's secret
-  acceptPrevious: false
-  # @schema {minimum: 1, maximum: 1000000}
-  # -- Increase to rotate the operator token
-  operatorTokenGeneration: 1
-  # @schema {minimum: 1, maximum: 1000000}
-  # -- Increase to rotate the manage token
-  manageTokenGeneration: 1
-  # @schema {minimum: 1, maximum: 1000000}
-  # -- Increase to rotate the sell token
-  sellTokenGeneration: 1
-  # @schema {minimum: 1, maximum: 1000000}
-  # -- Increase to rotate the read token
-  readTokenGeneration: 1
-  # @schema {enum: [none, prepare, switch]}
-  # -- Step of a token rotation; see docs/operating/rotation.md. With `prepare` and `switch`, pods
-  # accept the old and the new token, and the Secret publishes the old or the new token
-  # respectively. With `none`, a new generation revokes the old token
-  tokenRotation: none
-
-# @schema {enum: [none, soft, nodes]}
-# -- Pod placement: `none`, `soft` (prefer separate nodes for a role's replicas) or `nodes` (require
-# a separate node for every pod of the StatefulSets)
-spread: soft
-# @schema {enum: [soft, hard]}
-# -- `soft` leaves zones to `spread`. `hard` keeps every zone below a majority of the catalog and
-# order groups, and requires nodes in three zones; see docs/operating/scaling.md
-zoneSpread: soft
-# @schema {additionalProperties: {type: object}}
-# -- Pod affinity; overrides the affinity generated by `spread`
-affinity: {}
-# @schema {items: {type: object}}
-# -- Spread constraints, including `labelSelector`; override those generated by `spread`
-topologySpreadConstraints: []
-# @schema {items: {type: object}}
-# -- Additional `/etc/hosts` entries
-hostAliases: []
-# @schema {items: {type: object}}
-# -- Additional environment variables for all pods; values must be strings
-extraEnv: []
-# @schema {items: {type: object}}
-# -- Additional volumes for all pods
-extraVolumes: []
-# @schema {items: {type: object}}
-# -- Additional volume mounts for all store containers
-extraVolumeMounts: []
-# @schema {items: {type: object}}
-# -- Sidecar containers for every StatefulSet
-extraContainers: []
-# @schema {items: {type: object}}
-# -- Additional manifests, installed verbatim
-extraObjects: []
-# @schema {additionalProperties: true}
-# -- Security context of all pods. An ID of `auto` is 10001, except that OpenShift assigns its own;
-# null removes a field
-podSecurityContext:
-  runAsNonRoot: true
-  runAsUser: auto
-  runAsGroup: auto
-  fsGroup: auto
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile:
-    type: RuntimeDefault
-serviceAccount:
-  # -- Annotations for every ServiceAccount, such as a cloud IAM role
-  annotations: {}
-  # -- Existing ServiceAccount per role; empty creates one
-  existing:
-    frontend: ""
-    cache: ""
-    catalog: ""
-    order: ""
-    client: ""
-    backup: ""
-    archive: ""
-    setup: ""
-# -- Annotations for every StatefulSet and Deployment
-annotations: {}
-# -- Annotations for every pod
-podAnnotations: {}
-# -- Labels for every pod; selector labels are reserved
-podLabels: {}
-# -- Priority class, unless a role sets its own
-priorityClassName: ""
-# -- Node selector, unless a role sets its own
-nodeSelector: {}
-# @schema {$ref: '#/definitions/tolerations'}
-# -- Tolerations, unless a role sets its own
-tolerations: []
-# @schema {minimum: 10, maximum: 3600}
-# -- Time from SIGTERM to SIGKILL. Leadership transfer and in-flight requests need up to 10 s
-terminationGracePeriodSeconds: 10
-# @schema {minimum: 0, maximum: 3600}
-# -- Time a pod must be ready before the next one is replaced
-minReadySeconds: 2
-
-probes:
-  # @schema {$ref: '#/definitions/times'}
-  # -- Polls `/healthz` until the process first responds
-  startup:
-    periodSeconds: 1
-    timeoutSeconds: 2
-    failureThreshold: 120
-  # @schema {$ref: '#/definitions/times'}
-  # -- `/readyz`: the replica is caught up and can reach a majority
-  readiness:
-    periodSeconds: 1
-    timeoutSeconds: 2
-    failureThreshold: 2
-  # @schema {$ref: '#/definitions/times'}
-  # -- `/healthz`: the driver is making progress. Dependencies are not checked
-  liveness:
-    periodSeconds: 5
-    timeoutSeconds: 5
-    failureThreshold: 6
-
-podDisruptionBudget:
-  # -- Allow only one eviction per role at a time
-  enabled: true
+order:
+  # @schema {$ref: '#/definitions/groupSize'}
+  # -- 3 or 5; 1 requires `acknowledge.fewerThanThreeReplicas`. Changing it adds or removes voters
+  replicas: 3
+  persistence:
+    # -- Use persistent volumes; false requires `acknowledge.dataLossWithoutPersistence`
+    enabled: true
+    # -- Volume size per replica; see docs/operating/sizing.md
+    size: 1Gi
+    # -- Empty uses the default class; `-` uses none, for manually provisioned volumes
+    storageClass: ""
+    # @schema {minItems: 1, maxItems: 1, items: {enum: [ReadWriteOnce, ReadWriteOncePod]}}
+    accessModes: [ReadWriteOnce]
+    annotations: {}
+  # @schema {enum: ["", primary-backup, leader, raft]}
+  # -- Overrides `mode` for this group
+  mode: ""
+  # @schema {enum: [sold, recorded]}
+  # -- Acknowledge a purchase once the catalog commits it (`sold`) or once the order group does too
+  # (`recorded`). Mode `raft` always uses `recorded`
+  acknowledge: sold
+  # @schema {$ref: '#/definitions/publicPort'}
+  port: 8011
+  # @schema {$ref: '#/definitions/threads'}
+  threads: 16
+  # -- Require an order's idempotency key or a token to read it. Always on in the `shop` edition
+  private: false
+  # -- Require the sell, manage or operator token to place an order. Always on in the `shop` edition
+  needsToken: false
+  service:
+    annotations: {}
+  # @schema {$ref: '#/definitions/resources'}
+  resources:
+    requests: {cpu: 100m, memory: auto, ephemeral-storage: 64Mi}
+    limits: {memory: 384Mi, ephemeral-storage: 256Mi}
+  podAnnotations: {}
+  priorityClassName: ""
+  nodeSelector: {}
+  # @schema {$ref: '#/definitions/tolerations'}
+  tolerations: []
 
 frontend:
   # @schema {minimum: 1, maximum: 100}
@@ -512,222 +185,7 @@ cache:
   # @schema {$ref: '#/definitions/tolerations'}
   tolerations: []
 
-catalog:
-  # @schema {$ref: '#/definitions/groupSize'}
-  # -- 3 or 5; 1 requires `acknowledge.fewerThanThreeReplicas`. Changing it adds or removes voters
-  replicas: 3
-  # @schema {enum: ["", primary-backup, leader, raft]}
-  # -- Overrides `mode` for this group
-  mode: ""
-  # @schema {$ref: '#/definitions/publicPort'}
-  port: 8001
-  # @schema {$ref: '#/definitions/threads'}
-  threads: 16
-  service:
-    annotations: {}
-  persistence:
-    # -- Use persistent volumes; false requires `acknowledge.dataLossWithoutPersistence`
-    enabled: true
-    # -- Volume size per replica; see docs/operating/sizing.md
-    size: 1Gi
-    # -- Empty uses the default class; `-` uses none, for manually provisioned volumes
-    storageClass: ""
-    # @schema {minItems: 1, maxItems: 1, items: {enum: [ReadWriteOnce, ReadWriteOncePod]}}
-    accessModes: [ReadWriteOnce]
-    annotations: {}
-  # @schema {$ref: '#/definitions/resources'}
-  resources:
-    requests: {cpu: 100m, memory: auto, ephemeral-storage: 64Mi}
-    limits: {memory: 1280Mi, ephemeral-storage: 256Mi}
-  podAnnotations: {}
-  priorityClassName: ""
-  nodeSelector: {}
-  # @schema {$ref: '#/definitions/tolerations'}
-  tolerations: []
-
-order:
-  # @schema {$ref: '#/definitions/groupSize'}
-  # -- 3 or 5; 1 requires `acknowledge.fewerThanThreeReplicas`. Changing it adds or removes voters
-  replicas: 3
-  # @schema {enum: ["", primary-backup, leader, raft]}
-  # -- Overrides `mode` for this group
-  mode: ""
-  # @schema {enum: [sold, recorded]}
-  # -- Acknowledge a purchase once the catalog commits it (`sold`) or once the order group does too
-  # (`recorded`). Mode `raft` always uses `recorded`
-  acknowledge: sold
-  # @schema {$ref: '#/definitions/publicPort'}
-  port: 8011
-  # @schema {$ref: '#/definitions/threads'}
-  threads: 16
-  # -- Require an order's idempotency key or a token to read it. Always on in the `shop` edition
-  private: false
-  # -- Require the sell, manage or operator token to place an order. Always on in the `shop` edition
-  needsToken: false
-  service:
-    annotations: {}
-  persistence:
-    # -- Use persistent volumes; false requires `acknowledge.dataLossWithoutPersistence`
-    enabled: true
-    # -- Volume size per replica; see docs/operating/sizing.md
-    size: 1Gi
-    # -- Empty uses the default class; `-` uses none, for manually provisioned volumes
-    storageClass: ""
-    # @schema {minItems: 1, maxItems: 1, items: {enum: [ReadWriteOnce, ReadWriteOncePod]}}
-    accessModes: [ReadWriteOnce]
-    annotations: {}
-  # @schema {$ref: '#/definitions/resources'}
-  resources:
-    requests: {cpu: 100m, memory: auto, ephemeral-storage: 64Mi}
-    limits: {memory: 384Mi, ephemeral-storage: 256Mi}
-  podAnnotations: {}
-  priorityClassName: ""
-  nodeSelector: {}
-  # @schema {$ref: '#/definitions/tolerations'}
-  tolerations: []
-
-client:
-  # -- In rendered manifests (Argo CD, `helm template`), run the Jobs that match the voters to the
-  # replicas. They need the client image
-  syncJobs: true
-  smoke:
-    # -- Let `helm test` check that all replicas are caught-up voters, that items can be read,
-    # and that the archive works
-    enabled: true
-    # @schema {minimum: 1, maximum: 3600}
-    # -- Smoke test timeout
-    deadlineSeconds: 120
-  job:
-    # -- Run a load test Job; see "Test job" in the README
-    enabled: false
-    # @schema {enum: [scenarios, client, sweep]}
-    # -- Workload: `scenarios` (deletes pods), `client` or `sweep`
-    run: scenarios
-    # -- Job arguments. `scenarios` takes names, numbers, `--list` and `--help`; empty runs all,
-    # including those that need `make e2e`. `client` and `sweep` take the flags of `emporium client`
-    args: []
-    # @schema {minimum: 1, maximum: 604800}
-    # -- Job timeout
-    deadlineSeconds: 1800
-    # -- Overrides `nodeSelector` for the Job
-    nodeSelector: {}
-  # @schema {$ref: '#/definitions/resources'}
-  resources:
-    requests: {cpu: 100m, memory: auto, ephemeral-storage: 64Mi}
-    limits: {memory: 384Mi, ephemeral-storage: 256Mi}
-
-backup:
-  # -- Create a CronJob that takes an online backup, verifies it and deletes the oldest backups. See
-  # docs/operating/backup.md
-  enabled: false
-  # -- Cron schedule
-  schedule: "17 3 * * *"
-  # @schema {minimum: 1, maximum: 1000}
-  # -- Number of backups to keep; backups of another history are kept in addition
-  keep: 7
-  # @schema {minimum: 60, maximum: 86400}
-  # -- Backup timeout
-  deadlineSeconds: 3600
-  volume:
-    # -- Existing claim for backups. If empty, the chart creates one that survives uninstalling
-    # (with S3, a temporary one per run)
-    existingClaim: ""
-    # -- Must hold a copy of every replica volume, plus `keep` + 1 backups (1 with S3) of 1.5
-    # volumes each: 6 + 8 * 1.5 = 18 GiB by default
-    size: 20Gi
-    # -- Empty uses the default class
-    storageClass: ""
-  s3:
-    # -- Store backups in this S3 bucket instead of the volume
-    bucket: ""
-    # -- Object key prefix, such as `shop/`
-    prefix: ""
-    # -- Bucket region
-    region: ""
-    # -- S3 endpoint URL; empty uses AWS
-    endpoint: ""
-    # -- Secret with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`; empty uses the
-    # ServiceAccount's cloud role
-    existingSecret: ""
-  # @schema {$ref: '#/definitions/resources'}
-  resources:
-    requests: {cpu: 100m, memory: auto, ephemeral-storage: 64Mi}
-    limits: {memory: 2Gi, ephemeral-storage: 256Mi}
-
-archive:
-  # -- Continuously archive the ledger to `s3://BUCKET[/PREFIX]`; empty disables the archive.
-  # See docs/operating/archive.md
-  url: ""
-  # -- Bucket region, also for `restore.from`
-  region: ""
-  # -- S3 endpoint URL, also for `restore.from`; empty uses AWS
-  endpoint: ""
-  # -- Secret with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, also for `restore.from`. Empty
-  # uses the cloud role of the `archive` ServiceAccount, and that of `catalog` for a restore
-  existingSecret: ""
-  # @schema {minimum: 1, maximum: 3650}
-  # -- Days to keep objects that a base backup supersedes; any time can still be restored
-  retentionDays: 7
-  # @schema {minimum: 1, maximum: 8760}
-  # -- Time between base backups
-  baseIntervalHours: 24
-  # @schema {minimum: 1, maximum: 9}
-  # -- Number of archivers. With two, archiving continues when a node fails
-  replicas: 2
-  # @schema {$ref: '#/definitions/resources'}
-  resources:
-    requests: {cpu: 50m, memory: auto, ephemeral-storage: 64Mi}
-    limits: {memory: 256Mi, ephemeral-storage: 256Mi}
-
-restore:
-  # -- Restore a store with empty volumes from `archive.url`, or start a new store if nothing is
-  # archived there. The catalog's pods need read access to the archive
-  ifExists: false
-  # -- Restore a new store from the archive at `s3://BUCKET[/PREFIX]`, which must exist unless it is
-  # `archive.url` and `ifExists` is set. It has no effect on an existing store
-  from: ""
-  # -- Restore the state at this time, such as `2026-03-01T12:00:00Z`; empty restores everything.
-  # Required if the archive is still being written
-  until: ""
-  # -- ID of the history to restore, if the archive has several
-  history: ""
-
-networkPolicy:
-  # -- Allow only the connections that the store needs
-  enabled: true
-  # @schema {items: {type: object}}
-  # -- NetworkPolicy peers allowed to reach the frontends; empty allows all
-  frontendFrom: []
-  # @schema {items: {type: object}}
-  # -- Peers allowed to read health and metrics, in addition to the nodes
-  monitoringFrom: []
-  # @schema {items: {type: object}}
-  # -- Peers that run the trace collector; empty allows any destination on its port
-  tracesTo: []
-  # @schema {items: {type: object}}
-  # -- Peers that serve DNS; empty allows any destination on `dnsPorts`, including node-local
-  # resolvers
-  dnsTo: []
-  # @schema {minItems: 1, items: {type: integer, minimum: 1, maximum: 65535}}
-  # -- UDP and TCP ports on which the resolvers listen; OpenShift uses 5353
-  dnsPorts: [53, 5353]
-  # @schema {items: {type: object}}
-  # -- API server peers, for the setup Job, scenario job and backups; empty allows any destination
-  # on `apiServerPorts`
-  apiServerTo: []
-  # @schema {minItems: 1, items: {type: integer, minimum: 1, maximum: 65535}}
-  # -- API server ports
-  apiServerPorts: [443, 6443]
-  # @schema {items: {type: integer, minimum: 1, maximum: 65535}}
-  # -- Ports on which the archiver and a restore reach the bucket; empty uses the port of
-  # `archive.endpoint`. Set it for a proxy, or for a Service with a different target port
-  bucketPorts: []
-  # @schema {items: {type: object}}
-  # -- Additional NetworkPolicy ingress rules for every pod, such as those of a service mesh
-  extraIngress: []
-  # @schema {items: {type: object}}
-  # -- Additional NetworkPolicy egress rules for every pod
-  extraEgress: []
+## Access from outside the cluster
 
 ingress:
   # -- Create an Ingress
@@ -771,6 +229,288 @@ httpRoute:
     # @schema {pattern: '^([0-9]{1,5}(h|m|s|ms)){0,4}$'}
     # -- Time for one attempt at a frontend, at most `request`; empty omits it
     backendRequest: ""
+
+## Archive and backups
+
+archive:
+  # -- Continuously archive the ledger to `s3://BUCKET[/PREFIX]`; empty disables the archive.
+  # See docs/operating/archive.md
+  url: ""
+  # -- Bucket region, also for `restore.from`
+  region: ""
+  # -- S3 endpoint URL, also for `restore.from`; empty uses AWS
+  endpoint: ""
+  # -- Secret with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, also for `restore.from`. Empty
+  # uses the cloud role of the `archive` ServiceAccount, and that of `catalog` for a restore
+  existingSecret: ""
+  # @schema {minimum: 1, maximum: 3650}
+  # -- Days to keep objects that a base backup supersedes; any time can still be restored
+  retentionDays: 7
+  # @schema {minimum: 1, maximum: 8760}
+  # -- Time between base backups
+  baseIntervalHours: 24
+  # @schema {minimum: 1, maximum: 9}
+  # -- Number of archivers. With two, archiving continues when a node fails
+  replicas: 2
+  # @schema {$ref: '#/definitions/resources'}
+  resources:
+    requests: {cpu: 50m, memory: auto, ephemeral-storage: 64Mi}
+    limits: {memory: 256Mi, ephemeral-storage: 256Mi}
+
+restore:
+  # -- Restore a store with empty volumes from `archive.url`, or start a new store if nothing is
+  # archived there. The catalog's pods need read access to the archive
+  ifExists: false
+  # -- Restore a new store from the archive at `s3://BUCKET[/PREFIX]`, which must exist unless it is
+  # `archive.url` and `ifExists` is set. It has no effect on an existing store
+  from: ""
+  # -- Restore the state at this time, such as `2026-03-01T12:00:00Z`; empty restores everything.
+  # Required if the archive is still being written
+  until: ""
+  # -- ID of the history to restore, if the archive has several
+  history: ""
+
+backup:
+  # -- Create a CronJob that takes an online backup, verifies it and deletes the oldest backups. See
+  # docs/operating/backup.md
+  enabled: false
+  # -- Cron schedule
+  schedule: "17 3 * * *"
+  # @schema {minimum: 1, maximum: 1000}
+  # -- Number of backups to keep; backups of another history are kept in addition
+  keep: 7
+  # @schema {minimum: 60, maximum: 86400}
+  # -- Backup timeout
+  deadlineSeconds: 3600
+  volume:
+    # -- Existing claim for backups. If empty, the chart creates one that survives uninstalling
+    # (with S3, a temporary one per run)
+    existingClaim: ""
+    # -- Must hold a copy of every replica volume, plus `keep` + 1 backups (1 with S3) of 1.5
+    # volumes each: 6 + 8 * 1.5 = 18 GiB by default
+    size: 20Gi
+    # -- Empty uses the default class
+    storageClass: ""
+  s3:
+    # -- Store backups in this S3 bucket instead of the volume
+    bucket: ""
+    # -- Object key prefix, such as `shop/`
+    prefix: ""
+    # -- Bucket region
+    region: ""
+    # -- S3 endpoint URL; empty uses AWS
+    endpoint: ""
+    # -- Secret with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`; empty uses the
+    # ServiceAccount's cloud role
+    existingSecret: ""
+  # @schema {$ref: '#/definitions/resources'}
+  resources:
+    requests: {cpu: 100m, memory: auto, ephemeral-storage: 64Mi}
+    limits: {memory: 2Gi, ephemeral-storage: 256Mi}
+
+## Items and prices
+
+# @schema {maxLength: 4}
+# -- Currency symbol in the web UI, such as `$`
+currency: ""
+# @schema {minimum: 0, maximum: 3}
+# -- Decimal places of the currency in the shop edition, such as 0 for yen. It cannot change later
+priceDecimals: 2
+# -- Initial catalog (`--set-file items=FILE`; see docs/reference/item-files.md), used only when the
+# catalog group forms. Empty uses the edition's items
+items: ""
+# @schema {propertyNames: {$ref: "#/definitions/itemField"}}
+# -- Nonstandard column names in `items`, such as `{price: Retail EUR}`
+itemsColumns: {}
+
+itemsOptions:
+  # -- Reject `items` if a column or sheet is not used
+  strict: false
+  # -- Sheet of a workbook; empty uses the first visible sheet with a header row
+  sheet: ""
+  # -- Round prices that have too many decimal places
+  roundPrices: false
+  # -- Columns of `items` to ignore
+  ignoreColumns: []
+
+# @schema {type: [integer, "null"], minimum: 0, maximum: 1000000000}
+# -- Initial stock of every item; null uses the stock in `items`
+itemsStock: null
+
+## Security
+
+tls:
+  # -- Secret with `tls.crt`, `tls.key` and `ca.crt`, which enables HTTPS and internal TLS. The
+  # certificate must name every role; see docs/operating/tls.md
+  existingSecret: ""
+  certManager:
+    # -- Issue a certificate per role with cert-manager, so that one role cannot impersonate another
+    enabled: false
+    issuer:
+      # -- Issuer name; empty creates a CA for this release
+      name: ""
+      # -- `Issuer`, `ClusterIssuer` or an external issuer kind
+      kind: Issuer
+      group: cert-manager.io
+    # @schema {enum: [auto, always, never]}
+    # -- Whether to certify `localhost` and the Services' short names: `always`, `never`, or `auto` if the
+    # release has its own CA or the installed certificates have them
+    shortNames: auto
+    # @schema {additionalProperties: true}
+    # -- Fields merged into each role's Certificate, such as `commonName`, `duration` and `privateKey`.
+    # Names and usages cannot be changed
+    extraSpec: {}
+  # -- Additional DNS names in the certificate that cert-manager issues for the frontends
+  dnsNames: []
+  # -- ConfigMap whose `ca.crt` has the trusted CAs; empty uses `ca.crt` of the certificates' Secrets
+  caConfigMap: ""
+  # @schema {enum: [accept, prefer, require]}
+  # -- A running store without TLS needs one upgrade each with `accept`, `prefer` and `require`.
+  # Archivers and jobs use HTTPS from `prefer` on. It has no effect without certificates
+  mode: require
+  # -- Make the Ingress and the HTTPRoute connect to the frontends with HTTPS
+  httpsBackend: false
+  # -- Also serve plain HTTP. Set it to false when all clients use HTTPS
+  plainHttp: true
+
+secrets:
+  # -- Existing Secret with `internal` and `operator-token`, and optionally `manage-token`,
+  # `sell-token` and `read-token`, each with one or two lines, newest first. If empty, the chart
+  # generates one and keeps it across upgrades
+  existing: ""
+  # -- Secret whose key `tokens` has the hashes of named tokens; empty uses `FULLNAME-tokens`. It is
+  # optional, and `emporium token add` creates it
+  namedTokens: ""
+  # @schema {minimum: 1, maximum: 1000000}
+  # -- Increase to rotate the internal secret; follow the two steps in docs/operating/rotation.md
+  generation: 1
+  # -- Also accept the previous generation's secret
+  acceptPrevious: false
+  # @schema {minimum: 1, maximum: 1000000}
+  # -- Increase to rotate the operator token
+  operatorTokenGeneration: 1
+  # @schema {minimum: 1, maximum: 1000000}
+  # -- Increase to rotate the manage token
+  manageTokenGeneration: 1
+  # @schema {minimum: 1, maximum: 1000000}
+  # -- Increase to rotate the sell token
+  sellTokenGeneration: 1
+  # @schema {minimum: 1, maximum: 1000000}
+  # -- Increase to rotate the read token
+  readTokenGeneration: 1
+  # @schema {enum: [none, prepare, switch]}
+  # -- Step of a token rotation; see docs/operating/rotation.md. With `prepare` and `switch`, pods
+  # accept the old and the new token, and the Secret publishes the old or the new token
+  # respectively. With `none`, a new generation revokes the old token
+  tokenRotation: none
+
+networkPolicy:
+  # -- Allow only the connections that the store needs
+  enabled: true
+  # @schema {items: {type: object}}
+  # -- NetworkPolicy peers allowed to reach the frontends; empty allows all
+  frontendFrom: []
+  # @schema {items: {type: object}}
+  # -- Peers allowed to read health and metrics, in addition to the nodes
+  monitoringFrom: []
+  # @schema {items: {type: object}}
+  # -- Peers that run the trace collector; empty allows any destination on its port
+  tracesTo: []
+  # @schema {items: {type: object}}
+  # -- Peers that serve DNS; empty allows any destination on `dnsPorts`, including node-local
+  # resolvers
+  dnsTo: []
+  # @schema {minItems: 1, items: {type: integer, minimum: 1, maximum: 65535}}
+  # -- UDP and TCP ports on which the resolvers listen; OpenShift uses 5353
+  dnsPorts: [53, 5353]
+  # @schema {items: {type: object}}
+  # -- API server peers, for the setup Job, scenario job and backups; empty allows any destination
+  # on `apiServerPorts`
+  apiServerTo: []
+  # @schema {minItems: 1, items: {type: integer, minimum: 1, maximum: 65535}}
+  # -- API server ports
+  apiServerPorts: [443, 6443]
+  # @schema {items: {type: integer, minimum: 1, maximum: 65535}}
+  # -- Ports on which the archiver and a restore reach the bucket; empty uses the port of
+  # `archive.endpoint`. Set it for a proxy, or for a Service with a different target port
+  bucketPorts: []
+  # @schema {items: {type: object}}
+  # -- Additional NetworkPolicy ingress rules for every pod, such as those of a service mesh
+  extraIngress: []
+  # @schema {items: {type: object}}
+  # -- Additional NetworkPolicy egress rules for every pod
+  extraEgress: []
+
+# @schema {additionalProperties: true}
+# -- Security context of all pods. An ID of `auto` is 10001, except that OpenShift assigns its own;
+# null removes a field
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: auto
+  runAsGroup: auto
+  fsGroup: auto
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+
+serviceAccount:
+  # -- Annotations for every ServiceAccount, such as a cloud IAM role
+  annotations: {}
+  # -- Existing ServiceAccount per role; empty creates one
+  existing:
+    frontend: ""
+    cache: ""
+    catalog: ""
+    order: ""
+    client: ""
+    backup: ""
+    archive: ""
+    setup: ""
+
+## Upgrades, tests and monitoring
+
+upgrade:
+  # -- Raise the feature level with a hook Job, after which older releases cannot run. Set it in a
+  # separate upgrade that changes no image; see docs/operating/upgrading.md
+  finalize: false
+  # @schema {minimum: 1, maximum: 3600}
+  # -- Time that the Job waits for every process to support the level; keep it below Helm's
+  # `--timeout`
+  waitSeconds: 120
+
+client:
+  # -- In rendered manifests (Argo CD, `helm template`), run the Jobs that match the voters to the
+  # replicas. They need the client image
+  syncJobs: true
+  smoke:
+    # -- Let `helm test` check that all replicas are caught-up voters, that items can be read,
+    # and that the archive works
+    enabled: true
+    # @schema {minimum: 1, maximum: 3600}
+    # -- Smoke test timeout
+    deadlineSeconds: 120
+  job:
+    # -- Run a load test Job; see "Test job" in the README
+    enabled: false
+    # @schema {enum: [scenarios, client, sweep]}
+    # -- Workload: `scenarios` (deletes pods), `client` or `sweep`
+    run: scenarios
+    # -- Job arguments. `scenarios` takes names, numbers, `--list` and `--help`; empty runs all,
+    # including those that need `make e2e`. `client` and `sweep` take the flags of `emporium client`
+    args: []
+    # @schema {minimum: 1, maximum: 604800}
+    # -- Job timeout
+    deadlineSeconds: 1800
+    # -- Overrides `nodeSelector` for the Job
+    nodeSelector: {}
+  # @schema {$ref: '#/definitions/resources'}
+  resources:
+    requests: {cpu: 100m, memory: auto, ephemeral-storage: 64Mi}
+    limits: {memory: 384Mi, ephemeral-storage: 256Mi}
+
+# @schema {enum: [debug, info, warning, error]}
+# -- `debug`, `info`, `warning` or `error`
+logLevel: info
 
 monitoring:
   # -- Also export metrics under their deprecated names
@@ -844,3 +584,220 @@ monitoring:
     # @schema {type: [object, 'null'], additionalProperties: {type: string}}
     labels:
       grafana_dashboard: "1"
+
+## Placement and availability
+
+# @schema {enum: [none, soft, nodes]}
+# -- Pod placement: `none`, `soft` (prefer separate nodes for a role's replicas) or `nodes` (require
+# a separate node for every pod of the StatefulSets)
+spread: soft
+# @schema {enum: [soft, hard]}
+# -- `soft` leaves zones to `spread`. `hard` keeps every zone below a majority of the catalog and
+# order groups, and requires nodes in three zones; see docs/operating/scaling.md
+zoneSpread: soft
+# -- Node selector, unless a role sets its own
+nodeSelector: {}
+# @schema {$ref: '#/definitions/tolerations'}
+# -- Tolerations, unless a role sets its own
+tolerations: []
+# @schema {additionalProperties: {type: object}}
+# -- Pod affinity; overrides the affinity generated by `spread`
+affinity: {}
+# @schema {items: {type: object}}
+# -- Spread constraints, including `labelSelector`; override those generated by `spread`
+topologySpreadConstraints: []
+# -- Priority class, unless a role sets its own
+priorityClassName: ""
+
+podDisruptionBudget:
+  # -- Allow only one eviction per role at a time
+  enabled: true
+
+# Values that weaken the store's guarantees must be acknowledged here.
+acknowledge:
+  # -- Allow a single-replica group. Its downtime stops the store, and losing its disk loses the
+  # orders
+  fewerThanThreeReplicas: false
+  # -- Allow `persistence.enabled: false`. Deleting a majority of a group's pods then loses the
+  # orders
+  dataLossWithoutPersistence: false
+
+## Names, addresses and additions to the pods
+
+# -- Overrides the chart name in labels and object names
+nameOverride: ""
+# -- Overrides the prefix of all object names
+fullnameOverride: ""
+# -- Cluster DNS domain
+clusterDomain: cluster.local
+# -- Listen address; use `"::"` in an IPv6 cluster
+host: 0.0.0.0
+
+ports:
+  # @schema {minimum: 1, maximum: 50000}
+  # -- Offset from a role's public port to its internal port
+  internalOffset: 1000
+  # @schema {minimum: 1, maximum: 50000}
+  # -- Offset from a role's public port to its health and metrics port
+  healthOffset: 2000
+  # @schema {minimum: 1, maximum: 50000}
+  # -- Offset from a role's public port to its HTTPS port
+  httpsOffset: 443
+
+# @schema {items: {type: object}}
+# -- Additional `/etc/hosts` entries
+hostAliases: []
+# -- Annotations for every StatefulSet and Deployment
+annotations: {}
+# -- Annotations for every pod
+podAnnotations: {}
+# -- Labels for every pod; selector labels are reserved
+podLabels: {}
+# @schema {items: {type: object}}
+# -- Additional environment variables for all pods; values must be strings
+extraEnv: []
+# @schema {items: {type: object}}
+# -- Additional volumes for all pods
+extraVolumes: []
+# @schema {items: {type: object}}
+# -- Additional volume mounts for all store containers
+extraVolumeMounts: []
+# @schema {items: {type: object}}
+# -- Sidecar containers for every StatefulSet
+extraContainers: []
+# @schema {items: {type: object}}
+# -- Additional manifests, installed verbatim
+extraObjects: []
+
+## Tuning
+
+# @schema {enum: [primary-backup, leader, raft]}
+# -- Election mode: `primary-backup` (lowest ID leads), `leader` (frontends nominate the highest ID)
+# or `raft`. Fixed when a group forms; see docs/operating/groups.md
+mode: primary-backup
+
+requests:
+  # @schema {minimum: 1, maximum: 3600000}
+  # -- Deadline for a public request, including retries
+  timeoutMs: 5000
+  # @schema {minimum: 0, maximum: 100000}
+  # -- Maximum queued requests per process; more are rejected as overloaded
+  waiting: 10000
+  # @schema {type: [integer, 'null'], minimum: 1, maximum: 3600000}
+  # -- Maximum queue wait; null means half of `timeoutMs`
+  patienceMs: null
+  # @schema {minimum: 256, maximum: 16777216}
+  # -- Maximum request body size; larger bodies get 413. Unless it is lowered, carts and item
+  # batches may have at least 1 MiB
+  maxBodyBytes: 65536
+  # @schema {minimum: 0, maximum: 1000000}
+  # -- Maximum purchases per client per minute; more get 429. 0 disables the limit
+  purchaseRate: 0
+  # @schema {enum: [address, key]}
+  # -- Identify clients by `address` (shared behind an ingress controller) or by `key` (the
+  # idempotency key up to its first colon)
+  purchaseRateBy: address
+  # @schema {minimum: 1, maximum: 65536}
+  # -- Memory per catalog replica for the idempotency keys of rejected purchases, which are kept for
+  # 24 hours. At feature level 5, further rejections are kept for at least a minute
+  refusalsMib: 64
+
+heartbeat:
+  # @schema {minimum: 1, maximum: 900000}
+  # -- Heartbeat interval
+  intervalMs: 250
+  # @schema {type: [integer, 'null'], minimum: 4, maximum: 3600000}
+  # -- Time without a heartbeat before a replica is considered failed; null means 4 intervals
+  failureTimeoutMs: null
+
+lease:
+  # @schema {type: [integer, 'null'], minimum: 1, maximum: 1800000}
+  # -- Cache lease duration; null means min(400, failure timeout / 2). Fixed when the catalog group
+  # forms
+  ms: null
+
+# @schema {enum: [lease, round]}
+# -- How the catalog leader serves linearizable reads: `lease`, or `round` (a round trip to a
+# majority, independent of clocks)
+reads: lease
+# @schema {enum: [auto, manual]}
+# -- How cluster time follows a step of the catalog's clocks: `auto` (after 15 s), or `manual` (with
+# `emporium reset-clock`)
+clockReset: auto
+
+journal:
+  # @schema {minimum: 0, maximum: 600000}
+  # -- Time to wait for a locked data directory
+  lockWaitMs: 10000
+  # @schema {minimum: 1, maximum: 10000}
+  # -- Maximum log entries per message
+  batchEntries: 256
+  # @schema {minimum: 1, maximum: 10000000}
+  # -- Log entries between snapshots
+  snapshotEntries: 1000
+  # @schema {minimum: 0, maximum: 10000000}
+  # -- Log entries retained before a snapshot, so that replicas can catch up
+  keepEntries: 2000
+  # @schema {minimum: 1, maximum: 1000000}
+  # -- Maximum writes in flight; more are rejected as overloaded
+  pendingProposals: 1024
+  # @schema {minimum: 1, maximum: 10000}
+  # -- Maximum events batched into one step and fsync
+  stepEvents: 1024
+
+probes:
+  # @schema {$ref: '#/definitions/times'}
+  # -- Polls `/healthz` until the process first responds
+  startup:
+    periodSeconds: 1
+    timeoutSeconds: 2
+    failureThreshold: 120
+  # @schema {$ref: '#/definitions/times'}
+  # -- `/readyz`: the replica is caught up and can reach a majority
+  readiness:
+    periodSeconds: 1
+    timeoutSeconds: 2
+    failureThreshold: 2
+  # @schema {$ref: '#/definitions/times'}
+  # -- `/healthz`: the driver is making progress. Dependencies are not checked
+  liveness:
+    periodSeconds: 5
+    timeoutSeconds: 5
+    failureThreshold: 6
+
+# @schema {minimum: 10, maximum: 3600}
+# -- Time from SIGTERM to SIGKILL. Leadership transfer and in-flight requests need up to 10 s
+terminationGracePeriodSeconds: 10
+# @schema {minimum: 0, maximum: 3600}
+# -- Time a pod must be ready before the next one is replaced
+minReadySeconds: 2
+
+## Lessons and experiments
+
+# @schema {pattern: "^[a-z0-9]*$"}
+# -- Response format of the edition's routes: `course` (if empty), `002` (stocks), `003` or `004`
+# (toys). See docs/teaching/presets.md
+dialect: ""
+
+restock:
+  # @schema {type: [integer, 'null'], minimum: 0, maximum: 3600000}
+  # -- Automatic restock interval; 0 disables it, null uses the edition's default
+  intervalMs: null
+  # @schema {type: [integer, 'null'], minimum: 1, maximum: 1000000}
+  # -- Restock items whose stock is below this number; null means 1
+  below: null
+  # @schema {type: [integer, 'null'], minimum: 1, maximum: 1000000}
+  # -- Stock after an automatic restock; null means 100
+  level: null
+
+# -- Open all routes, including fault injection, without authentication. Use only for lessons on a
+# private cluster
+faults: false
+
+simulate:
+  # @schema {type: [integer, 'null'], minimum: 0, maximum: 60000}
+  # -- Simulated latency of catalog and order replicas
+  storeDelayMs: null
+  # @schema {pattern: '^(order-[0-9]+@order=[1-9][0-9]*)?$'}
+  # -- Simulate one disk failure: `order-2@order=5` fails replica order-2 at order 5
+  failStore: ""

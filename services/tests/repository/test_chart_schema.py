@@ -15,9 +15,6 @@ import pytest
 from emporium.editions import OURS, find_edition
 from tests.support.chart import CHART
 
-MARK = "# @schema.root\n"
-ROOT = f"{MARK}# title: Some\n# definitions:\n#   few: {{type: [array, 'null']}}\n{MARK}"
-
 
 def generator() -> ModuleType:
     """The module beside the chart."""
@@ -33,11 +30,13 @@ def generator() -> ModuleType:
 SCHEMA = generator()
 
 
-def made(folder: Path, values: str, root: str = ROOT) -> dict[str, Any]:
+def made(folder: Path, values: str) -> dict[str, Any]:
     """The schema of these values."""
     path = folder / "values.yaml"
-    path.write_text(f"{root}\n{values}", "utf-8")
-    return dict(json.loads(SCHEMA.generate(path)))
+    path.write_text(values, "utf-8")
+    whole = dict(json.loads(SCHEMA.generate(path, {"few": {"type": ["array", "null"]}})))
+    del whole["properties"]["global"]  # Helm's own
+    return whole
 
 
 @pytest.mark.parametrize(
@@ -85,12 +84,6 @@ def test_values_that_say_too_little_are_refused(tmp_path: Path, values: str, tex
     """The error names the value."""
     with pytest.raises(SCHEMA.ValuesError, match=f"^{re.escape(text)}"):
         made(tmp_path, values)
-
-
-def test_the_block_for_the_whole_has_to_be_there(tmp_path: Path) -> None:
-    """Its beginning and end are marked."""
-    with pytest.raises(SCHEMA.ValuesError, match=r"@schema\.root"):
-        made(tmp_path, "on: true", root="")
 
 
 def test_the_chart_knows_the_dialects_of_each_edition() -> None:
