@@ -27,6 +27,7 @@ from typing import IO, Any, Final, Protocol
 from emporium.admin._backup import in_pod
 from emporium.admin._inspect import quarantine
 from emporium.admin._inspect.survey import PULLED
+from emporium.admin._kubectl_messages import Messages
 from emporium.contracts._health.commands import FORCE_NEW
 from emporium.contracts._rules.price_decimals import DEFAULT_DECIMALS, decimals_in, decimals_record
 from emporium.contracts.edition import COURSE
@@ -209,16 +210,19 @@ class Pods:
         source: IO[bytes] | None = None,
         out: IO[bytes] | None = None,
         about: str = "",
+        timeout_s: float | None = None,
     ) -> str:
         """Run kubectl with the text `given` or the file `source` as its input. Returns its output,
         or an empty string if the output goes to the file `out`. Raises LocalError."""
+        # A credential plugin may ask for a password. Piped input belongs to this command.
+        messages, interactive = Messages(), not given and os.isatty(0)
         try:
             with tempfile.TemporaryFile() as text:
                 text.write(given.encode())
                 text.seek(0)
                 with subprocess.Popen(
                     self.command(*words),
-                    stdin=source or text,
+                    stdin=source or (None if interactive else text),
                     stdout=out or subprocess.PIPE,
                     stderr=subprocess.PIPE,
                 ) as process:
@@ -226,39 +230,48 @@ class Pods:
                         process,
                         source or out,
                         lambda size: self.progress(f"{about}: {size / 1e6:,.0f} MB"),
+                        messages,
+                        timeout_s,
                     )
         except FileNotFoundError:
             raise LocalError(f"{self.kubectl} not found", "install it and add it to PATH") from None
-        except subprocess.TimeoutExpired:
+        except subprocess.TimeoutExpired as expired:
             raise LocalError(
-                f"kubectl {words[0]} timed out after {COMMAND_S:.0f} s without progress"
+                f"kubectl {words[0]} timed out after {expired.timeout:.0f} s without progress"
             ) from None
         if process.returncode:
-            errors = told.decode(errors="replace").strip().splitlines() or ["no output"]
-            # kubectl's own last line only repeats that the command failed.
-            lines = [line for line in errors if not line.startswith("command terminated")]
-            raise LocalError(f"kubectl {' '.join(words[:3])}: {(lines or errors)[-1]}")
+            call = " ".join(word for word in words[:3] if not word.startswith("-"))
+            raise LocalError(f"kubectl {call}: {messages.reason(told) or 'no output'}")
         return (output or b"").decode()
 
 
 def wait_for_end(
-    process: subprocess.Popen[bytes], data: IO[bytes] | None, show: Callable[[int], object]
+    process: subprocess.Popen[bytes],
+    data: IO[bytes] | None,
+    show: Callable[[int], object],
+    messages: Messages | None = None,
+    timeout_s: float | None = None,
 ) -> tuple[bytes, bytes]:
     """Wait for a process to exit, and return its stdout and stderr. `show` gets the number of bytes
     that it has read from, or written to, the file `data`. Raises subprocess.TimeoutExpired when no
-    data is transferred for `COMMAND_S`."""
-    moved, until = 0, time.monotonic() + COMMAND_S
+    data is transferred for `timeout_s`. That limit is `COMMAND_S` by default, and once `messages`
+    has shown what may be a login prompt."""
+    moved, since, limit_s = 0, time.monotonic(), timeout_s or COMMAND_S
     try:
         while True:
             try:
                 return process.communicate(timeout=SHOWN_S)
-            except subprocess.TimeoutExpired:
+            except subprocess.TimeoutExpired as expired:
+                if messages:
+                    messages.show(expired.stderr or b"")
+                    limit_s = COMMAND_S if messages.shown else limit_s
                 # The child shares this file offset, so it shows the child's progress.
                 offset = os.lseek(data.fileno(), 0, os.SEEK_CUR) if data else 0
                 if offset != moved:
-                    moved, until = offset, time.monotonic() + COMMAND_S
+                    moved, since = offset, time.monotonic()
                     show(moved)
-                elif time.monotonic() > until:
+                elif time.monotonic() > since + limit_s:
+                    expired.timeout = limit_s
                     raise
     except BaseException:
         process.kill()

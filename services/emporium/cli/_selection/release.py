@@ -75,11 +75,12 @@ def _only_store(release: Pods) -> str:
     return stores[0]
 
 
-def running_pods(release: Pods, role: str) -> list[Pod]:
+def running_pods(release: Pods, role: str, timeout_s: float | None = None) -> list[Pod]:
     """The running pods of a role, with ready pods first and terminating pods last. Raises
     LocalError if there are none."""
+    # kubectl's own --request-timeout would make it ignore the service account of a pod.
     listing = release.run(
-        "get", "pods", "-l", f"{_COMPONENT}={role}", "-o", "json", "--request-timeout=20s"
+        "get", "pods", "-l", f"{_COMPONENT}={role}", "-o", "json", timeout_s=timeout_s
     )
     pods = [
         pod

@@ -27,6 +27,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from emporium.admin._backup.pods import Pods
+from emporium.admin._kubectl_messages import Messages
 from emporium.cli._selection.credentials import trust_of
 from emporium.cli._selection.release import Pod, name_of, pods_hint, running_pods
 from emporium.cli._shared.console import Console
@@ -35,6 +36,7 @@ from emporium.local.errors import LocalError
 
 _LOOPBACK: Final = "127.0.0.1"
 _START_S: Final = 15.0
+_SEARCH_S: Final = 20.0
 _PROBE_S: Final = 5.0
 _FRESH_S: Final = 0.5
 """How long the result of a probe or of a failed search for a pod is reused."""
@@ -170,7 +172,8 @@ class Tunnel(socketserver.ThreadingTCPServer):
             self._lost, self._upstream = self._upstream.pod, None
             self._forwarder.close()
         try:
-            news = f"Reconnected through {self.connect(running_pods(self._release, self._role))}."
+            pods = running_pods(self._release, self._role, _SEARCH_S)
+            news = f"Reconnected through {self.connect(pods)}."
         except LocalError as error:
             news = f"warning: {error}"
         if self._closed:
@@ -197,11 +200,11 @@ def _port_forward(release: Pods, pod: str, port: int) -> Iterator[int]:
         deadline = time.monotonic() + _START_S
         while True:
             over = process.poll() is not None or time.monotonic() > deadline
-            text = os.pread(output.fileno(), 1 << 16, 0).decode(errors="replace").strip()
-            if found := re.search(r"Forwarding from \S+:(\d+) ", text):
+            written = os.pread(output.fileno(), 1 << 16, 0)
+            if found := re.search(rb"Forwarding from \S+:(\d+) ", written):
                 break
             if over:
-                reason = text.rpartition("\n")[2] or f"no response within {_START_S:g} s"
+                reason = Messages().reason(written) or f"no response within {_START_S:g} s"
                 raise LocalError(f"kubectl port-forward: {reason}")
             time.sleep(_POLL_S)
         yield int(found[1])
