@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import re
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
@@ -38,6 +39,8 @@ HEAD = (
 `primary-backup`, and "leader" or "follower" in other modes. For a non-voter, it shows "learner"."""
 SHORT = ("role", "id", "address", "pid", "replica")
 NOTE = "note"
+_POD_COLUMNS = ("pod", "state", "replica", "epoch", "commit", "lag", "disk free")
+_POD_ADDRESS = re.compile(r"([^.]+)\.[^.]+\.[^.]+\.svc[.:]")  # POD.SERVICE.NAMESPACE.svc
 _LASTING_EXITS = (unsupported.TITLE, CANNOT_APPLY)
 
 
@@ -192,10 +195,30 @@ def _flag(status: dict[str, Any], name: str) -> bool | None:
 
 def show(console: Console, reports: list[ProcessReport]) -> None:
     """Print the table of `emporium status`."""
-    _show_columns(console, reports, HEAD)
+    if all(map(_pod, reports)):
+        _show_pods(console, reports)
+    else:
+        _show_columns(console, reports, HEAD)
     for each in reports:
         if archive := archive_fields((each.leading and each.gauges) or {}):
             _show_archive(console, archive)
+
+
+def _pod(report: ProcessReport) -> str:
+    found = _POD_ADDRESS.match(report.address)
+    return found[1] if found else ""
+
+
+def _show_pods(console: Console, reports: list[ProcessReport]) -> None:
+    """Print a table that fits 80 columns for a healthy store with a short name."""
+    behind = ("caught up",) if any(each.caught_up is False for each in reports) else ()
+    _show_columns(console, reports, _POD_COLUMNS + behind + _note_column(reports))
+    if modes := {each.role: each.mode for each in reports if each.mode}:
+        console.line(f"Modes: {', '.join(f'{role}={mode}' for role, mode in modes.items())}")
+
+
+def _note_column(reports: list[ProcessReport]) -> tuple[str, ...]:
+    return (NOTE,) if any(report.note for report in reports) else ()
 
 
 def _show_archive(console: Console, archive: dict[str, Any]) -> None:
@@ -207,13 +230,12 @@ def _show_archive(console: Console, archive: dict[str, Any]) -> None:
 
 def show_short(console: Console, reports: list[ProcessReport]) -> None:
     """Print the table of `emporium up`: addresses and primaries, and notes where there are any."""
-    notes = (NOTE,) if any(report.note for report in reports) else ()
-    _show_columns(console, reports, SHORT + notes)
+    _show_columns(console, reports, SHORT + _note_column(reports))
 
 
 def _show_columns(console: Console, reports: list[ProcessReport], names: tuple[str, ...]) -> None:
-    columns = [HEAD.index(name) for name in names]
-    console.table(names, [[row[column] for column in columns] for row in map(_row, reports)])
+    rows = [dict(zip(HEAD, _row(each), strict=True), pod=_pod(each)) for each in reports]
+    console.table(names, [[row[name] for name in names] for row in rows])
     level = max(
         (
             each.feature_level or 0

@@ -54,6 +54,27 @@ def run(cluster, monkeypatch, capsys):
     return status
 
 
+def test_the_table_of_pods_fits_a_terminal(cluster, run, capsys):
+    """JSON keeps the addresses, and a replica in trouble brings more columns."""
+    pods, cluster["modes"] = [], {"catalog": "primary-backup", "order": "raft"}
+    for row in (*cluster["frontends"], *cluster["replicas"]):
+        group = f"shop-emporium-{row.get('role', 'frontend')}"
+        pods.append(f"{group}-{row['id']}")
+        row["address"] = f"{pods[-1]}.{group}-headless.shop.svc.cluster.local:8000"
+        row |= {"disk_free_bytes": 500 << 30, "disk_size_bytes": 900 << 30, "caught_up": True}
+
+    def lines():
+        cli.main(["status", "--url", URL])
+        return capsys.readouterr().out.splitlines()
+
+    assert max(map(len, lines())) <= 80
+    assert [line.split()[0] for line in lines()[1 : len(pods) + 1]] == pods
+    assert "raft" in "".join(lines())
+    assert run()[2]["frontend-0"]["address"] == cluster["frontends"][0]["address"]
+    cluster["replicas"][1] |= {"caught_up": False, "diverged": True}
+    assert {"no", "diverged"} <= {*lines()[len(cluster["frontends"]) + 2].split()}
+
+
 def test_the_status_fails_if_the_frontend_cannot_sell(cluster, run):
     """The other frontends were not asked, so the reason names this frontend."""
     cluster["frontends"].append(cluster["frontends"][0] | {"id": 1, "self": False})
