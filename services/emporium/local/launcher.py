@@ -116,7 +116,8 @@ class Launcher:
             if running:
                 raise LocalError(
                     f"a store is already running in {self.folder.root} ({', '.join(running)})",
-                    f"stop it with {self.folder.command('down')}",
+                    f"stop it with {self.folder.command('down')}, or start a second store with"
+                    " --data DIR --port N",
                 )
             lost_data.check_catalog(self.folder, stopped=True)
             if not exists(self.folder.store_file):
@@ -224,7 +225,8 @@ class Launcher:
                 if why := ports.refusal(endpoint.host, port):
                     raise LocalError(
                         f"port {port} ({_port_use(endpoint, port)}) {why}",
-                        "free the port, or choose other ports with --config FILE",
+                        "free the port, or move all ports: add --port N to `emporium up`, or"
+                        ' ARGS="--port N" to `make up`',
                     )
 
     def environment(self, endpoint: Endpoint) -> dict[str, str]:

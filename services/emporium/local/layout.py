@@ -4,7 +4,7 @@ A **plan** is everything that `up` decides before it starts a process. It is sav
 run.json, so that `emporium start` runs a replica again with the same settings. An **endpoint** is
 one process in the plan.
 
-Ports count from a base (8000, or a free block for a temporary store): frontends 8000, 8010, 8020 …;
+Ports count from a base (8000, `--port`, or a temporary store's free block): frontends 8000, 8010 …;
 catalog 8001 to 8009; order 8011 to 8019; cache 8031. The internal port is 1000 higher, the health
 port 2000 higher. A config file in the course designs' format (`type,ip:port`) sets the ports
 instead. A group of two has no majority after a crash, so the plan adds a third voter and marks it

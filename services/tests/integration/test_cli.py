@@ -173,7 +173,7 @@ def test_taken_port(run, config: Path, folder: StoreFolder) -> None:
     port = int(config.read_text().splitlines()[0].rpartition(":")[2])
     with closing(socket.create_server((HOST, port))):
         text = run("up", "--config", str(config), code=1)
-    assert f"{port} (frontend-0)" in text
+    assert f"{port} (frontend-0)" in text and "--port" in text
     assert not folder.run_file.exists()
 
 

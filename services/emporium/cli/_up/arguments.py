@@ -22,7 +22,9 @@ from emporium.cli._shared.item_files import read_item_file, write_new
 from emporium.cli._up.settings import (
     CONFIG,
     FRONTENDS,
+    LAYOUT,
     OPTIONS,
+    PORT,
     chosen_settings,
     chosen_text,
     ignored_settings,
@@ -45,6 +47,8 @@ from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.folder import StoreFolder, read_json, read_store, write_json, write_private
 from emporium.local.layout import (
     DEFAULT_COUNTS,
+    FIRST_OFFSET,
+    STEP,
     Endpoint,
     Plan,
     check_config,
@@ -107,7 +111,9 @@ def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> Reque
     items, notes = _items(arguments, edition, decimals, is_new=existing is None)
     usual_mode = edition.defaults.cache_mode or ("server" if has_cache else "off")
     cache_mode = chosen.pop("CACHE_MODE", usual_mode)
-    endpoints = with_third_voters(endpoints, ports.is_free)
+    endpoints = with_cache(with_third_voters(endpoints, ports.is_free), cache_mode, ports.is_free)
+    if port := remembered.get(PORT.name):
+        endpoints = _moved(endpoints, int(port))
     usual = {"order_mode": edition.defaults.order_mode}
     settings = dict(modes.settings_of(modes.recorded(existing or usual) | arguments.mode))
     settings |= _settings(arguments, edition.defaults, dialect or "")
@@ -124,7 +130,7 @@ def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> Reque
     plan = Plan(
         edition.name,
         cache_mode,
-        with_cache(endpoints, cache_mode, ports.is_free),
+        endpoints,
         str(folder.items_file) if has_items_file else "",
         arguments.faults,
         tuple(settings.items()),
@@ -235,14 +241,27 @@ def _check_settings(plan: Plan, folder: StoreFolder) -> None:
 
 
 def _chosen_layout(arguments: argparse.Namespace, folder: StoreFolder) -> dict[str, str]:
-    """The values of --frontend and --config, from the options or the last run. A config file may be
-    temporary, so its lines are remembered instead of its path. Raises FileError and LocalError."""
-    recorded = read_json(folder.settings_file) or {}
-    found = {each.name: chosen_text(each, arguments, {}, recorded) for each in (FRONTENDS, CONFIG)}
+    """The values of --frontend, --config and --port, from the options or the last run. A config
+    file replaces the last run's layout. It may be temporary, so its lines are remembered instead of
+    its path. Raises FileError and LocalError."""
+    recorded = {} if arguments.config else read_json(folder.settings_file) or {}
+    found = {each.name: chosen_text(each, arguments, {}, recorded) for each in LAYOUT}
     if arguments.config:
         endpoints, _ = _from_lines(read_config(arguments.config), arguments.config)
-        found = {CONFIG.name: "\n".join(f"{each.role},{each.address}" for each in endpoints)}
+        found[CONFIG.name] = "\n".join(f"{each.role},{each.address}" for each in endpoints)
+        del found[FRONTENDS.name]
     return {name: text for name, text in found.items() if text}
+
+
+def _moved(endpoints: tuple[Endpoint, ...], base: int) -> tuple[Endpoint, ...]:
+    """The same processes, at the default offsets from `base`. Raises LocalError if a config file
+    has more frontends than fit there."""
+    moved = tuple(
+        replace(each, port=base + FIRST_OFFSET[each.role] + STEP[each.role] * each.replica)
+        for each in endpoints
+    )
+    config_endpoints([(each.role, each.host, each.port, f"--port {base}") for each in moved])
+    return moved
 
 
 def _resized(endpoints: tuple[Endpoint, ...], counts: dict[str, int]) -> tuple[Endpoint, ...]:

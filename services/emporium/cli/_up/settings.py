@@ -17,7 +17,7 @@ from emporium.cli._shared.setting_options import option_of
 from emporium.local._private_format import fenced, is_private
 from emporium.local.errors import CommandLineError
 from emporium.local.folder import StoreFolder, read_json, write_json
-from emporium.local.layout import MOST_FRONTENDS
+from emporium.local.layout import LAST_PORT, MOST_FRONTENDS, STEP
 from emporium.ops.config._archive_target import TARGET, is_url
 from emporium.ops.config._store_variable import STORE_VARIABLE
 from emporium.ops.config.arguments import of_kind
@@ -38,8 +38,17 @@ CONFIG: Final[Setting[Any]] = Setting(
     "file with one `role,ip:port` line per process, on loopback only; overrides --catalog, --order"
     " and --frontend; pass it again after you edit it",
     name="CONFIG",
-    default_text="ports from 8000",
+    default_text="none",
 )
+PORT: Final[Setting[Any]] = Setting(
+    whole(1, LAST_PORT - STEP["frontend"] * (MOST_FRONTENDS - 1)),
+    "",
+    "port of the first frontend; all other ports move with it",
+    name="BASE_PORT",
+    default_text="8000, or the ports of --config or --like",
+)
+LAYOUT: Final = (FRONTENDS, CONFIG, PORT)
+"""The remembered options that choose the processes and their ports. They have no variable."""
 _SHORT: Final = {
     f"{PREFIX}ORDER_ACKNOWLEDGE": "--acknowledge",
     f"{PREFIX}CACHE_MODE": "--cache",
@@ -49,6 +58,7 @@ _SHORT: Final = {
 OPTIONS: Final = {
     **{each.variable: option_of(each) for each in (*TABLE, CONFIG) if each.scope != "launcher"},
     FRONTENDS.variable: "--frontend",
+    PORT.variable: "--port",
     **_SHORT,
 }
 """The command-line option for each environment variable."""
@@ -63,10 +73,10 @@ def add_setting_options(parser: argparse.ArgumentParser) -> None:
     parser.epilog = (
         "If a remembered option is omitted, its environment variable applies (EMPORIUM_CURRENCY for"
         " --currency, and so on), then its value from the last run, then the default. An empty"
-        " option value resets it. --frontend and --config have no variable."
+        " option value resets it. --frontend, --config and --port have no variable."
     )
     groups = {title: parser.add_argument_group(f"{title} (remembered)") for title in TOPICS}
-    for setting in sorted((*_ACCEPTED, FRONTENDS, CONFIG), key=lambda each: OPTIONS[each.variable]):
+    for setting in sorted((*_ACCEPTED, *LAYOUT), key=lambda each: OPTIONS[each.variable]):
         add_option(groups[topic_of(setting)], setting)
 
 
@@ -103,7 +113,7 @@ def record_settings(
 ) -> list[str]:
     """Save the settings and the record of this `run` in settings.json for the next `up`. Returns a
     line that lists the saved settings, if there are any."""
-    names = [each.name for each in (*REMEMBERED, FRONTENDS, CONFIG)]
+    names = [each.name for each in (*REMEMBERED, *LAYOUT)]
     kept = {name: settings[name] for name in names if name in settings}
     write_json(folder.settings_file, fenced(kept) | (run.record(folder) if run else {}))
     if not is_private(kept):

@@ -167,6 +167,51 @@ def test_ports_and_frontends_are_remembered(up, data, tmp_path):
     assert [each.port for each in up().plan.of("frontend")] == [8000, 8010, 8020]
 
 
+def ports_of(run):
+    """The public port of each process."""
+    return {each.name: each.port for each in run.plan.endpoints}
+
+
+def test_a_port_moves_all_ports_until_it_is_reset(up, data, monkeypatch):
+    """The variable of a single service has no effect, and a backup omits the port."""
+    monkeypatch.setenv("EMPORIUM_PORT", "6100")
+    usual = ports_of(up())
+    for port in (7100, 7200):
+        moved = {name: each - 8000 + port for name, each in usual.items()}
+        assert ports_of(up("--port", port)) == ports_of(up()) == moved
+    assert not portable_settings(StoreFolder(data))
+    assert ports_of(up("--port", "")) == usual
+
+
+@pytest.mark.parametrize("preset", ["000", "002"])
+def test_a_port_keeps_the_processes_of_a_preset(up, preset):
+    """000 gets third voters, and the replicas of 002 are far below its frontend."""
+    usual, moved = ports_of(up("--like", preset)), ports_of(up("--port", 7100))
+    assert moved.keys() == usual.keys() and moved["frontend-0"] == 7100
+    assert len({*moved.values()} & {*range(7100, 7200)}) == len(usual)
+
+
+def test_a_port_overrides_only_the_ports_of_a_config(up, tmp_path):
+    """A config that is passed later overrides the remembered port."""
+    (config := tmp_path / "config").write_text(CONFIG)
+    first = up("--config", config).plan
+    for words in (("--port", 6100), (), ("--port", 6100, "--config", config)):
+        addresses = [each.address for each in up(*words).plan.endpoints]
+        assert addresses == ["127.0.0.1:6100", "[::1]:6101", "127.0.0.1:6111"]
+    assert up("--config", config).plan == up().plan == first
+
+
+def test_a_port_must_leave_room_for_all_processes(up, data, tmp_path):
+    """A config may list more frontends than `--frontend` allows."""
+    for port in (0, -1, 63456, "http"):
+        assert "63455" in up("--port", port, code=2).text
+    more = "".join(f"frontend,127.0.0.1:{7001 + n}\n" for n in range(9))
+    (config := tmp_path / "config").write_text(CONFIG + more)
+    assert "--port" in up("--port", 63455, "--config", config, code=1).text
+    assert not data.exists()
+    assert up("--port", 63455, "--frontend", 9).plan.endpoint("frontend-8").health_port == 65535
+
+
 def test_a_backup_carries_only_chosen_settings_that_hold_on_any_machine(up, data, tmp_path):
     """The edition's cache size is not a choice."""
     (config := tmp_path / "config").write_text(CONFIG)
