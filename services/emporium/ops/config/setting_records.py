@@ -194,7 +194,10 @@ class CommonSettings:
     )
     health_offset: int = _setting(OFFSET, "2000", "offset of the health port from the public port")
     output_dir: str = _setting(
-        TEXT, "", "directory for the activity log", default_text="standard output"
+        TEXT,
+        "",
+        "directory for the activity log, the audit log and the replicas' CSV files",
+        default_text="none",
     )
     edition: str = _setting(
         MODULE,

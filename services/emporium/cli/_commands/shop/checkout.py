@@ -71,7 +71,8 @@ def register(commands: Commands) -> None:
         parser.add_argument(
             "--key",
             type=idempotency_key,
-            help="the order's idempotency key; it must match, and replaces a token (default: none)",
+            help="the order's idempotency key; it must match, and replaces a token unless the"
+            " store is private (default: none)",
         )
         if name == "cancel":
             parser.add_argument(
