@@ -36,7 +36,7 @@ KILLS ?= 20
 
 # A set PYTHON is taken as it is; otherwise the first of these that is new enough.
 PYTHON ?=
-CANDIDATES := $(if $(PYTHON),$(PYTHON),python3 python3.13 python3.12 python3.11 python3.14)
+CANDIDATES := $(if $(PYTHON),$(PYTHON),python3 python3.13 python3.12 python3.11 python3.14 python3.15)
 GOOD_ENOUGH := import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 11))
 
 .DEFAULT_GOAL := help
@@ -62,11 +62,11 @@ demo: $(LOCAL_READY) ## Kill the leader of a store under load, and verify the or
 	@$(RUN) -m emporium demo $(ARGS)
 
 .PHONY: up
-up: $(LOCAL_READY) ## Run a local store in the foreground (ARGS="--faults ...")
+up: $(LOCAL_READY) ## Run a local store in the foreground (ARGS="--port 7100 --faults")
 	@$(RUN) -m emporium up $(ARGS)
 
 .PHONY: shop
-shop: $(READY) ## Run the example ticket shop with fake payments (ARGS="--port 5050")
+shop: $(LOCAL_READY) ## Run the example ticket shop with fake payments (ARGS="--port 5050")
 	@$(RUN) docs/ticket_sale/demo.py $(ARGS)
 
 SITE := services/emporium_tools/manual_site

@@ -1,4 +1,4 @@
-# Runs .ci/run on Linux, and `make demo` and `make up` on macOS.
+# Runs .ci/run on Linux, and the demo, a store, the shop and the first lesson on macOS.
 # Every week and for a version tag, also runs each part of the full suite.
 # For a version tag, then publishes the chart and the signed images, with SBOM and
 # provenance attestations, to ghcr.io/OWNER/REPOSITORY, and the Python packages as a GitHub release.
@@ -84,6 +84,25 @@ jobs:
           .venv/bin/emporium down
           wait "$up"
           .venv/bin/emporium verify
+      - name: Open the buyer's page of make shop
+        run: |
+          make shop >"$RUNNER_TEMP/shop.log" &
+          shop=$!
+          until grep -qs Ctrl-C "$RUNNER_TEMP/shop.log"; do
+            kill -0 "$shop"
+            sleep 1
+          done
+          curl -fsS "$(sed -n 's/^Buyers: *//p' "$RUNNER_TEMP/shop.log")" | grep "Early bird"
+          kill "$shop"
+          wait "$shop" || true
+      - name: Start the lesson "Fix a store"
+        run: |
+          . .venv/bin/activate
+          cp -r docs/lab_store "$RUNNER_TEMP/my-store"
+          cd "$RUNNER_TEMP/my-store"
+          emporium check-lab lab.toml | tee verdicts # exits with 1, because the store has bugs
+          grep -E 'API +failed' verdicts
+          grep -E 'Hits +passed' verdicts
   publish:
     if: startsWith(github.ref, 'refs/tags/v')
     needs: test

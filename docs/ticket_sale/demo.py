@@ -5,6 +5,8 @@ import importlib
 import logging
 import os
 import secrets
+import shlex
+import socket
 import subprocess
 import sys
 import tempfile
@@ -19,9 +21,11 @@ from emporium import Client
 from emporium.lab.cluster.local import LocalCluster
 from emporium.local.folder import StoreFolder
 from emporium.local.interrupts import stop_signals_interrupt
-from emporium.local.ports import refusal
+from emporium.local.layout import MOST_FRONTENDS, port_offsets
+from emporium.local.ports import free_base, is_free, refusal
 
-HOST = "127.0.0.1"
+HOST, PORT = "127.0.0.1", 5050
+LARGEST_STORE = {"frontend": MOST_FRONTENDS, "catalog": 5, "order": 5, "cache": 1}
 
 
 def add_tickets(store: Client) -> None:
@@ -37,12 +41,30 @@ def add_tickets(store: Client) -> None:
         store.create_item(item, title=title, topic="tickets", price=price, uses={"hall": 1}, **more)
 
 
-def run(stack: ExitStack, port: int, options: list[str]) -> int:
+def listen(port: int) -> socket.socket:
+    """Open a port. Werkzeug would also look up the host's name, which takes 35 s on some Macs."""
+    if problem := refusal(HOST, port):
+        sys.exit(f'make shop: port {port} {problem}; choose another with ARGS="--port N"')
+    return socket.create_server((HOST, port))
+
+
+def print_commands(data: Path) -> None:
+    """Print commands that can be pasted into a shell."""
+    emporium = str(Path(sys.executable).with_name("emporium"))
+    print("Failover:", shlex.join([emporium, "kill", "catalog-0", "--data", str(data)]))
+    backend = str(Path(__file__).with_name("backend.py"))
+    reconcile = shlex.join([sys.executable, "-m", "flask", "--app", backend, "reconcile"])
+    print(f"Refunds:  (set -a; . {shlex.quote(str(data / 'env'))}; {reconcile})")
+
+
+def run(stack: ExitStack, port: int | None, options: list[str]) -> int:
     """Serve until the store stops, and return its exit status."""
+    if port is None:
+        port = PORT if is_free(HOST, PORT) and is_free(HOST, PORT + 1) else free_base(HOST, [0, 1])
     ports = {"backend": port, "fake_stripe": port + 1}
-    for each in ports.values():
-        if problem := refusal(HOST, each):
-            sys.exit(f'make shop: port {each} {problem}; choose another with ARGS="--port N"')
+    sockets = {name: stack.enter_context(listen(each)) for name, each in ports.items()}
+    if not any(each.startswith("--config") for each in options):
+        options = [*options, "--port", str(free_base(HOST, port_offsets(LARGEST_STORE)))]
     data = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="emporium-shop-")))
     command = [sys.executable, "-m", "emporium", "up", "--edition", "shop", "--currency", "$"]
     command += ["--private", *options, "--data", str(data)]
@@ -69,16 +91,16 @@ def run(stack: ExitStack, port: int, options: list[str]) -> int:
         no_proxy=HOST,
     )
     os.environ.update(settings)
-    (data / "env").write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
+    lines = [f"{name}={shlex.quote(value)}\n" for name, value in settings.items()]
+    (data / "env").write_text("".join(lines))
     logging.getLogger("werkzeug").setLevel(logging.WARNING)
     for name, each in ports.items():
-        server = make_server(HOST, each, importlib.import_module(name).app, threaded=True)
+        app = importlib.import_module(name).app
+        server = make_server(HOST, each, app, threaded=True, fd=sockets[name].fileno())
         threading.Thread(target=server.serve_forever, daemon=True).start()
     print(f"Buyers:   http://{HOST}:{port}/")
     print(f"Staff:    {frontends[0]}/ (sign in with {manage_token})")
-    print(f"Failover: {Path(sys.executable).with_name('emporium')} kill catalog-0 --data {data}")
-    flask = f"{sys.executable} -m flask --app {Path(__file__).with_name('backend.py')}"
-    print(f"Refunds:  (set -a; . {data}/env; {flask} reconcile)")
+    print_commands(data)
     print("Payments are fake. Ctrl-C stops everything and deletes the orders.")
     sys.stdout.writelines(up.stdout)
     return up.wait()
@@ -86,10 +108,10 @@ def run(stack: ExitStack, port: int, options: list[str]) -> int:
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, epilog="Other options go to emporium up.")
-    port_help = "port of the shop; the payment service uses the next (default: 5050)"
-    parser.add_argument("--port", type=int, default=5050, help=port_help)
+    port_help = f"port of the shop; payments use the next (default: {PORT}, or a free port)"
+    parser.add_argument("--port", type=int, help=port_help)
     arguments, others = parser.parse_known_args()
-    if arguments.port not in range(1, 65535):
+    if arguments.port is not None and arguments.port not in range(1, 65535):
         parser.error(f"--port must be from 1 to 65534, not {arguments.port}")
     sys.stdout.reconfigure(line_buffering=True)
     with suppress(KeyboardInterrupt), stop_signals_interrupt(), ExitStack() as cleanup:
