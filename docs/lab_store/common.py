@@ -1,6 +1,7 @@
 """Addresses and helpers of the toy store in docs/teaching/fix-a-store.md. It has bugs to find."""
 
 import json
+import socket
 from pathlib import Path
 from typing import Any
 
@@ -11,6 +12,9 @@ CATALOG = 8081
 REPLICAS = {3: 8084, 2: 8083, 1: 8082}  # order replicas by ID; the highest reachable ID leads
 
 Reply = tuple[dict[str, Any], int]  # a JSON body and an HTTP status
+
+# Flask's server looks up the name of its address before it listens. That takes 35 s on some Macs.
+socket.getfqdn = lambda name="": name
 
 
 def call(port: int, path: str, body: object = None) -> Reply:
