@@ -5,14 +5,17 @@ import socket
 import subprocess
 import sys
 from contextlib import suppress
+from types import SimpleNamespace
 
 import psutil
 import pytest
 
+from emporium.cli.main import main
 from emporium.editions import designs
+from emporium.lab._check_lab import processes
 from emporium.local.ports import free_base
 from tests.support.documented_commands import is_seen, repository_terminal, steps
-from tests.support.lab_variants import LEAN, setting
+from tests.support.lab_variants import BREAKS_ON_DISK, DEAD_LEADER, LEAN, setting
 from tests.support.sampling import sampled
 from tests.support.student_store import (
     COMMAND,
@@ -40,6 +43,11 @@ server = socket.create_server(("127.0.0.1", int(sys.argv[1])))
 connection = server.accept()
 pathlib.Path("asked").touch()
 signal.pause()
+"""
+NO_REVERSE_LOOKUPS = """\
+import os, sys
+LOOKUPS = ("socket.gethostbyaddr", "socket.getnameinfo")
+sys.addaudithook(lambda event, _: event in LOOKUPS and os._exit(99))
 """
 
 
@@ -98,6 +106,15 @@ def test_a_store_that_does_not_start_is_not_checked(tmp_path, command, settings,
     assert not running_in(tmp_path)
 
 
+@pytest.mark.parametrize("platform", ["darwin", "linux"])
+def test_a_late_start_on_macos_names_the_reverse_lookup(tmp_path, monkeypatch, capsys, platform):
+    """Other systems do not have that delay."""
+    monkeypatch.setattr(processes, "sys", SimpleNamespace(platform=platform))
+    lone_process(tmp_path, "sleep 300", "startup_seconds = 0")
+    assert main(["check-lab", str(tmp_path), f"--output={tmp_path}"]) == 2
+    assert ("getfqdn" in capsys.readouterr().out) == (platform == "darwin")
+
+
 def test_another_program_on_a_port_is_left_alone(tmp_path):
     """It may be the same store, so `setup` must not delete its data."""
     port = lone_process(tmp_path, "touch started", 'setup = "touch started"')
@@ -107,14 +124,24 @@ def test_another_program_on_a_port_is_left_alone(tmp_path):
 
 
 @pytest.mark.acceptance
-def test_the_corrected_store_passes(tmp_path):
-    """Only the replicated role is killed."""
+def test_the_corrected_store_passes(tmp_path, monkeypatch):
+    """Only the replicated role is killed, and no process makes a reverse lookup."""
+    (tmp_path / "sitecustomize.py").write_text(NO_REVERSE_LOOKUPS)
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=":")
     lesson_store(tmp_path)
     status, report = check_lab(tmp_path)
     assert (status, with_verdict(report, "passed")) == (0, LAB_3)
     killed = {each["process"] for each in report["timeline"]["events"] if each["what"] == "killed"}
     assert killed == {"order-1", "order-2", "order-3"}
     assert not running_in(tmp_path)
+
+
+@pytest.mark.acceptance
+def test_grading_finds_a_failover_bug_behind_a_race(tmp_path):
+    """`setup` leaves the damaged file, so the kills need a new copy."""
+    lesson_store(tmp_path, edits=LEAN + BREAKS_ON_DISK + DEAD_LEADER)
+    (row,) = check_lab(tmp_path, "--checks=crash", "--repeat=1")[1]["submissions"]
+    assert [name for name, runs in row["checks"].items() if runs["failed"]] == ["race", "crash"]
 
 
 def quick_store(path, bugs=()):

@@ -22,6 +22,7 @@ class Variant:
     violations: dict = field(default_factory=dict)  # by check; "a|b" allows either rule
     arguments: tuple = ()
     unchecked: str = ""  # a check that must be "not checked"
+    passed: tuple = ()  # checks that must pass although another does not
     shows: tuple = ()  # triples of a check, a field of its result, and a text in that field
 
 
@@ -147,6 +148,33 @@ def read_locked():
         if readers == 0:
             lock.release()
 """
+POOL = """
+pool, unpooled = threading.Semaphore(5), app.wsgi_app
+def pooled(*arguments):
+    with pool:
+        return unpooled(*arguments)
+app.wsgi_app = pooled
+"""
+ON_OVERLAP = """
+alone, broken = threading.Lock(), load("broken", [])
+def fragile():
+    if not alone.acquire(blocking=False):
+        broken.append(1)
+        with lock: pass  # overlap
+    if broken:
+        return error(500, "log mismatch")
+    try:
+        return buy()
+    finally:
+        alone.release()
+app.view_functions["buy"] = fragile
+"""
+COUNT_LATE = """
+uncounted = set()
+def count_late(number):
+    uncounted.add(str(number))
+    threading.Timer(0.15, uncounted.discard, [str(number)]).start()
+"""
 DUMMY = """
 [[process]]
 name = "dummy"
@@ -232,6 +260,25 @@ ONE_PORT = [
 READER_LOCK = [(CATALOG, "time.sleep(0.01)", "read_locked()"), define(CATALOG, READ_LOCKED)]
 LAB_2 = [*without_replica(3), *without_replica(2), *NO_CACHE, *NO_RESTOCK]
 NO_ORDER_ROUTE = [*LAB_2, define(FRONTEND, DROP_ORDER_ROUTE)]
+DEADLOCK = [
+    define(FRONTEND, POOL),
+    (COMMON, "timeout=30", "timeout=None"),
+    setting("timeout_seconds = 2"),
+]
+BREAKS = [define(ORDER, ON_OVERLAP), setting("timeout_seconds = 3")]
+BREAKS_ON_DISK = [*BREAKS, (ORDER, "pass  # overlap", 'save("broken", broken)')]
+LATE_COUNTER = [  # advances after the response, so even consecutive purchases share a number
+    define(ORDER, COUNT_LATE),
+    (ORDER, "orders), default=0) + 1", "{*orders} - uncounted), default=0) + 1"),
+    before(ORDER, "new = {str", "count_late(number); "),
+]
+LONG_QUEUE = [(CATALOG, "sleep(0.002)", "sleep(1)"), setting("timeout_seconds = 2")]
+DEAD_LEADER = [(FRONTEND, '        app.config["leader"] = elect()\n', "")]
+NO_CATCH_UP = [(ORDER, 'store(call(peer, "/replica")[0])', "pass")]
+NO_SETUP = [(LAB, "setup = …\n", "")]
+STOPPED = {"race": "stopped_serving"}
+KILLS = ("crash", "recovery")
+CRASH, RACE_AND_CRASH = ("--checks", "crash"), ("--checks", "race,crash")
 MICROSERVICES = setting('lab = "microservices"')
 MISSING = "lost_order|reused_number"  # depends on whether a lookup or a purchase comes first
 BOTH_CAUSES = (("cache", "message", "3 clients"), ("cache", "cause", "duplicate"))
@@ -267,7 +314,45 @@ VARIANTS = {
     ),
     "late_fill": Variant(LATE_FILL, 1, {"cache": "stale_fill"}, shows=BOTH_CAUSES),
     "duplicate_entries": Variant(DUPLICATE_ENTRIES, 1, {"cache": "stale_fill"}, shows=BOTH_CAUSES),
+    # Stores with a race, which must not decide the other checks
+    "deadlock": Variant(DEADLOCK, 1, STOPPED, passed=("restock", *KILLS, "replicas")),
+    "breaks": Variant(BREAKS, 1, STOPPED, CRASH, passed=KILLS),
+    "breaks_and_exits": Variant(
+        [*BREAKS, (ORDER, "pass  # overlap", "os._exit(1)")], 1, STOPPED, CRASH, passed=KILLS
+    ),
+    "breaks_no_failover": Variant(
+        BREAKS + DEAD_LEADER + NO_SETUP, 1, STOPPED | {"crash": "unavailable"}, RACE_AND_CRASH
+    ),
+    "breaks_no_catch_up": Variant(
+        BREAKS + NO_CATCH_UP, 1, STOPPED | {"recovery": MISSING}, RACE_AND_CRASH, passed=("crash",)
+    ),
+    "breaks_keeps_data": Variant(BREAKS + NO_SETUP, 1, STOPPED, CRASH, passed=KILLS),
+    "breaks_keeps_suspect_data": Variant(
+        BREAKS + NO_CATCH_UP + NO_SETUP, 1, STOPPED, CRASH, unchecked="recovery"
+    ),
+    "breaks_on_disk": Variant(
+        BREAKS_ON_DISK, 1, STOPPED, CRASH, "crash", shows=(("crash", "message", "`setup`"),)
+    ),
+    "late_counter": Variant(
+        LATE_COUNTER,
+        1,
+        {"race": "reused_number"},
+        ("--checks", "cache,race,crash"),
+        passed=("cache", *KILLS),
+    ),
+    "late_counter_in_recovery": Variant(  # only in order-2, once it has restarted
+        [
+            *LATE_COUNTER,
+            define(ORDER, "restarted = bool(orders)"),
+            before(ORDER, "uncounted.add", "if ID == 2 and restarted: "),
+        ],
+        1,
+        {"race": "reused_number"},
+        RACE_AND_CRASH,
+        passed=KILLS,
+    ),
     # Runs that prove nothing
+    "long_queue": Variant(LONG_QUEUE, 2, arguments=("--checks", "race"), unchecked="race"),
     "few_books": Variant(BOOKSTORE + stock(2), 2, unchecked="crash"),
     "few_toys": Variant(stock(12), 2, unchecked="race"),
     "dummy_catalog": Variant(NO_CACHE + DUMMY_CATALOG, 2, unchecked="hits"),
@@ -305,6 +390,7 @@ def verify(name, status, report):
     assert (status, found.keys()) == (variant.status, variant.violations.keys()), seen
     assert all(rule in variant.violations[check].split("|") for check, rule in found.items()), seen
     assert variant.unchecked in ("", *with_verdict(report, "not checked")), seen
+    assert {*variant.passed} <= {*with_verdict(report, "passed")}, seen
     for check, key, text in variant.shows:
         assert text in str(checks[check][key]), (text, checks[check][key])
     if found.get("cache") == "stale_fill":  # the evidence shows the concurrent readers

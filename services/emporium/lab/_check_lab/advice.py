@@ -63,7 +63,7 @@ ADVICE: Final = {
     ),
     "failed_restart": Advice(
         "The process cannot read the files that it wrote, or fails while it catches up. A step"
-        " that works only once belongs in `setup`.",
+        " that a restart must not repeat belongs in `setup`.",
         f"{_LESSON}7-catching-up",
     ),
     "oversold": Advice(
@@ -78,6 +78,12 @@ ADVICE: Final = {
     ),
     "wrong_rejection": Advice(
         "The comparison with the stock is wrong, or a conflict is reported as a lack of stock.",
+        _ATOMIC,
+    ),
+    "stopped_serving": Advice(
+        "A deadlock, such as a full thread pool that waits for an invalidation, or a lock that is"
+        " not released after an error. Or concurrent updates have corrupted shared state, such as"
+        " a log index. If the store is only slow, raise timeout_seconds.",
         _ATOMIC,
     ),
     "reused_number": _NUMBERING,

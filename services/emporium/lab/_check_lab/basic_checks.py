@@ -8,7 +8,7 @@ from typing import Final
 
 from emporium.client.orders import READ, SELL
 from emporium.lab._check_lab.client import Call, Item
-from emporium.lab._check_lab.problems import Failure, NotChecked, unusable
+from emporium.lab._check_lab.problems import Failure, NotChecked
 from emporium.lab._check_lab.responses import ERROR, UNCLEAR, integer
 from emporium.lab._check_lab.shopper import SELL_OUT_S, Shopper, concurrently, rounds
 from emporium.lab.checkers.history import REFUSED, UNKNOWN
@@ -51,7 +51,7 @@ def api(shopper: Shopper) -> str:
         message = f"The store did not return a proper error for {', nor for '.join(wrong)}."
         raise Failure("wrong_response", message, *wrong.values())
     if doubtful:
-        raise unusable(doubtful[0])
+        raise shopper.unusable(doubtful[0])
     return f"{len(probes)} impossible requests rejected"
 
 
@@ -78,7 +78,7 @@ def cache(shopper: Shopper) -> str:
             alone += shopper.verify_stock(item, "stale_stock")
             if "{type}" in shopper.lab.api.placeholders and shopper.accounts[item].lowest:
                 if not (sale := shopper.trade(item, 1, SELL)).ok:
-                    raise unusable(sale)
+                    raise shopper.unusable(sale)
                 shopper.verify_stock(item, "stale_stock")
         except Failure:
             # This item's stock was wrong. All items share the cache, so later checks cannot rely on
@@ -165,7 +165,8 @@ def _sell_out(shopper: Shopper, item: Item) -> Call | None:
         call = shopper.trade(item, min(stock, shopper.lab.api.largest_order))
         if not call.ok:
             rejected = call.meaning.outcome == REFUSED and shopper.wrong_rejection(call)
-            raise NotChecked(f"{item} could not be sold out. {rejected or unusable(call)}", call)
+            reason = rejected or shopper.unusable(call)
+            raise NotChecked(f"{item} could not be sold out. {reason}", call)
         shopper.accept_stock(item)
         if account.start > stock - call.quantity:
             if not shopper.trade(item, 1).ok:

@@ -9,9 +9,16 @@ from contextlib import contextmanager, suppress
 from typing import Final
 
 from emporium.lab._check_lab.client import Call, Item
-from emporium.lab._check_lab.problems import Failure, Inconclusive, NotChecked, Problem
+from emporium.lab._check_lab.problems import (
+    ORDER_RULES,
+    STOPPED,
+    Failure,
+    Inconclusive,
+    NotChecked,
+    Problem,
+)
 from emporium.lab._check_lab.processes import Processes
-from emporium.lab._check_lab.races import crowd, too_few_orders
+from emporium.lab._check_lab.races import crowd, still_selling, too_few_orders
 from emporium.lab._check_lab.shopper import Shopper, concurrently
 from emporium.lab.checkers.history import now_ns
 from emporium.ops.terminal import plural
@@ -29,8 +36,15 @@ class FaultChecks:
     time."""
 
     def __init__(
-        self, shopper: Shopper, processes: Processes, progress: Callable[[str], None]
+        self,
+        shopper: Shopper,
+        processes: Processes,
+        progress: Callable[[str], None],
+        *,
+        alone: bool,
     ) -> None:
+        """With `alone`, `crash` places no concurrent orders."""
+        self._alone = alone
         # Problems that one check found, but that count against another check. The key is the name
         # of that other check.
         self.revised: dict[str, Problem] = {}
@@ -46,14 +60,14 @@ class FaultChecks:
         """Kill and restart each replica in turn, and check that the store keeps serving. From the
         second kill on, a restarted replica may become the leader, and expose that it has not caught
         up. Such a failure counts against the `recovery` check instead of this check."""
-        doubt = self._buy_concurrently() if self._lab.api.numbered else None
+        doubt = self._buy_concurrently() if self._lab.api.numbered and not self._alone else None
         for group in self._lab.groups():
             for name in group:
                 try:
                     self._prepare(buy=self._lab.shows_data_of(name))
                     self._kill_and_serve(name)
                 except Failure as failure:
-                    if failure.rule == "failed_restart":
+                    if failure.rule == "failed_restart" or self.involves_no_fault(failure):
                         raise
                     if "recovery" in self.revised:
                         raise NotChecked(_DIVERGED) from None
@@ -78,37 +92,28 @@ class FaultChecks:
         the reason why a pass would be inconclusive, if any."""
         shopper = self._shopper
         self._wait_for_recovery()
-        try:
+        with still_selling(shopper):
             for _ in crowd(shopper):
                 self._progress("placing concurrent orders")
-            doubt = too_few_orders(shopper)
-        except Failure as failure:
-            self.revised["race"] = failure
-            shopper.forget_orders()
-            doubt = Inconclusive(
-                f"Concurrent orders fail without faults: {failure}", *failure.calls
-            )
         # Do not verify the stock here, because `races.race` reports lost stock updates.
         shopper.accept_stock(*shopper.accounts)
-        return doubt
+        return too_few_orders(shopper)
 
     def _require_order_lookup(self) -> None:
         if self._lab.edition != "bookstore" and not self._lab.api.order:
             raise Inconclusive("Lost orders cannot be seen, because api.order is empty.")
 
     def involves_no_fault(self, failure: Failure) -> bool:
-        """Whether two orders got the same number with no fault between them."""
-        if failure.rule != "reused_number":
-            return False
-        first, second = failure.calls
-        return not any(first.sent < each.at < second.received for each in self._processes.events)
+        """Whether a failure came before the first fault, or two orders got the same number with no
+        fault between them."""
+        if not self._shopper.faulty:
+            return True
+        return failure.rule == "reused_number" and not self._processes.disturbed(failure.calls)
 
     def _is_due_to_restart(self, failure: Failure) -> bool:
         """Whether a failure was caused by recovery rather than by replication. Faulty recovery
         loses the oldest order or the orders placed during an outage, but keeps new orders. Faulty
         replication loses new orders, or leaves gaps elsewhere."""
-        if self.involves_no_fault(failure):
-            return False
         orders = list(self._shopper.orders.values())
         missed = [each for each in orders if any(each.sent in span for span in self._outages)]
         if not self._processes.down or failure.calls[0] in missed:
@@ -131,7 +136,9 @@ class FaultChecks:
                 self._serve(read_first=False)
             else:
                 self._kill_and_serve(name)
-        except Failure:
+        except Failure as failure:
+            if self.involves_no_fault(failure):
+                raise
             raise NotChecked(_DIVERGED) from None
 
     def recovery(self) -> str:
@@ -251,7 +258,7 @@ class FaultChecks:
             if not shopper.faulty:
                 self._verify()
         except Failure as failure:
-            if shopper.faulty:
+            if shopper.faulty or failure.rule in (STOPPED, *ORDER_RULES):
                 raise
             raise NotChecked(f"The store fails without faults: {failure}", *failure.calls) from None
         time.sleep(self._lab.stale_seconds)

@@ -131,11 +131,15 @@ class Gradebook:
 
 
 def _reason(plain: Plain) -> str:
+    """Every violation of a run, or else the first reason why it is incomplete."""
+    reasons = []
     for check in plain["checks"]:
         if check["required"] and check["verdict"] == plain["verdict"] != PASSED:
             shared = sum(each["message"] == check["message"] for each in plain["checks"]) > 1
             prefix = "" if shared else f"{title(check['name'])}: "
-            return prefix + " ".join(check["message"].split())[:2000]
+            reasons.append(prefix + " ".join(check["message"].split())[:2000])
+    if reasons:
+        return " ".join(dict.fromkeys(reasons)) if plain["verdict"] == FAILED else reasons[0]
     omitted = ", ".join(map(title, plain["omitted"]))
     return omitted and f"--checks left out {omitted}."
 

@@ -9,6 +9,9 @@ from emporium.lab._check_lab.client import Call
 from emporium.lab._check_lab.responses import ORDER, UNCLEAR
 from emporium.lab.checkers.history import UNKNOWN
 
+STOPPED: Final = "stopped_serving"
+"""The rule that a store violates if a request that worked keeps failing without any fault."""
+ORDER_RULES: Final = ("reused_number", "lost_order", "changed_order")
 _REQUEST_SETTINGS: Final = {
     READ: "items and api.lookup",
     BUY: "api.buy, api.body, api.fields and api.first_order",
@@ -48,14 +51,16 @@ class Failure(Problem):
         self.rule = rule
 
 
-def unusable(call: Call) -> NotChecked:
-    """Build the NotChecked for a failed call. It names the settings that could fix the request."""
+def unusable(call: Call, *, worked: bool = False) -> NotChecked:
+    """Build the NotChecked for a failed call. It names the settings that could fix the request,
+    unless such a request has `worked`."""
     request = _REQUEST_SETTINGS[call.kind]
     if call.meaning.outcome == UNCLEAR:
         message = (
             f"A response was not understood. For a success, set {_RESPONSE_SETTINGS[call.kind]}."
-            f" For an error, add a phrase to api.rejected. If the request is wrong, set {request}."
+            " For an error, add a phrase to api.rejected."
         )
+        message += "" if worked else f" If the request is wrong, set {request}."
     elif call.reply.gave_up:
         message = (
             "A response did not end. Look for a deadlock, such as a full thread pool that waits"
@@ -63,7 +68,8 @@ def unusable(call: Call) -> NotChecked:
         )
     else:
         also = "" if call.reply.status else "url, "
-        message = f"A request did not succeed. Check the store's output, and {also}{request}."
+        message = "A request did not succeed. Check the store's output"
+        message += "." if worked else f", and {also}{request}."
         if call.reply.status and call.meaning.outcome == UNKNOWN:
             message += " If this is how the store says no, add a phrase to api.rejected."
     return NotChecked(message, call)

@@ -5,15 +5,17 @@ from __future__ import annotations
 import re
 import signal
 import socket
+import sys
 import time
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
 import psutil
 
+from emporium.lab._check_lab.client import Call
 from emporium.lab._check_lab.lab_file import Lab
 from emporium.lab._check_lab.problems import Failure, NotChecked, Problem
 from emporium.lab._check_lab.process_tree import ProcessTree
@@ -29,10 +31,15 @@ SHUTDOWN_S: Final = 2
 PORT_TAKEN: Final = re.compile(
     rb"address (already )?in use|EADDRINUSE|failed to bind", re.IGNORECASE
 )
+_REVERSE_LOOKUP: Final = (
+    ". On some Macs, Flask and http.server spend 35 s in a reverse DNS lookup before they listen."
+    ' Set `socket.getfqdn = lambda name="": name` before the server starts, or raise'
+    " startup_seconds"
+)
 
 
 class Event(NamedTuple):
-    """Records when a process was started, killed, paused or resumed."""
+    """Records when a process was started, stopped, killed, paused or resumed."""
 
     at: int
     process: str
@@ -59,18 +66,22 @@ class Processes:
     """The processes of a student's store. Methods raise NotChecked if a process does not run as the
     lab file describes, and Failure if it exits after it was killed and restarted."""
 
-    def __init__(self, lab: Lab, directory: Path, progress: Callable[[str], None]) -> None:
+    def __init__(self, lab: Lab, progress: Callable[[str], None]) -> None:
         self.events: list[Event] = []
         self.down: dict[str, int] = {}  # when each dead process was killed
         self.output: dict[str, bytearray] = defaultdict(bytearray)
-        self._lab, self._directory, self._progress = lab, directory, progress
+        self.ready: list[int] = []  # when each `start_all` finished
+        self._lab, self._directory, self._progress = lab, Path(), progress
+        self._killed: set[str] = set()  # since the latest `start_all`
         self._specs = {each.name: each for each in lab.process}
         self._ports = {each.name: {each.port} for each in lab.process}
         self._trees: dict[str, ProcessTree] = {}
 
-    def start_all(self) -> None:
+    def start_all(self, directory: Path) -> None:
         """Run the `setup` command and start the processes. Raises NotChecked if a port is in use,
         for example because the store is already running."""
+        self._directory = directory
+        self._killed.clear()
         for name in self._specs:
             self._wait_for_ports(name)
         if self._lab.setup:
@@ -82,6 +93,16 @@ class Processes:
                 raise self._problem(SETUP, f"exited with status {status}")
         for name in self._specs:
             self.start(name)
+        self.ready.append(now_ns())
+
+    def stop_all(self) -> None:
+        """End the processes before another `start_all`."""
+        self.events += [Event(now_ns(), name, "stopped") for name in self._trees]
+        self.close()
+
+    def disturbed(self, calls: Sequence[Call]) -> bool:
+        """Whether a process was signaled or started between the first and the last call."""
+        return any(calls[0].sent < each.at < calls[-1].received for each in self.events)
 
     def _host(self, name: str) -> str:
         return self._specs[name].host or address_of(self._lab.url)[0]
@@ -117,7 +138,8 @@ class Processes:
         if not _within(seconds, lambda: spec.port in tree.ports() or not tree.alive()):
             others = ", ".join(map(str, sorted(tree.ports()))) or "none"
             late = f"did not listen on port {spec.port} within startup_seconds ({seconds:g})"
-            raise self._problem(name, f"{late}. Its ports: {others}")
+            hint = _REVERSE_LOOKUP if sys.platform == "darwin" else ""
+            raise self._problem(name, f"{late}. Its ports: {others}{hint}")
         self.require_running()
         self.down.pop(name, None)
         self._record(name, "started")
@@ -131,8 +153,7 @@ class Processes:
 
     def _exited(self, name: str) -> Problem:
         what = f"exited with status {self._end(name)}"
-        was_killed = any((each.process, each.what) == (name, "killed") for each in self.events)
-        if was_killed and not PORT_TAKEN.search(self.output[name][-4000:]):
+        if name in self._killed and not PORT_TAKEN.search(self.output[name][-4000:]):
             return Failure("failed_restart", str(self._problem(name, f"{what} after its restart")))
         return self._problem(name, what)
 
@@ -143,6 +164,7 @@ class Processes:
     def kill(self, name: str) -> None:
         """Crash a process."""
         self.down[name] = now_ns()
+        self._killed.add(name)
         self._record(name, "killed")
         self._end(name)
 

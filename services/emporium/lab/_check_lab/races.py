@@ -6,12 +6,12 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from typing import Final
 
 from emporium.client.orders import BUY, SELL
 from emporium.lab._check_lab.client import Call, Item
-from emporium.lab._check_lab.problems import Failure, Inconclusive, NotChecked, Problem, unusable
+from emporium.lab._check_lab.problems import STOPPED, Failure, Inconclusive, NotChecked, Problem
 from emporium.lab._check_lab.responses import ERROR
 from emporium.lab._check_lab.shopper import (
     RESERVE,
@@ -62,8 +62,31 @@ def crowd(shopper: Shopper, contested: Item | None = None) -> Iterator[list[Call
         for each in {*calls} - {*placed}:
             shopper.note_failed(each, _FAILED)
             failed += 1
+        if any(each.meaning.outcome not in (OK, REFUSED) for each in calls):
+            _buy_alone(shopper)  # also lets a slow store work off its queue
         yield calls
         shopper.verify_orders(placed)
+
+
+@contextmanager
+def still_selling(shopper: Shopper) -> Iterator[None]:
+    """Verify that the store sells to a lone buyer before and after a block of concurrent
+    purchases."""
+    if shopper.units() > BUYERS:  # the last units are needed for the race
+        _buy_alone(shopper)
+    try:
+        yield
+    except NotChecked:
+        with suppress(NotChecked):
+            _buy_alone(shopper)
+        raise
+    _buy_alone(shopper)
+
+
+def _buy_alone(shopper: Shopper) -> None:
+    item = max(shopper.accounts, key=lambda each: shopper.accounts[each].certain)
+    if shopper.accounts[item].certain > shopper.spare:
+        shopper.buy(1, item)
 
 
 def too_few_orders(shopper: Shopper) -> Inconclusive | None:
@@ -76,7 +99,7 @@ def too_few_orders(shopper: Shopper) -> Inconclusive | None:
         return None
     advice = "List items with 300 units in total, and reset the data with `setup`."
     if any(each.startswith(_FAILED) for each in shopper.notes):
-        advice = "Others failed, so check the store's output."
+        advice = "Others failed, so check the store's output. If it is slow, raise timeout_seconds."
     elif len(shopper.trusted()) < len(shopper.accounts):
         advice = "Fix the earlier checks first."
     return Inconclusive(
@@ -105,28 +128,15 @@ def race(shopper: Shopper) -> str:
     units = {each: shopper.accounts[each].lowest - shopper.spare for each in shopper.trusted()}
     contested = min(units, key=lambda each: (units[each] < 1, units[each] == 1, units[each]))
     try:
-        for number, calls in enumerate(crowd(shopper, contested)):
-            for item in shopper.trusted():
-                rejected = [
-                    each
-                    for each in calls
-                    if (each.item, each.kind, each.meaning.outcome) == (item, BUY, REFUSED)
-                ]
-                # Verify the stock after every few purchases. A failure then lists few requests, and
-                # further purchases cannot hide the rise from a restock.
-                if rejected or len(shopper.accounts[item].trades) >= (BUYERS if number else 1):
-                    _verify(shopper, item, rejected)
-        for item in shopper.trusted():
-            _verify(shopper, item)
-        races = _race_for_last_units(shopper, contested)
+        with still_selling(shopper):
+            _verify_crowd(shopper, contested)
+            races = _race_for_last_units(shopper, contested)
     except Problem as problem:
-        if isinstance(problem, Failure) and len(shopper.lab.names("catalog")) > 1:
-            for each in shopper.concurrent:  # the replicas may have diverged
-                shopper.accounts[each.item].trusted = False
         # Continue from the stock that the store shows now, so that the same error does not fail
         # later checks too.
-        with suppress(Problem):
-            shopper.accept_stock(*shopper.accounts)
+        if not (isinstance(problem, Failure) and problem.rule == STOPPED):
+            with suppress(Problem):
+                shopper.accept_stock(*shopper.accounts)
         raise
     if doubt := too_few_orders(shopper):
         raise doubt
@@ -134,6 +144,22 @@ def race(shopper: Shopper) -> str:
         shopper.notes.append("So few concurrent orders can miss a narrow race. More stock helps.")
     orders = plural(len(shopper.concurrent), "concurrent order")
     return f"{orders}, and {plural(races, 'race')} of {BUYERS} buyers for the last units"
+
+
+def _verify_crowd(shopper: Shopper, contested: Item) -> None:
+    for number, calls in enumerate(crowd(shopper, contested)):
+        for item in shopper.trusted():
+            rejected = [
+                each
+                for each in calls
+                if (each.item, each.kind, each.meaning.outcome) == (item, BUY, REFUSED)
+            ]
+            # Verify the stock after every few purchases. A failure then lists few requests, and
+            # further purchases cannot hide the rise from a restock.
+            if rejected or len(shopper.accounts[item].trades) >= (BUYERS if number else 1):
+                _verify(shopper, item, rejected)
+    for item in shopper.trusted():
+        _verify(shopper, item)
 
 
 def _verify(shopper: Shopper, item: Item, rejected: Sequence[Call] = ()) -> bool:
@@ -189,7 +215,7 @@ def _race_for_last_units(shopper: Shopper, item: Item) -> int:
     if contested:
         return contested
     if failed:
-        raise unusable(failed[0])
+        raise shopper.unusable(failed[0])
     raise NotChecked(f"{item} was restocked before any race, or has too much stock to sell out.")
 
 
@@ -223,6 +249,7 @@ def _rush(shopper: Shopper, trades: Sequence[Trade]) -> list[Call]:
         gate.wait()
         calls.append(shopper.trade(*waiting.pop()))
 
+    shopper.burst = calls
     with concurrently(buy, len(trades), times=1):
         pass
     if len(placed := [each for each in calls if each.ok]) > 1:

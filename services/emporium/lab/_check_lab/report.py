@@ -13,6 +13,7 @@ from typing import Any, Final
 import msgspec
 
 from emporium.lab._check_lab import labs, lesson
+from emporium.lab._check_lab.advice import Advice, advice_for
 from emporium.lab._check_lab.problems import Failure, Problem
 from emporium.lab._check_lab.runner import NOT_CHECKED, Result, Run, title
 from emporium.lab.checkers.history import now_ns
@@ -37,8 +38,8 @@ Plain = Mapping[str, Any]
 FILES: Final = ("report.html", "report.json", "junit.xml")
 _LEGEND: Final = (
     "The top shows successful purchases. In the row of each process, a red line means that it is"
-    " killed (✕) or paused (‖), until it is started or resumed (▸). The bar of a check is green if"
-    " it passed, red if it found a violation (!), and otherwise amber."
+    " killed or stopped (✕) or paused (‖), until it is started or resumed (▸). The bar of a check"
+    " is green if it passed, red if it found a violation (!), and otherwise amber."
 )
 
 
@@ -77,7 +78,9 @@ def to_plain(run: Run) -> dict[str, Any]:
         "omitted": [each for each in labs.checks_of(run.lab, ()) if each not in run.results],
         "to_read": labs.to_read(run.lab, passed) if run.lab else [],
         "seed": run.seed,
-        "checks": [_check(run, name, result) for name, result in run.results.items()],
+        "checks": [
+            _check(run, name, run.results[name]) for name in labs.ALL if name in run.results
+        ],
         "timeline": _timeline(run),
         "output": {
             name: _printable(data.decode(errors="replace")) for name, data in output.items()
@@ -97,7 +100,7 @@ def _check(run: Run, name: str, result: Result) -> Plain:
         "notes": [_printable(each) for each in result.notes],
         "rule": rule,
         "evidence": _evidence(run, outcome, result.began) if isinstance(outcome, Problem) else [],
-        **result.advice._asdict(),
+        **(advice_for(name, rule) if rule else Advice("", ""))._asdict(),
     }
 
 
@@ -108,11 +111,12 @@ def _ms(run: Run, at: int) -> int:
 def _evidence(run: Run, problem: Problem, began: int) -> list[Plain]:
     """The requests that show a problem, and the faults that preceded them, sorted by time."""
     end = max((call.received for call in problem.calls), default=0)
+    starts = run.processes.ready if run.processes else []
+    ready = max((each for each in starts if each < end), default=end)
     entries: list[Plain] = [
         {"at": _ms(run, event.at), "event": _printable(f"{event.process} {event.what}")}
         for event in (run.processes.events if run.processes and problem.calls else ())
-        if run.calls[0].sent < event.at < end
-        and (event.at >= began or event.what not in ("paused", "resumed"))
+        if ready < event.at < end and (event.at >= began or event.what not in ("paused", "resumed"))
     ]
     entries += (
         {
@@ -244,7 +248,7 @@ def _page(report: Plain) -> str:
     states = [
         {**each, "fault": False, "what": "silent" if down else "healthy"}
         for each in run["events"]
-        for down in [each["what"] in ("killed", "paused")]
+        for down in [each["what"] in ("killed", "stopped", "paused")]
     ]
     drawing = timeline.drawing({**run, "events": [*run["events"], *states]})
     *table, verdict = summary(report)

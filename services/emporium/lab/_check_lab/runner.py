@@ -5,39 +5,22 @@ from __future__ import annotations
 import traceback
 from collections.abc import Callable, Sequence
 from contextlib import closing
-from dataclasses import dataclass, field
-from functools import partial
+from dataclasses import dataclass, field, replace
 from os.path import lexists
 from pathlib import Path
 from typing import Final
 
 from emporium.editions.text_files import FileError
-from emporium.lab._check_lab import basic_checks, cache_probe, lab_file, labs, races
-from emporium.lab._check_lab.advice import Advice, advice_for
+from emporium.lab._check_lab import lab_file, labs
 from emporium.lab._check_lab.client import Call
-from emporium.lab._check_lab.fault_checks import FaultChecks
-from emporium.lab._check_lab.problems import Failure, Inconclusive, NotChecked, Problem
+from emporium.lab._check_lab.problems import STOPPED, Failure, Inconclusive, NotChecked, Problem
 from emporium.lab._check_lab.processes import Processes
+from emporium.lab._check_lab.session import WITH_FAULTS, Session
 from emporium.lab._check_lab.shopper import Shopper
 from emporium.lab.checkers.history import now_ns
 from emporium.lab.report.results import FAILED, PASSED
 
 NOT_CHECKED: Final = "not checked"
-BASIC: Final = {
-    "api": basic_checks.api,
-    "cache": basic_checks.cache,
-    "race": races.race,
-    "restock": basic_checks.restock,
-}
-PROBES: Final = {"hits": cache_probe.hits, "invalidation": cache_probe.invalidation}
-WITH_FAULTS: Final = {
-    "crash": FaultChecks.crash,
-    "recovery": FaultChecks.recovery,
-    "load": FaultChecks.load,
-    "pause": FaultChecks.pause,
-    "restart": FaultChecks.restart,
-    "replicas": FaultChecks.replicas,
-}
 
 
 def title(check: str) -> str:
@@ -54,7 +37,6 @@ class Result:
     notes: Sequence[str] = ()
     required: bool = True  # false for a default check that does not apply to this store
     began: int = 0  # the check's start time in ns; 0 if it did not run
-    advice: Advice = field(default=Advice("", ""))
 
     @property
     def verdict(self) -> str:
@@ -73,27 +55,30 @@ class Run:
     selected: Sequence[str]  # check names or "all"; if empty, the lab's default checks
     progress: Callable[[str], None]
     read: Callable[[Path], lab_file.Lab] = lab_file.read
-    # Where the processes run, if not next to the lab file. The `read` callback sets this when it
-    # copies the student's directory.
-    directory: Path | None = None
+    # Provides a directory for each start of the store. By default, it runs next to the lab file.
+    workspace: Callable[[lab_file.Lab], Path] | None = None
     lab: lab_file.Lab | None = None
     started: bool = False  # whether the store answered
     results: dict[str, Result] = field(default_factory=dict)
-    calls: list[Call] = field(default_factory=list)
+    sessions: list[Session] = field(default_factory=list)
     processes: Processes | None = None
     began: int = field(default_factory=now_ns)
     interrupted: bool = False
     late: bool = False
+
+    @property
+    def calls(self) -> list[Call]:
+        """All requests of the run."""
+        return [call for each in self.sessions for call in each.shopper.client.calls]
 
     def execute(self, is_late: Callable[[], bool] = lambda: False) -> None:
         """Give every check a result, and leave no process behind. `is_late` tells whether an
         interrupt came from the time limit."""
         try:
             self.lab = lab = self.read(self.path)
-            names = labs.checks_of(lab, self.selected)
-            self.processes = Processes(lab, self.directory or self.path.parent, self.progress)
+            self.processes = Processes(lab, self.progress)
             with closing(self.processes):
-                self._check_all(names, Shopper(lab, self.seed), self.processes)
+                self._check_all(lab, self.processes)
             return
         except FileError as error:
             reason = NotChecked(f"{error}{'' if lexists(self.path) else '. --init creates it.'}")
@@ -112,44 +97,47 @@ class Run:
         for name in labs.checks_of(self.lab, self.selected):
             self.results.setdefault(name, Result(reason))
 
-    def _check_all(self, names: Sequence[str], shopper: Shopper, processes: Processes) -> None:
-        lab, self.calls = shopper.lab, shopper.client.calls
-        shopper.reserve *= max(len(lab.groups()), 1) * (1 + len({*names} & {*labs.OPTIONAL}))
-        processes.start_all()
-        self.progress(f"trying lookups and a purchase at {lab.url}")
-        shopper.open()
+    def _check_all(self, lab: lab_file.Lab, processes: Processes) -> None:
+        names, session = labs.checks_of(lab, self.selected), self._start(lab, processes)
         self.started = True
-        faults = FaultChecks(shopper, processes, self.progress)
-        checks = {name: partial(check, shopper) for name, check in BASIC.items()}
-        checks |= {name: partial(check, shopper, processes) for name, check in PROBES.items()}
-        checks |= {name: partial(check, faults) for name, check in WITH_FAULTS.items()}
-        for name in names:
-            if name in self.results:
-                pass  # an earlier check has already set this check's result, in `_assign_blame`
-            elif reason := labs.inapplicable(name, lab):
+        # A check can give another check its result, or leave itself without one to run again.
+        while name := next((each for each in names if each not in self.results), ""):
+            known = {check: each.verdict for check, each in self.results.items()}
+            if reason := labs.inapplicable(name, lab):
                 implied = "all" in self.selected and name in (*labs.KILLS, *labs.OPTIONAL)
                 required = bool(lab.lab) or implied or name in self.selected
                 self.results[name] = Result(NotChecked(reason), required=required)
-            elif obstacle := self._obstacle(name):
+            elif obstacle := self._obstacle(name, session):
                 self.results[name] = Result(NotChecked(f"{title(obstacle)} must pass first."))
             else:
-                self.results[name] = result = self._check(name, checks[name], shopper)
-                try:
-                    # "replicas" kills all replicas of a role, after which a frontend is allowed to
-                    # exit.
-                    if name != "replicas":
-                        processes.require_running()
-                except Problem as exited:
-                    result.outcome = result.outcome if result.verdict == FAILED else exited
-                    if isinstance(exited, NotChecked):
-                        raise
-                finally:
-                    self._assign_blame(name, faults)
-            self.progress(f"{title(name)}: {self.results[name].verdict}")
+                if session.race_failure and lab.process:
+                    self.progress("restarting the store, because Race failed")
+                    processes.stop_all()
+                    session = self._start(lab, processes, session)
+                self._check(name, session, processes)
+            for check, each in self.results.items():
+                if each.verdict != known.get(check):
+                    self.progress(f"{title(check)}: {each.verdict}")
 
-    def _obstacle(self, name: str) -> str:
+    def _start(
+        self, lab: lab_file.Lab, processes: Processes, previous: Session | None = None
+    ) -> Session:
+        shopper = Shopper(lab, self.seed, self.progress)
+        optional = {*labs.checks_of(lab, self.selected)} & {*labs.OPTIONAL}
+        shopper.reserve *= max(len(lab.groups()), 1) * (1 + len(optional))
+        processes.start_all(self.workspace(lab) if self.workspace else self.path.parent)
+        self.progress(f"trying lookups and a purchase at {lab.url}")
+        self.sessions.append(session := Session(shopper, processes, self.progress, previous))
+        session.open()
+        return session
+
+    def _obstacle(self, name: str, session: Session) -> str:
         """Return the name of an earlier check that must pass before check `name` is meaningful, but
         did not. Returns an empty string if there is none."""
+        failure = session.race_failure
+        stays_down = failure and failure.rule == STOPPED and not session.shopper.lab.process
+        if stays_down or (name == "load" and (failure or session.previous)):
+            return "race"
         earlier = WITH_FAULTS if name in WITH_FAULTS else ["hits"] * (name == "invalidation")
         unfinished = [
             each
@@ -160,32 +148,55 @@ class Run:
         ]
         return unfinished[-1] if unfinished else ""
 
-    def _check(self, name: str, check: Callable[[], str], shopper: Shopper) -> Result:
+    def _check(self, name: str, session: Session, processes: Processes) -> None:
         self.progress(f"{title(name)} …")
-        began, shopper.notes = now_ns(), []
+        began = now_ns()
+        outcome = session.check(name)
+        notes = [*dict.fromkeys(session.shopper.notes)]
+        self.results[name] = result = Result(outcome, (now_ns() - began) / 1e9, notes, began=began)
         try:
-            outcome: str | Problem = check()
-        except Problem as problem:
-            outcome = problem
-        if isinstance(outcome, Failure):
-            shopper.notes.clear()
-            if outcome.rule in ("reused_number", "lost_order", "changed_order"):
-                shopper.forget_orders()
-        notes = [*dict.fromkeys(shopper.notes)]
-        return Result(outcome, (now_ns() - began) / 1e9, notes, began=began)
+            # "replicas" kills all replicas of a role, after which a frontend is allowed to exit.
+            if name != "replicas":
+                processes.require_running()
+        except Problem as exited:
+            result.outcome = outcome if result.verdict == FAILED else exited
+            if outcome is session.race_failure:
+                notes.append(str(exited))  # the store will be restarted anyway
+            elif isinstance(exited, NotChecked):
+                raise
+        finally:
+            self._assign_blame(name, session)
 
-    def _assign_blame(self, name: str, faults: FaultChecks) -> None:
-        """Attribute each violation to the check that it concerns, and attach its advice."""
-        result = self.results[name]
-        found = result.outcome
+    def _assign_blame(self, name: str, session: Session) -> None:
+        """Attribute each violation to the check that it concerns."""
+        result, revised = self.results[name], session.faults.revised
+        found, failure = result.outcome, session.race_failure
+        if failure and found is failure:
+            self._revise("race", replace(result))
+            if name != "race":
+                self._withdraw(name, failure, session)
+            return
+        if failure:
+            self._revise("race", Result(failure, began=result.began))
         if name == "crash" and isinstance(found, Failure) and found.rule == "failed_restart":
-            faults.revised.setdefault("recovery", found)
-            result.outcome = NotChecked("A replica did not restart. Fix Recovery first.")
-        for other in ("race", *labs.checks_of(self.lab, self.selected)):
-            if problem := faults.revised.pop(other, None):
-                revised = self.results.setdefault(other, Result(problem, began=result.began))
-                revised.outcome = revised.outcome if revised.verdict == FAILED else problem
-        for check, each in self.results.items():
-            if isinstance(each.outcome, Failure):
-                subject = "race" if faults.involves_no_fault(each.outcome) else check
-                each.advice = advice_for(subject, each.outcome.rule)
+            revised.setdefault("recovery", found)
+            found = NotChecked("A replica did not restart. Fix Recovery first.")
+        result.outcome = session.excused(found)
+        for other in labs.checks_of(self.lab, self.selected):
+            if problem := revised.pop(other, None):
+                self._revise(other, Result(session.excused(problem), began=result.began))
+
+    def _revise(self, name: str, new: Result) -> None:
+        """Give a check the problem that another check found, unless it has already failed."""
+        if (result := self.results.setdefault(name, new)).verdict != FAILED:
+            result.outcome = new.outcome
+
+    def _withdraw(self, name: str, failure: Failure, session: Session) -> None:
+        """Take back the result of a check that a violation of Race has cut short. The check then
+        runs again, unless a restart is impossible or has not helped."""
+        if session.previous or not session.shopper.lab.process:
+            message = f"Race must pass first. {failure}"
+            self.results[name].outcome = NotChecked(message, *failure.calls)
+        else:  # "recovery" needs the replicas that "crash" restarts
+            for each in labs.KILLS if name in labs.KILLS else [name]:
+                self.results.pop(each, None)

@@ -11,7 +11,8 @@ from functools import partial
 from typing import Final, TypeVar
 
 from emporium.admin._inspect.digests import AutomaticRestock
-from emporium.client.orders import BUY
+from emporium.client.orders import BUY, READ
+from emporium.lab._check_lab import outage
 from emporium.lab._check_lab.client import Call, CourseClient, Item
 from emporium.lab._check_lab.lab_file import Lab
 from emporium.lab._check_lab.problems import Failure, NotChecked, unusable
@@ -84,13 +85,17 @@ def concurrently(step: Callable[[], None], clients: int, times: int = 0) -> Iter
 class Shopper:
     """The store's only customer. Its methods raise Failure and NotChecked."""
 
-    def __init__(self, lab: Lab, seed: int) -> None:
-        self.lab = lab
+    def __init__(self, lab: Lab, seed: int, progress: Callable[[str], None]) -> None:
+        self.lab, self._progress = lab, progress
         self.client = CourseClient(lab)
         self.chance = random.Random(seed)
         self.accounts: dict[Item, StockAccount] = {}
         self.orders: dict[str, Call] = {}  # acknowledged purchases, by number
         self.concurrent: list[Call] = []  # purchases that succeeded concurrently with others
+        self.burst: list[Call] = []  # the latest round of concurrent purchases
+        self.reused: Failure | None = None  # the first reused number that did not end its check
+        self.needs_numbers = True  # whether a reused number ends the current check
+        self.pace_s = 0.0  # the wait after each purchase of `buy`
         self.reserve = RESERVE  # the units that the checks with faults need
         self.notes: list[str] = []  # remarks to report with the current check
         self.faulty = False  # whether a fault has been injected
@@ -100,7 +105,7 @@ class Shopper:
         # never sell.
         self.spare = int(lab.edition == "stocks")
         self.restocks = lab.edition != "stocks"
-        self._working: set[str] = set()  # kinds of requests that have succeeded
+        self._working: dict[str, Call] = {}  # the latest lone success of each kind of request
 
     def open(self) -> None:
         """Wait until lookups and a purchase succeed. An error at this stage may come from a wrong
@@ -171,7 +176,12 @@ class Shopper:
             self.accounts[item].trades.append(call)
         number = call.meaning.number
         if number and (earlier := self.orders.setdefault(number, call)) is not call:
-            raise Failure("reused_number", f"Two orders received number {number}.", earlier, call)
+            reused = Failure(
+                "reused_number", f"Two orders received number {number}.", earlier, call
+            )
+            if self.needs_numbers:
+                raise reused
+            self.reused = self.reused or reused
         return call
 
     def buy(self, count: int = 1, item: Item | None = None) -> list[Call]:
@@ -185,7 +195,8 @@ class Shopper:
             plenty = self.accounts[chosen].lowest // UNITS_PER_ROUND if item is None else 1
             quantity = self.chance.randint(1, max(1, min(plenty, 3, self.lab.api.largest_order)))
             call = _served(self.trade(chosen, quantity))
-            self._working.add(BUY)
+            self._working[BUY] = call
+            time.sleep(self.pace_s)
             return call
 
         return self._insist(lambda: [purchase() for _ in range(count)])
@@ -199,7 +210,8 @@ class Shopper:
             sold_out = item in self.accounts and self.accounts[item].lowest <= 0
             if sold_out and call.meaning.outcome == REFUSED:
                 return replace(call, meaning=Meaning(OK))
-            return _served(call)
+            self._working[READ] = _served(call)
+            return call
 
         return self._insist(read)
 
@@ -217,7 +229,7 @@ class Shopper:
                 # the store.
                 if not is_item and ORDER not in self._working:
                     raise unusable(replace(call, meaning=Meaning(UNCLEAR)))
-                self._working.add(ORDER)
+                self._working[ORDER] = call
                 asked = integer(call.item)
                 if found.numbers and asked is not None and asked not in found.numbers:
                     message = f"A lookup of order {asked} returned order {found.numbers[0]}."
@@ -234,10 +246,11 @@ class Shopper:
 
     def _insist(self, step: Callable[[], T]) -> T:
         """Retry `step` until all of its requests succeed. Raises Failure or NotChecked if a request
-        still fails after `failover_seconds`, or fails definitively before any fault was
-        injected."""
+        still fails after `failover_seconds`, or fails definitively before any fault was injected.
+        An outage without a fault may last until `outage.deadline` instead."""
         deadline, pause_s = time.monotonic() + self.lab.failover_seconds, 0.25
         call: Call | None = None
+        extended = False
         while True:
             try:
                 result = step()
@@ -245,16 +258,54 @@ class Shopper:
                 calls: tuple[Call, ...] = unserved.args
             else:
                 if call:
-                    self.note_failed(call, "Requests failed for less than failover_seconds")
+                    period = "a while" if extended else "less than failover_seconds"
+                    self.note_failed(call, f"Requests failed for {period}")
                 return result
             call = calls[-1]
             definite = call.meaning.outcome == UNCLEAR or (
                 call.meaning.outcome == REFUSED and call.kind == BUY and BUY in self._working
             )
-            if call.sent / 1e9 >= deadline or (definite and not self.faulty):
+            if self._is_outage(call):
+                worked = self._working[call.kind]
+                if not extended:
+                    deadline, extended = outage.deadline(self.lab, self.client.calls, call), True
+                    left_s = max(deadline - time.monotonic(), 1)
+                    self._progress(f"waiting up to {left_s:.0f} s for the store to serve again")
+                if call.sent / 1e9 >= deadline:
+                    raise outage.failure(worked, self.burst, call)
+                # This attempt has joined the queue too, so leave the store time for it. The pauses
+                # double, so they overtake the deadline.
+                deadline, pause_s = deadline + worked.seconds, max(pause_s, call.seconds)
+            elif call.sent / 1e9 >= deadline or (definite and not self.faulty):
                 raise self._unserved(calls)
             time.sleep(max(0, min(pause_s, deadline - time.monotonic())))
             pause_s *= 2
+
+    def _has_worked(self, call: Call) -> bool:
+        """Whether the settings for a request are proven. Until each item has been looked up,
+        `items` may still be wrong."""
+        return call.kind in self._working and len(self.accounts) == len(self.lab.items)
+
+    def _is_outage(self, call: Call) -> bool:
+        """Whether a failed call has no other explanation: no fault, no wrong setting, and no
+        rejection, which some stores report as a server error."""
+        outcome = call.meaning.outcome
+        if self.faulty or not self._has_worked(call):
+            return False
+        if call.kind == ORDER or call.reply.gave_up:
+            return outcome not in (REFUSED, UNCLEAR)
+        similar = [each for each in self.client.calls if each.ok and each.kind == call.kind]
+        if outcome == UNCLEAR and not (self.burst and call.item in (c.item for c in similar)):
+            return False
+        left = self.accounts[call.item].certain
+        if call.kind == READ:
+            return left > 0
+        usual = call.quantity <= max(each.quantity for each in similar)
+        return outcome != REFUSED and usual and left >= self.spare
+
+    def unusable(self, call: Call) -> NotChecked:
+        """The NotChecked for a failed call, which blames no setting that has worked."""
+        return unusable(call, worked=self._has_worked(call))
 
     def note_failed(self, call: Call, what: str) -> None:
         """Add a note, with one example, about failed requests that do not count as a violation."""
@@ -264,7 +315,7 @@ class Shopper:
 
     def _unserved(self, calls: Sequence[Call]) -> Failure | NotChecked:
         call = calls[-1]
-        rejected = call.meaning.outcome == REFUSED and call.kind in self._working
+        rejected = call.meaning.outcome == REFUSED and call.kind == BUY and BUY in self._working
         answered = call.meaning.outcome in (REFUSED, UNCLEAR)
         if answered and call.kind == ORDER and ORDER in self._working:
             message = f"Order {call.item} was acknowledged, but cannot be found."
@@ -272,7 +323,7 @@ class Shopper:
         if self.faulty and call.meaning.outcome != UNCLEAR:
             message = f"Requests still fail after failover_seconds ({self.lab.failover_seconds:g})."
             return Failure("unavailable", message, *calls)
-        return (rejected and self.wrong_rejection(call)) or unusable(call)
+        return (rejected and self.wrong_rejection(call)) or self.unusable(call)
 
     def wrong_rejection(self, call: Call) -> Failure | NotChecked | None:
         """The problem to report for a rejected purchase, or None if the stock may really have been

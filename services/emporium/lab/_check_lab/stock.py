@@ -48,6 +48,11 @@ class StockAccount:
         return self.start + sum(each.change for each in self.trades if each.ok or each.change < 0)
 
     @property
+    def certain(self) -> int:
+        """The stock that remains even if the `unresolved` purchases take effect too."""
+        return self.lowest + sum(min(each.change, 0) for each in self.unresolved)
+
+    @property
     def highest(self) -> int:
         """The highest stock that is possible without a restock."""
         return self.start + sum(max(each.change, 0) for each in self.trades + self.unresolved)

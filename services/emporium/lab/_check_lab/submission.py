@@ -9,7 +9,7 @@ import tempfile
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from types import FrameType
@@ -78,19 +78,24 @@ class Submission:
         return plain
 
     def _run_copy(self, seed: int) -> Run:
-        # `Run.execute` calls this, so that an invalid file or a failed copy appears in the report.
+        # `Run.execute` calls these, so that an invalid file or a failed copy is in the report.
         def read(path: Path) -> lab_file.Lab:
             if self.rules:
                 lab, self._ignored, self._unusual = self.rules.apply(path)
             else:
                 lab = lab_file.read(path)
-            if lab.process and lab.runs_within(path.parent):
-                self.progress("copying the directory")
-                run.directory = _copy(path.parent.resolve(), scratch, self.output.resolve())
             return lab
 
-        run = Run(self.path, seed, self.selected, self.progress, read)
-        with _scratch_directory() as scratch:
+        def workspace(lab: lab_file.Lab) -> Path:
+            if not (lab.process and lab.runs_within(self.path.parent)):
+                return self.path.parent
+            copies.close()  # the previous copy's daemons may hold ports
+            self.progress("copying the directory")
+            scratch = copies.enter_context(_scratch_directory())
+            return _copy(self.path.parent.resolve(), scratch, self.output.resolve())
+
+        run = Run(self.path, seed, self.selected, self.progress, read, workspace)
+        with ExitStack() as copies:
             self._execute(run)
         return run
 

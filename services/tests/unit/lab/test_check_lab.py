@@ -1,5 +1,6 @@
 """`emporium check-lab` against running stores: what it finds, and what it must not allege."""
 
+import csv
 import itertools
 import json
 import socket
@@ -7,13 +8,22 @@ import threading
 import xml.etree.ElementTree as ET
 from contextlib import suppress
 from pathlib import Path
+from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
 from werkzeug import Response
 
 from emporium.cli.main import main
-from emporium.lab._check_lab import advice, basic_checks, lab_file, races, transport
+from emporium.lab._check_lab import (
+    advice,
+    basic_checks,
+    client,
+    lab_file,
+    races,
+    shopper,
+    transport,
+)
 from emporium.lab._check_lab.problems import Failure
 from tests.support import repository
 from tests.support.fake_server import json_response, serve
@@ -129,7 +139,7 @@ def test_correct_variations_pass_without_settings(store):
             ({"shown": lambda self, name: 2 * self.stock[name] - 100}, {"cache": "wrong_stock"}),
             (
                 {"accept": lambda self, n: ToyStore.accept(self, n - (n == 3))},
-                {"cache": "reused_number"},
+                {"race": "reused_number"},
             ),
             (
                 {"order": lambda self, n: self.reject() if n == 5 else ToyStore.order(self, n)},
@@ -434,6 +444,82 @@ def test_status_503_is_a_rejection_only_if_declared(api, status):
     assert check(store, "--checks", "api", api=api)[0] == status
 
 
+@pytest.fixture
+def clock(monkeypatch):
+    """The checker's waits take no time, and add to `skipped` instead."""
+
+    def sleep(seconds):
+        fake.skipped += seconds
+
+    real_ns = client.now_ns
+    fake = SimpleNamespace(skipped=0, sleep=sleep, monotonic=lambda: client.now_ns() / 1e9)
+    monkeypatch.setattr(client, "now_ns", lambda: real_ns() + int(fake.skipped * 1e9))
+    monkeypatch.setattr(shopper, "time", fake)
+    return fake
+
+
+def breaking(response, lasts=lambda: True):
+    """A store that gives this response to purchases after its fourth order."""
+
+    def buy(self, name, quantity):
+        return response if len(self.orders) >= 4 and lasts() else ToyStore.buy(self, name, quantity)
+
+    return store_with(buy=buy)
+
+
+@pytest.mark.usefixtures("clock")
+@pytest.mark.parametrize(
+    "response",
+    [None, Response("Traceback", 500), json_response({"error": "x"}, 500), Response("null")],
+)
+def test_a_store_that_stops_selling_fails_race(response):
+    """The evidence has a lone purchase on each side of the concurrent purchases."""
+    status, report = check(breaking(response), "--checks", "race,restock", restock_seconds=1e-6)
+    assert (status, violations(report)) == (1, {"race": "stopped_serving"})
+    before, *burst, after = report["checks"][0]["evidence"]
+    assert before["status"] == 200 and len(burst) == races.BUYERS
+    assert all(before["until"] <= each["at"] <= each["until"] <= after["at"] for each in burst)
+    assert "api.buy" not in str(report["checks"])
+
+
+@pytest.mark.usefixtures("clock")
+def test_a_store_that_stops_in_another_check_fails_only_race():
+    """That check has no verdict, because this store cannot be restarted."""
+    report = check(breaking(None))[1]
+    assert violations(report) == {"race": "stopped_serving"}
+    assert with_verdict(report, "passed") == ["api"]
+
+
+def test_a_passing_overload_is_no_violation(clock):
+    """It may outlast failover_seconds, which is 0 here."""
+    store = breaking(Response("busy", 503), lambda: clock.skipped < 10)
+    assert check(store, "--checks", "race")[0] == 0
+
+
+@pytest.mark.usefixtures("clock")
+def test_a_misspelled_item_is_no_violation():
+    """Lookups have worked, but not for this item."""
+    status, report = check(ToyStore(), items=["Tux", "Wale"])
+    assert status == 2 and "items" in report["checks"][0]["message"]
+
+
+@pytest.mark.usefixtures("clock")
+def test_every_report_shows_a_stopped_store(capsys):
+    """An earlier failure does not hide it in the class's table."""
+    store = breaking(Response("Traceback", 500))
+    store.reject = lambda: None
+    with serve(store) as address:
+        Path("lab.toml").write_text(MINIMAL.replace("127.0.0.1:1", address))
+        assert main(["check-lab", "--checks=api,race", "--repeat=1"]) == 1
+    (row,) = csv.DictReader((REPORTS / "summary.csv").read_text().splitlines())
+    page = REPORTS / row["report"]
+    message = json.loads(page.with_suffix(".json").read_text())["checks"][1]["message"]
+    assert (row["api_failed"], row["race_failed"]) == ("1", "1")
+    for text in (row["reason"], page.read_text(), page.with_name("junit.xml").read_text()):
+        assert message in text
+    assert message in " ".join(capsys.readouterr().out.split())
+
+
 def test_stocks_do_not_restock():
     """A rising stock is a violation there."""
     store = store_with(deduct=lambda self, name, q: ToyStore.deduct(self, name, -abs(q)))
@@ -473,9 +559,9 @@ def test_text_responses_are_not_misread():
 
 def test_a_failure_while_choosing_an_item_is_a_verdict():
     """The cache check passes it on, also before it has chosen any item."""
-    shopper = Mock(scale=1, pick_trusted=Mock(side_effect=Failure.__new__(Failure)))
+    buyer = Mock(scale=1, pick_trusted=Mock(side_effect=Failure.__new__(Failure)))
     with pytest.raises(Failure):
-        basic_checks.cache(shopper)
+        basic_checks.cache(buyer)
 
 
 @pytest.mark.parametrize(("edition", "status"), [("toys", 2), ("stocks", 0)])
