@@ -1,5 +1,6 @@
 """The commands of the README and the introductory pages run and print the output shown."""
 
+import json
 import re
 
 import pytest
@@ -30,13 +31,19 @@ def follow(terminal: Terminal, page: str) -> None:
 
 
 def test_the_readme_does_what_it_says(terminal: Terminal) -> None:
-    """The demo passes."""
+    """The demo passes, and an order that is retried after the leader's death is placed once."""
     follow(terminal, "README.md")
+    assert len(json.loads(terminal.run("emporium orders --json"))) == 1
+
+
+def test_the_manual_opens_with_an_order(terminal: Terminal) -> None:
+    """Its home page needs no earlier step."""
+    follow(terminal, "docs/README.md")
 
 
 def test_the_first_steps_and_the_selling_examples_work(terminal: Terminal) -> None:
     """The selling pages use the shop that the first steps leave running."""
     follow(terminal, "docs/start.md")
     orders = "orders", "replacing", "reports", "cancelling"
-    for page in (*orders, "items", "rooms", "importing", "retries", "events"):
+    for page in (*orders, "items", "rooms", "importing", "retries", "events", "python-client"):
         follow(terminal, f"docs/selling/{page}.md")
