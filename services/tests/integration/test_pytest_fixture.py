@@ -110,11 +110,9 @@ def test_tokens_are_enforced(emporium_store):
 
 
 @pytest.mark.acceptance
-def test_the_clients_manual_runs_in_a_private_shop(emporium_store, backend, tmp_path, monkeypatch):
+def test_the_clients_manual_runs_in_a_private_shop(emporium_store, backend, monkeypatch):
     """Each example ends with a confirmed order."""
-    (tmp_path / "shop").mkdir()
-    (tmp_path / "shop/sell-token").write_text(f"{emporium_store.sell_token}\n")
-    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("SELL_TOKEN", emporium_store.sell_token)
     manual = (ROOT / "docs/selling/python-client.md").read_text("utf-8")
     examples, names = re.findall(r"```python\n(.*?)```", manual, re.DOTALL), {}
     for example in examples:
