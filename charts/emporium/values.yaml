@@ -470,8 +470,10 @@ serviceAccount:
 ## Upgrades, tests and monitoring
 
 upgrade:
-  # -- Raise the feature level with a hook Job, after which older releases cannot run. Set it in a
-  # separate upgrade that changes no image; see docs/operating/upgrading.md
+  # @schema {type: [boolean, integer], minimum: 2, maximum: 7}
+  # -- Feature level that a hook Job enables, after which older releases cannot run. A level such as
+  # `7` can stay set; `true` means the newest level of any release. Raise it in a separate upgrade
+  # that changes no image; see docs/operating/upgrading.md
   finalize: false
   # @schema {minimum: 1, maximum: 3600}
   # -- Time that the Job waits for every process to support the level; keep it below Helm's

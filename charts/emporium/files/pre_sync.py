@@ -49,10 +49,12 @@ def skips_switch() -> bool:
 def main() -> None:
     """Exit with an error if the sync must not continue."""
     old, new = os.environ.get("INSTALLED_IMAGES"), os.environ.get("FINALIZED_IMAGES")
-    if old and new and old != new:
+    level = os.environ.get("FINALIZED_LEVEL", "true")
+    raises = level == "true" or int(level) > int(os.environ.get("INSTALLED_LEVEL", "0"))
+    if raises and old and new and old != new:
         sys.exit(
-            f"upgrade.finalize is true, but this sync replaces {old} with {new}. Finalizing cannot"
-            " be undone, so sync with upgrade.finalize=false first, and check the store."
+            f"upgrade.finalize is {level}, but this sync replaces {old} with {new}. Finalizing"
+            " cannot be undone, so sync with upgrade.finalize=false first, and check the store."
         )
     if "INSTALLED_PRIVATE" in os.environ and "PRIVATE_IS_SET" not in os.environ:
         sys.exit(

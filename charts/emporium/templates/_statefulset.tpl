@@ -16,6 +16,9 @@ would go down to one pod when the autoscaler is turned on. */}}
 {{- if and (eq .role "frontend") .root.Values.localRequests }}
 emporium/requests: local
 {{- end }}
+{{- with include "emporium.finalizeLevel" .root }}
+emporium/finalize: {{ quote . }}
+{{- end }}
 {{- end }}
 
 {{/* The StatefulSet of a role. Pods start in parallel, and have DNS names before they are ready. */}}

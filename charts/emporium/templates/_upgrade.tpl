@@ -16,6 +16,7 @@ under `helm template`. `size` is the group's configured size, which `kubectl sca
 {{- $_ = set $found "pods" (max .spec.replicas (dig "status" "replicas" 0 .)) -}}
 {{- $_ = set $found "persistent" (not (empty .spec.volumeClaimTemplates)) -}}
 {{- range .spec.volumeClaimTemplates }}{{ $_ = set $found "storageClass" (include "emporium.classOfClaim" .) }}{{ end -}}
+{{- $_ = set $found "finalize" (dig "metadata" "annotations" "emporium/finalize" "" .) -}}
 {{- $_ = set $found "env" $env -}}
 {{- end -}}
 {{- toJson $found -}}
@@ -42,17 +43,29 @@ b93e8d8, but only its replicas lack EMPORIUM_REVISION. */}}
 {{- end -}}
 {{- end }}
 
+{{/* The level in upgrade.finalize; empty for true and false. */}}
+{{- define "emporium.finalizeLevel" -}}
+{{- if not (kindIs "bool" .Values.upgrade.finalize) }}{{ int .Values.upgrade.finalize }}{{ end -}}
+{{- end }}
+
 {{/* Finalizing needs a Helm revision of its own. Otherwise --atomic or a plain `helm rollback` could
-return to fenced images, and a value left at true would finalize the next release immediately. */}}
+return to fenced images, and a value left at true would finalize the next release immediately. A
+level that an earlier revision requested can stay. */}}
 {{- define "emporium.checkFinalize" -}}
-{{- if .Values.upgrade.finalize -}}
-{{- range splitList " " (include "emporium.roles" .) -}}
+{{- $level := include "emporium.finalizeLevel" . -}}
+{{- $older := include "emporium.olderImage" (dict "root" . "roles" "client" "upTo" 5) -}}
+{{- if and $level $older -}}
+{{- fail (printf "upgrade.finalize is %s, but the image %s supports only true and false. Use version 0.6.0 or later" $level $older) -}}
+{{- end -}}
+{{- with $wanted := .Values.upgrade.finalize -}}
+{{- range splitList " " (include "emporium.roles" $) -}}
 {{- $role := dict "root" $ "role" . -}}
-{{- $old := (include "emporium.installed" $role | fromJson).image -}}
+{{- $old := include "emporium.installed" $role | fromJson -}}
 {{- $new := include "emporium.image" $role -}}
+{{- $raises := or (not $level) (gt (int $level) (int $old.finalize)) -}}
 {{- /* Admission webhooks may rewrite the registry. */ -}}
-{{- if and $old (ne (base $old) (base $new)) -}}
-{{- fail (printf "upgrade.finalize is true, but this upgrade replaces %s with %s. Finalizing cannot be undone, so upgrade with --set upgrade.finalize=false first, check the store, and then upgrade again with --set upgrade.finalize=true" $old $new) -}}
+{{- if and $raises $old.image (ne (base $old.image) (base $new)) -}}
+{{- fail (printf "upgrade.finalize is %v, but this upgrade replaces %s with %s. Finalizing cannot be undone, so upgrade with --set upgrade.finalize=false first, check the store, and then upgrade again with --set upgrade.finalize=%v" $wanted $old.image $new $wanted) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -64,3 +64,7 @@ tests:
     release: {namespace: rejected}
     asserts:
       - notExists: {path: *user}
+  - it: a feature level is recorded for the next upgrade
+    set: {upgrade.finalize: 7}
+    asserts:
+      - isSubset: {path: metadata.annotations, content: {emporium/finalize: "7"}}

@@ -48,7 +48,7 @@ kubernetesProvider:
         template: *c35b047
     - apiVersion: apps/v1
       kind: StatefulSet
-      metadata: {name: bookstore-emporium-catalog, namespace: b93e8d8}
+      metadata: {name: bookstore-emporium-catalog, namespace: b93e8d8, annotations: {emporium/finalize: "6"}}
       status: {replicas: 3.0}
       spec:
         replicas: 3.0
@@ -114,6 +114,18 @@ tests:
     template: validate.yaml
     release: {namespace: b93e8d8}
     set: {upgrade.finalize: true}
+    asserts:
+      - failedTemplate: {errorPattern: "upgrade.finalize=false"}
+  - it: a level can stay set for new images
+    template: validate.yaml
+    release: {namespace: b93e8d8}
+    set: {upgrade.finalize: 6}
+    asserts:
+      - hasDocuments: {count: 0}
+  - it: a level cannot be raised together with the images
+    template: validate.yaml
+    release: {namespace: b93e8d8}
+    set: {upgrade.finalize: 7}
     asserts:
       - failedTemplate: {errorPattern: "upgrade.finalize=false"}
   - it: the installed images can be finalized

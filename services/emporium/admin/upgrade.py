@@ -26,6 +26,7 @@ MAX_WAIT_S: Final = 86_400
 # How long to wait without progress. A replica of release 0.5.0 reports no progress while it
 # recounts its orders for the new feature level.
 _STALLED_S: Final = 120.0
+_MAX_LEVEL: Final = 1_000  # the frontend may be newer than this program
 _FINALIZE: Final = "/v1/cluster/finalize"
 
 
@@ -50,13 +51,21 @@ class Frontends:
         LocalError."""
         return self._request("GET", "/v1/cluster/upgrade")
 
-    def finalize(self, wait_s: float, progress: Callable[[str], object]) -> dict[str, Any]:
+    def finalize(
+        self, wait_s: float, progress: Callable[[str], object], level: int | None = None
+    ) -> dict[str, Any]:
         """Raise the feature level, retrying for `wait_s` seconds, and for as long as the store
-        makes progress. Raises LocalError."""
+        makes progress. With `level`, enable no other level. Raises LocalError."""
         deadline, shown = time.monotonic() + wait_s, ""
         stages: set[str] = set()
         while True:
             try:
+                if level is not None:
+                    # Check before each attempt, because a rollout may replace the frontends.
+                    status = self.status()
+                    if not (_needs_raising(status, level) or stages):
+                        return status
+                    _require_supported(status, level)
                 return self._request("POST", _FINALIZE)
             except NotReadyError as error:
                 if advanced := isinstance(error, _UnfinishedError) and str(error) not in stages:
@@ -119,6 +128,22 @@ class Frontends:
             raise CommandLineError(str(error)) from None
 
 
+def _needs_raising(status: Mapping[str, Any], level: int) -> bool:
+    if status["feature_level"] is None:
+        raise NotReadyError("no catalog replica reports its feature level", "see `emporium status`")
+    return bool(status["feature_level"] < level)
+
+
+def _require_supported(status: Mapping[str, Any], level: int) -> None:
+    """A frontend can only go straight to its newest level."""
+    if (newest := status["supported_feature_level"]) != level:
+        raise LocalError(
+            f"cannot enable feature level {level}: the store is at level"
+            f" {status['feature_level']}, and its release can only enable level {newest}",
+            f"set upgrade.finalize to {newest}, which cannot be undone, or to false",
+        )
+
+
 def _stage_of(response: HttpAnswer) -> str:
     """How far an unfinished finalization has got. Empty for any other response, such as the timeout
     of a call to a replica."""
@@ -178,13 +203,18 @@ def main(words: Sequence[str]) -> int:
     add_remote_options(parser)
     add_ca_file(parser, f"{ADJACENT} beside the token file")
     add_wait(parser)
+    parser.add_argument(
+        "--level",
+        type=whole_number(levels.BASE, _MAX_LEVEL),
+        help="feature level to enable, unless the store has reached it (default: the newest)",
+    )
     arguments = parser.parse_args(words)
     if not arguments.url:
         parser.error("--url is required")
     try:
         frontends = remote(arguments)
         with trusting(ca_file_of(arguments, arguments.token_file)):
-            print(summary(frontends.finalize(arguments.wait, print)))
+            print(summary(frontends.finalize(arguments.wait, print, arguments.level)))
     except LocalError as error:
         print(error, error.hint, sep="\n", file=sys.stderr)
         return error.exit_code

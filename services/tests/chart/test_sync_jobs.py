@@ -75,6 +75,15 @@ def test_new_images_are_not_finalized_in_the_same_sync():
         shrunk(render("--set=image.tags.order=old"), finalizing)
 
 
+def test_a_finalized_level_can_stay_set():
+    """It cannot be raised together with the images."""
+    old, wanted = "--set=image.tags.order=old", render(values={"upgrade": {"finalize": 7}})
+    assert shrunk(render(old, "--set=upgrade.finalize=7"), wanted) is None
+    for before in ("false", "true", "6"):
+        with pytest.raises(SystemExit, match=r"upgrade\.finalize"):
+            shrunk(render(old, f"--set=upgrade.finalize={before}"), wanted)
+
+
 def test_only_an_explicit_value_makes_a_private_store_public():
     """A values file may lose the line by accident."""
     private = render("--set=private=true")

@@ -4,6 +4,7 @@ import shutil
 
 import pytest
 
+from emporium.replication.levels import NEWEST
 from emporium_tools.releases import checkout
 from tests.support import chart
 from tests.support.chart import CHART, COMPONENT, NAMESPACE, Network, Place, of_kind, render
@@ -185,3 +186,18 @@ def test_finalizing_only_adds_a_job_that_can_reach_the_frontend():
     source = Place("finalize", NAMESPACE, pod["metadata"]["labels"])
     network = Network(of_kind(documents, "NetworkPolicy"))
     assert network.allows(source, chart.pod_of(documents, "frontend"), 8100)
+
+
+def test_a_level_reaches_a_new_job_for_each_image():
+    """`kubectl apply` cannot change the image of the previous release's Job."""
+    options = f"--set=upgrade.finalize={NEWEST},secrets.existing=mine"
+    old, new = (chart.only_job(render(options, f"--set=image.tag={tag}")) for tag in "ab")
+    assert old["metadata"]["name"] != new["metadata"]["name"]
+    assert f"--level={NEWEST}" in new["spec"]["template"]["spec"]["containers"][0]["command"]
+
+
+@pytest.mark.parametrize("given", [0, NEWEST + 1, "yes", "7,image.tags.client=0.5.0"])
+def test_an_unusable_level_is_rejected(given):
+    """A future level would finalize the next release at once."""
+    with pytest.raises(ValueError, match=r"upgrade.finalize"):
+        render(f"--set=upgrade.finalize={given}")

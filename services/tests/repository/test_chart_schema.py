@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from emporium.editions import OURS, find_edition
+from emporium.replication.levels import NEWEST
 from tests.support.chart import CHART
 
 
@@ -92,3 +93,8 @@ def test_the_chart_knows_the_dialects_of_each_edition() -> None:
     for name in OURS:
         dialects = " ".join(f'"{each}"' for each in find_edition(name).dialects)
         assert f'"{name}" (list {dialects})' in text
+
+
+def test_the_notes_recommend_the_newest_feature_level() -> None:
+    """The finalize Job cannot enable an earlier level."""
+    assert f"upgrade.finalize={NEWEST}" in (CHART / "templates" / "NOTES.txt").read_text("utf-8")

@@ -38,7 +38,7 @@ locals {
   })
 
   # Digests and tags of single roles outrank image.tag, so they would pin an adopted release to its
-  # old images forever. Finalizing is a decision about one particular upgrade.
+  # old images forever. An adopted `finalize: true` would reject the new images.
   unpinned = { for role in ["frontend", "cache", "catalog", "order", "client"] : role => "" }
   not_adopted = yamlencode({
     image   = { digests = local.unpinned, tags = local.unpinned }

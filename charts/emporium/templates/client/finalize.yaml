@@ -8,18 +8,25 @@
 {{- $frontend := include "emporium.roleName" (dict "root" . "role" "frontend") }}
 {{- $url := printf "http://%s.%s.svc.%s:%d" $frontend .Release.Namespace .Values.clusterDomain (int .Values.frontend.service.port) }}
 {{- $command := list "python3" "-m" "emporium.admin.upgrade" "--url" $url "--token-file" "/etc/emporium/secrets/operator-token" "--wait" (toString $wait) }}
+{{- $level := include "emporium.finalizeLevel" . }}
+{{- with $level }}{{ $command = append $command (print "--level=" .) }}{{ end }}
 {{- if include "emporium.clientCa" (dict "root" .) }}
 {{- /* The last --url counts. A pinned older image has no HTTPS, and keeps the first. */}}
 {{- $https := printf "https://%s:%d" (include "emporium.frontendHost" .) (add .Values.frontend.port .Values.ports.httpsOffset) }}
 {{- $command = concat (list "sh" "-c" `if "$@" --help | grep -q -e --ca-file; then exec "$@" --url "$0"; fi; exec "$@"` $https) $command }}
 {{- end }}
 {{- $job := dict "root" . "role" "client" "token" false "command" $command }}
+{{- /* A level stays set while the pod changes, but `kubectl apply` cannot change a Job. */}}
+{{- $suffix := "" }}
+{{- if and $level (include "emporium.offline" .) }}
+{{- $suffix = print (include "emporium.podMetadata" $job) (include "emporium.clientPod" $job) | sha256sum | trunc 8 | print "-" }}
+{{- end }}
 # Runs `emporium upgrade finalize` after any change of voters. A failed Job is kept, and its log
 # names the processes that block the new feature level.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: "{{ include "emporium.fullname" . }}-finalize"
+  name: "{{ include "emporium.fullname" . }}-finalize{{ $suffix }}"
   namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "emporium.labels" $job | nindent 4 }}
@@ -30,6 +37,9 @@ metadata:
     helm.sh/hook-output-log-policy: hook-failed
 spec:
   backoffLimit: 0
+  {{- if $suffix }}
+  ttlSecondsAfterFinished: 3600
+  {{- end }}
   # Kubernetes deletes the pod and its log at this deadline, so the command must give up first.
   activeDeadlineSeconds: {{ add $wait 300 }}
   template:

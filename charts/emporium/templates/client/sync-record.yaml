@@ -24,6 +24,9 @@ data:
   {{- if eq .Values.secrets.tokenRotation "prepare" }}
   PREPARED_GENERATIONS: {{ include "emporium.syncGenerations" . | quote }}
   {{- end }}
+  {{- with include "emporium.finalizeLevel" . }}
+  LEVEL: {{ quote . }}
+  {{- end }}
   {{- if .Values.private }}
   PRIVATE: "true"
   {{- end }}

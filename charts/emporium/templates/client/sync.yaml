@@ -65,6 +65,9 @@ spec:
 {{- if .Values.upgrade.finalize }}
 {{- $_ = set $container "env" (append $container.env (dict "name" "FINALIZED_IMAGES" "value" (include "emporium.syncImages" .))) }}
 {{- end }}
+{{- with include "emporium.finalizeLevel" . }}
+{{- $_ = set $container "env" (append $container.env (dict "name" "FINALIZED_LEVEL" "value" .)) }}
+{{- end }}
 {{- if and (eq .Values.secrets.tokenRotation "none") (not .Values.secrets.existing) }}
 {{- /* These keys show whether a token was prepared. The pod already has the operator token. */}}
 {{- $items := list }}
