@@ -18,7 +18,7 @@ variable "region" {
 
   validation {
     condition     = can(regex("^[a-z]{2}(-[a-z]+){1,2}-[1-9]$", var.region))
-    error_message = "region must be an AWS region code, such as us-east-1 or eu-central-1."
+    error_message = "region must be an AWS region code, such as us-east-1 or eu-central-1.${var.region == "" ? " It is empty, as happens when your AWS CLI profile has no region. Set it in terraform.tfvars." : ""}"
   }
 }
 

@@ -57,6 +57,20 @@ run "refuses_a_zone_for_a_region" {
   expect_failures = [var.region]
 }
 
+run "refuses_an_empty_region" {
+  command = plan
+
+  module {
+    source = "./tests/variables/environment"
+  }
+
+  variables {
+    region = ""
+  }
+
+  expect_failures = [var.region]
+}
+
 run "refuses_an_old_kubernetes" {
   command = plan
 
