@@ -87,7 +87,10 @@ class Stage:
             shutil.copyfile(path, copy)
             return
         text = self._listing(path, copy) if path.is_dir() else self._markdown(path, copy)
-        copy.write_text(CODE_OR_LINK.sub(partial(self._follow, path), text), "utf-8")
+        text = CODE_OR_LINK.sub(partial(self._follow, path), text)
+        if path == INDEX:  # its sections become the navigation
+            text = text.partition("\n## ")[0]
+        copy.write_text(text, "utf-8")
 
     def _follow(self, page: Path, found: re.Match[str]) -> str:
         if not found["target"]:
@@ -127,6 +130,19 @@ class Stage:
         return f"{text}\n<script src='mermaid.js'></script>\n"
 
 
+def demote_internals(search_index: Path) -> None:
+    """Rank the internals below guides with similar titles. Zensical has no weights for pages, but
+    it prefers a match near the start of a title, and keeps the order of the index in a tie."""
+    index = json.loads(search_index.read_text("utf-8"))
+    guides, internals = [], []
+    for entry in index["items"]:
+        if entry["location"].startswith("internals/"):
+            internals.append(entry | {"title": f"For contributors: {entry['title']}"})
+        else:
+            guides.append(entry)
+    search_index.write_text(json.dumps(index | {"items": guides + internals}), "utf-8")
+
+
 def build(project: Path, mermaid: Path) -> None:
     """Build in an empty directory, and replace the output only if there is no problem."""
     files, listed = tracked_files(), sections()
@@ -138,7 +154,7 @@ def build(project: Path, mermaid: Path) -> None:
     problems = [f"{page}: add this page to a section of {INDEX}" for page in sorted(unlisted)]
     if problems := stage.problems + problems:
         sys.exit("\n".join(problems))
-    navigation = [{"Contents": INDEX.name}] + [
+    navigation = [{"Home": INDEX.name}] + [
         {heading: [{title: str(location(page))} for page, title in pages.items()]}
         for heading, pages in listed.items()
     ]
@@ -147,6 +163,7 @@ def build(project: Path, mermaid: Path) -> None:
     (project / "mkdocs.yml").write_text(f"{settings}nav: {json.dumps(navigation)}\n", "utf-8")
     if subprocess.call([sys.executable, "-m", "zensical", "build", "--strict"], cwd=project):
         sys.exit("The site was not built. Fix the problems that Zensical reported above.")
+    demote_internals(project / "site/search.json")
     shutil.rmtree(OUTPUT, ignore_errors=True)
     shutil.copytree(project / "site", OUTPUT)
 

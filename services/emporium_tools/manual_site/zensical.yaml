@@ -22,3 +22,4 @@ markdown_extensions:
   - pymdownx.superfences:
       custom_fences:
         - { name: mermaid, class: mermaid, format: pymdownx.superfences.fence_code_format }
+        - { name: text, class: output no-copy, format: pymdownx.superfences.fence_code_format }

@@ -1,5 +1,6 @@
 """The builder of `make site`, on a small repository. `make test-site` installs the generator."""
 
+import json
 import os
 import re
 import subprocess
@@ -92,6 +93,32 @@ def test_only_listed_pages_are_searched(tmp_path):
     assert status == 0, output
     index = (tmp_path / "output/site/search.json").read_text()
     assert "Apples" in index and "Pears" not in index
+
+
+def test_a_guide_outranks_the_internals(tmp_path):
+    """The search prefers the title that matches earliest, and then the first entry."""
+    pages = {
+        "docs/README.md": "## All\n\n[a](internals/a.md) [b](selling/b.md) [c](guide.md)",
+        "docs/internals/a.md": "# Archive\n",
+        "docs/selling/b.md": "# Continuous archive\n",
+    }
+    status, output = build(tmp_path, pages)
+    assert status == 0, output
+    entries = json.loads((tmp_path / "output/site/search.json").read_text())["items"]
+    titles = {each["location"]: each["title"].lower().split() for each in entries}
+    assert titles["selling/b.html"].index("archive") < titles["internals/a.html"].index("archive")
+    assert entries[-1]["location"] == "internals/a.html"
+
+
+def test_the_home_page_leaves_the_sections_to_the_navigation(tmp_path):
+    """It keeps its introduction, in which output differs from commands."""
+    introduction = "# Manual\n\n```\ncommand\n```\n\n```text\n<result>\n```\n"
+    index = FILES["docs/README.md"].replace("# Manual\n", introduction)
+    status, output = build(tmp_path, {"docs/README.md": index})
+    assert status == 0, output
+    navigation, body, _ = re.split("</?article", (tmp_path / "output/site/index.html").read_text())
+    assert "guide.html" in navigation and "guide.html" not in body
+    assert re.findall(r'no-copy"><code>(.*?)</code>', body) == ["&lt;result&gt;"]
 
 
 def test_without_mermaid_a_diagram_is_text(tmp_path):
