@@ -240,7 +240,7 @@ class Pods:
                 f"kubectl {words[0]} timed out after {expired.timeout:.0f} s without progress"
             ) from None
         if process.returncode:
-            call = " ".join(word for word in words[:3] if not word.startswith("-"))
+            call = " ".join(words[:3])
             raise LocalError(f"kubectl {call}: {messages.reason(told) or 'no output'}")
         return (output or b"").decode()
 
