@@ -5,11 +5,11 @@ E2E_PYTEST = $(RUN) -m pytest -s -v -o console_output_style=classic
 ##@ End-to-end tests on Kubernetes
 
 .PHONY: e2e
-e2e: e2e-check ## Test install, pod faults and upgrade on Kubernetes (NAMES="21 node-cut" E2E_KEEP=1)
+e2e: $(READY) ## Test install, pod faults and upgrade on Kubernetes (NAMES="21 node-cut" E2E_KEEP=1)
 	@$(E2E_ENV) $(E2E_PYTEST) k8s-tests/tests $(if $(QUICK_TESTS),$(QUICK_TESTS) --quick) $(ARGS)
 
 .PHONY: e2e-full
-e2e-full: e2e-check ## Run every Kubernetes test, repeating each timed fault twice (TESTS=PATH E2E_HELM=4)
+e2e-full: $(READY) ## Run every Kubernetes test, repeating each timed fault twice (TESTS=PATH E2E_HELM=4)
 	@E2E_FULL=1 $(E2E_ENV) $(E2E_PYTEST) $(or $(TESTS),k8s-tests/tests) $(ARGS)
 
 .PHONY: e2e-check

@@ -15,10 +15,13 @@ import os
 import platform
 import shutil
 import sys
+import tempfile
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
+
+import yaml  # type: ignore[import-untyped]
 
 from emporium.contracts.roles import ROLES
 from emporium.lab.cluster import fault_injection
@@ -37,6 +40,10 @@ CLUSTER_PY: Final = ROOT / "k8s-tests" / "cluster" / "cluster.py"
 BUILD_PY: Final = ROOT / "images" / "build.py"
 IMAGES: Final = ROOT / "output" / "images" / "emporium.tar"
 NEXT_IMAGES: Final = ROOT / "output" / "images" / "next.tar"
+LOAD_IMAGES: Final = "make images-load"
+"""The README's command. The tests get this checkout's images only through it."""
+_MAKE_SETTINGS: Final = "MAKEFLAGS ARGS CONTEXT NAMESPACE RELEASE REGISTRY PLATFORMS".split()
+"""Variables of `make e2e` or of the shell, which must not reach the installer."""
 NEXT_TAG: Final = "next-message-version"
 PREVIOUS_RELEASE: Final = "b93e8d8"
 SHOP_RELEASE: Final = "92a41824"
@@ -135,6 +142,24 @@ class Cluster:
         with steps.step(f"connect to context {self.settings.context}"):
             self.kubectl("default").text("get", "nodes", "--output=name")
 
+    @contextlib.contextmanager
+    def user_environment(self) -> Iterator[dict[str, str]]:
+        """The environment of a user whose kubectl and helm reach this cluster."""
+        kubectl = self.kubectl("default")
+        env = {name: value for name, value in kubectl.env.items() if name not in _MAKE_SETTINGS}
+        with tempfile.TemporaryDirectory(prefix="emporium-tools-") as tools:
+            Path(tools, "kubectl").symlink_to(kubectl.program)
+            Path(tools, "helm").symlink_to(self.helm)
+            python = os.path.realpath(sys.executable)
+            yield env | {"PATH": f"{tools}{os.pathsep}{env['PATH']}", "PYTHON": python}
+
+    def _load_images(self, steps: Steps, *, next_images: bool) -> None:
+        with steps.step(f"run `{LOAD_IMAGES}`"), self.user_environment() as env:
+            run(LOAD_IMAGES.split(), BUILD_S, cwd=ROOT, env=env, show_all=True)
+        if next_images:
+            with steps.step("build and import the images of the next message version"):
+                self.import_images(_build_next_images())
+
     def import_images(self, *archives: Path) -> None:
         """Import image archives into every node. Raises ToolError."""
         raise self._unable(f"import {', '.join(archive.name for archive in archives)}")
@@ -211,18 +236,17 @@ class OwnCluster(Cluster):
         _run_cluster_py("able")  # raises ToolError before anything is built
         with steps.step("install Debian packages"):
             _run_cluster_py("packages", deadline_s=BUILD_S, show=True)
-        with _building_images() as wait_for_images:
+        with _building_images() as wait_for_images:  # only to fill the build cache meanwhile
             with steps.step("install Kubernetes and Helm"):
                 _run_cluster_py("build", deadline_s=BUILD_S, show=True)
                 self._tools = _tools(prefer_own=True)
             self._was_up = _is_up()
             with steps.step(f"start a cluster of {NODES} nodes"):
                 _run_cluster_py("up", str(NODES), deadline_s=UP_S, show=True)
-            with steps.step("finish building images"):
-                archives = [wait_for_images(), *([_build_next_images()] if next_images else [])]
+            with steps.step("finish building the images' layers"):
+                wait_for_images()
         self._kubeconfig = Path(_run_cluster_py("kubeconfig").strip())
-        with steps.step("import images"):
-            self.import_images(*archives)
+        self._load_images(steps, next_images=next_images)
 
     def import_images(self, *archives: Path) -> None:
         """Import image archives into every node. Raises ToolError."""
@@ -289,14 +313,16 @@ class KindCluster(Cluster):
         """Make one node for the control plane and three for pods."""
         with steps.step("locate kubectl and helm"):
             self._tools = _tools(prefer_own=False)
-        with steps.step("build images"):
-            archives = build_images(next_images=next_images)
         self._kubeconfig = OUTPUT / "kind-kubeconfig"
         self._was_up = self.name in run(["kind", "get", "clusters"], ASK_S).decode().split()
         with steps.step(f"start a kind cluster of {NODES} nodes"):
             self._up()
-        with steps.step("import images"):
-            self.import_images(*archives)
+        self._load_images(steps, next_images=next_images)
+
+    def values(self) -> dict[str, Any]:
+        """Also the values that `make install` gives a new store on kind."""
+        values = yaml.safe_load((ROOT / "charts/kind-values.yaml").read_bytes())
+        return super().values() | dict(values)
 
     def import_images(self, *archives: Path) -> None:
         """Import image archives into every node. Raises ToolError."""
@@ -391,23 +417,15 @@ KINDS: Final[Mapping[str, type[Cluster]]] = {
 }
 
 
-def build_images(*, next_images: bool) -> list[Path]:
-    """Build this checkout's images, and those of a newer message version if they are needed.
-    Returns the archives."""
-    with _building_images() as wait_for_images:
-        return [wait_for_images(), *([_build_next_images()] if next_images else [])]
-
-
 @contextlib.contextmanager
-def _building_images() -> Iterator[Callable[[], Path]]:
+def _building_images() -> Iterator[Callable[[], None]]:
     """Build the images during the block, since the build uses little more than one CPU. Yields a
-    function that waits for the archive, and raises ToolError."""
+    function that waits for the build, and raises ToolError."""
 
-    def wait() -> Path:
+    def wait() -> None:
         wait_until("the images are built", BUILD_S, lambda: build.poll() is not None)
         if build.returncode:
             raise ToolError(f"the image build failed with status {build.returncode}; see above")
-        return IMAGES
 
     with started([sys.executable, str(BUILD_PY), "build"], stdout=sys.stderr, stderr=None) as build:
         try:

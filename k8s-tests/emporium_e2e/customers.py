@@ -14,10 +14,11 @@ from typing import Any, Final
 
 import yaml  # type: ignore[import-untyped]
 
+from emporium_e2e._pod_logs import saving_logs
 from emporium_e2e.checker import LONGEST_GAP_S
 from emporium_e2e.client import wait_until
 from emporium_e2e.steps import report
-from emporium_e2e.workload import CHART, FRONTEND_PORT, START_S, STORE, Shop
+from emporium_e2e.workload import CHART, FRONTEND_PORT, START_S, STORE, STORE_SELECTOR, Shop
 from emporium_tools.errors import ToolError
 
 NAME: Final = "customers"
@@ -80,7 +81,8 @@ def _running(shop: Shop, job: dict[str, Any]) -> Iterator[None]:
             lambda: BEGUN in _log(shop),
             lambda: _log(shop),
         )
-        yield
+        with saving_logs(shop.kubectl, STORE_SELECTOR, shop.output / "logs"):
+            yield
         _end(shop)
     finally:
         _delete(shop)

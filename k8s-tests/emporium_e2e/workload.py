@@ -119,6 +119,7 @@ class Shop:
                 )
             report(f"removing namespace {self.namespace} left by an earlier run")
             self.remove_namespace()
+        shutil.rmtree(self.output / "logs", ignore_errors=True)
         labels = {OURS: "", RESTRICTED: "restricted", f"{RESTRICTED}-version": "latest"}
         self.kubectl.apply(
             {

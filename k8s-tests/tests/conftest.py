@@ -9,10 +9,9 @@ import contextlib
 import os
 import shutil
 import sys
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Generator, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 
 import pytest
@@ -24,7 +23,7 @@ from emporium_e2e._controllers.process import Fabric, fabric_of
 from emporium_e2e._s3 import Bucket, bucket_beside
 from emporium_e2e.cluster import CONTEXT, OUTPUT, OWN, Cluster, build_release_images
 from emporium_e2e.session import RunResult
-from emporium_e2e.settings import Settings, modes_of
+from emporium_e2e.settings import Settings
 from emporium_e2e.steps import Steps, report
 from emporium_e2e.workload import Shop
 from emporium_tools import signals
@@ -133,18 +132,6 @@ def cluster(settings: Settings, steps: Steps, releases: tuple[str, ...]) -> Iter
         else:
             with uninterrupted():
                 chosen.down()
-
-
-@pytest.fixture(scope="module")
-def start(cluster: Cluster, settings: Settings) -> Iterator[Callable[..., Callable[[], None]]]:
-    """Starts a function that uses a store of its own, and returns a function that completes it.
-    Such functions run concurrently, except on an existing cluster, which may have room for only
-    one store, and with timed scenarios."""
-    if settings.names:
-        pytest.skip("NAMES selects scenarios only")
-    serial = cluster.kind == CONTEXT or modes_of(settings)
-    with ThreadPoolExecutor() as pool:
-        yield partial if serial else lambda *call: pool.submit(*call).result
 
 
 @pytest.fixture

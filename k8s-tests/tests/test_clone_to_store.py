@@ -1,42 +1,108 @@
-"""`make install` turns a fresh clone of HEAD into a store, and upgrades it after a code change."""
+"""`make install` turns a fresh clone of HEAD into a store, or gives advice that does."""
 
 from __future__ import annotations
 
-import os
-import sys
+import re
+import shlex
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
 
 from emporium.client.http_client import Recorded
 from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
+from emporium_e2e.client import wait_until
 from emporium_e2e.cluster import ASK_S, BUILD_S, CONTEXT, ROOT
-from emporium_e2e.workload import OURS, STORE, Shop
+from emporium_e2e.steps import report
+from emporium_e2e.workload import CHART, GONE_S, OURS, RELEASE, STORE, Shop
 from emporium_tools.errors import ProgramError
 from emporium_tools.programs import run
 
+pytestmark = pytest.mark.usefixtures("full")
+Install = Callable[..., None]
 
-@pytest.mark.usefixtures("full")
-def test_make_install(empty: Shop, tmp_path: Path) -> None:
-    """It repairs a failed installation, rolls the pods only for new code, and keeps the orders and
-    values."""
+
+@pytest.fixture
+def clone(tmp_path: Path) -> Path:
+    """A checkout without a virtual environment."""
+    run(["git", "clone", "--quiet", ROOT, tmp_path / "clone"], ASK_S)
+    return tmp_path / "clone"
+
+
+@pytest.fixture
+def install(empty: Shop, clone: Path) -> Iterator[Install]:
+    """Runs `make install` with the given ARGS."""
     if empty.cluster.kind == CONTEXT:
         pytest.skip("requires a cluster that can load images")
-    clone = tmp_path / "clone"
-    run(["git", "clone", "--quiet", ROOT, clone], ASK_S)
+
+    def make(options: str = "") -> None:
+        command = ["make", "install", f"NAMESPACE={empty.namespace}", f"ARGS={options}"]
+        report(shlex.join(command))
+        run(command, BUILD_S, cwd=clone, env=env)
+
+    with empty.cluster.user_environment() as env:
+        yield make
+
+
+def failure_of(install: Install, options: str = "") -> str:
+    """The output of an installation that must fail."""
+    with pytest.raises(ProgramError) as failure:
+        install(options)
+    report(f"expected failure: {failure.value}")
+    return failure.value.output
+
+
+def advised_options(output: str) -> str:
+    """The addition to ARGS that a failure recommends."""
+    return re.findall(r"ARGS: (.*)", output)[0]
+
+
+def expect_sale(shop: Shop) -> None:
+    """The default edition sells a book."""
+    with shop.open_store() as store:
+        assert isinstance(store.buy("4"), Recorded)
+
+
+def test_a_quota_is_named_and_its_advice_works(empty: Shop, install: Install) -> None:
+    """A plain `helm install` has failed before, without creating a pod."""
+    empty.kubectl.text("create", "quota", "team", "--hard=limits.cpu=4")
+    wait_until("the quota applies", ASK_S, lambda: empty.kubectl.get("quota", "team")["status"])
+    with empty.evidence_of_failure():
+        empty.helm.raw("install", RELEASE, str(CHART))
+        output = failure_of(install)
+        assert "quota: team" in output
+        install(advised_options(output))
+        expect_sale(empty)
+
+
+def test_a_missing_default_class_is_named_and_the_advice_works(
+    empty: Shop, install: Install
+) -> None:
+    """A plain `helm install` has failed before, and left claims without a class."""
+    annotate = ("annotate", "--overwrite", "storageclass/standard")
+    empty.kubectl.text(*annotate, "storageclass.kubernetes.io/is-default-class=false")
+    try:
+        with empty.evidence_of_failure():
+            empty.helm.raw("install", RELEASE, str(CHART))
+            output = failure_of(install)
+            assert "default storage class" in output
+            options = advised_options(output)
+            for command in re.findall(r"(?m)^ +kubectl (.*)$", failure_of(install, options)):
+                empty.kubectl.text(*shlex.split(command), deadline_s=GONE_S)
+            install(options)
+            expect_sale(empty)
+    finally:
+        empty.kubectl.text(*annotate, "storageclass.kubernetes.io/is-default-class=true")
+
+
+def test_make_install(empty: Shop, clone: Path, install: Install) -> None:
+    """It repairs a failed installation, rolls the pods only for new code, and keeps the orders and
+    values."""
     (clone / "items.txt").write_text(scenario_items(), "utf-8")
-    (tmp_path / "helm").symlink_to(empty.helm.program)
-    path = f"{tmp_path}:{empty.kubectl.program.parent}:{os.environ['PATH']}"
-    env = {**empty.kubectl.env, "PATH": path, "PYTHON": os.path.realpath(sys.executable)}
-
-    def install(options: str = "") -> None:
-        variables = (f"NAMESPACE={empty.namespace}", f"ARGS={options}", "REGISTRY=", "CONTEXT=")
-        run(["make", "install", *variables], BUILD_S, cwd=clone, env=env, show_all=True)
-
     with empty.evidence_of_failure():
         empty.remove_namespace()
-        with pytest.raises(ProgramError):
-            install("--set-file items=items.txt --set nodeSelector.absent=label --timeout 10s")
+        impossible = "--set-file items=items.txt --set nodeSelector.absent=label --timeout 10s"
+        assert "node affinity/selector" in failure_of(install, impossible)
         empty.kubectl.text("label", "namespace", empty.namespace, f"{OURS}=")
         assert empty.pod_uids()
         install("--set nodeSelector.absent=null,frontend.replicas=1")

@@ -16,7 +16,7 @@ from typing import Final
 
 import pytest
 
-from emporium_e2e.cluster import CONTEXT, ROOT, Cluster
+from emporium_e2e.cluster import CONTEXT, LOAD_IMAGES, ROOT, Cluster
 from emporium_e2e.settings import Settings
 from emporium_e2e.steps import Steps
 from emporium_e2e.workload import INSTALL_S, Shop
@@ -26,8 +26,6 @@ from tests.support.waiting import eventually
 
 NAMESPACE: Final = "shop"
 SERVER: Final = "--output=jsonpath={.clusters[0].cluster.server}"
-IMAGES: Final = "--set image.registry=localhost"
-"""The manual's registry is its reader's; this run has loaded the images into the nodes."""
 SELLS_S: Final = 60.0
 
 
@@ -86,10 +84,9 @@ def order_pods(store: Shop) -> set[str]:
 @pytest.mark.acceptance
 def test_the_readme_does_what_it_says(terminal: Terminal, store: Shop, steps: Steps) -> None:
     """Its shop sells after each deletion, the named replica takes over, and `helm test` passes."""
-    # The manual's `helm install` replaces the README's `make install`, which would build again.
-    pages = (ROOT / "README.md", ROOT / "docs/operating/kubernetes.md")
-    found = [text for each in pages for _, text in blocks(each.read_text("utf-8"))]
-    install = next(text for text in found if text.startswith("helm install"))
+    found = [text for _, text in blocks((ROOT / "README.md").read_text("utf-8"))]
+    load, install = next(text for text in found if "helm install" in text).splitlines()
+    assert load.partition("#")[0].strip() == LOAD_IMAGES  # which has prepared this cluster
     watch = next(text for text in found if "port-forward" in text)
     forward, delete_primary, delete_role, test = watch.splitlines()
     page = forward.partition("# ")[2]
@@ -99,7 +96,7 @@ def test_the_readme_does_what_it_says(terminal: Terminal, store: Shop, steps: St
         return '"Success"' in answer(terminal, f"{page}buy?item_number=4")
 
     with steps.step("run the README's commands"), store.evidence_of_failure():
-        terminal.run(f"{install.rstrip()} {IMAGES}", INSTALL_S + SELLS_S)
+        terminal.run(install, INSTALL_S + SELLS_S)
         terminal.run(forward)
         eventually(lambda: "<html" in answer(terminal, page), "the page answers", SELLS_S)
         led = partial(leaders, terminal, page)

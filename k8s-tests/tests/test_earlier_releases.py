@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any
@@ -46,11 +46,13 @@ FIRST_REPLACED = f"{STORE}-catalog-2"
 
 
 @pytest.fixture(scope="module", autouse=True)
-def _can_import_images(cluster: Cluster, settings: Settings) -> None:
+def _can_import_images(cluster: Cluster, settings: Settings, releases: tuple[str, ...]) -> None:
     if settings.names:
         pytest.skip("NAMES selects scenarios only")
     if cluster.kind == CONTEXT:
         pytest.skip("the tests cannot import images into an existing cluster")
+    for release in releases:  # waits for the background builds, which would slow an upgrade
+        build_release_images(release)
 
 
 def import_images(release: str, cluster: Cluster, steps: Steps) -> None:
@@ -220,39 +222,24 @@ def upgrade_with_open_holds(
         assert replica_status(store, "incarnation") == incarnations
 
 
-@pytest.fixture(scope="module")
-def upgrades(
-    start: Callable[..., Callable[[], None]],
-    cluster: Cluster,
-    steps: Steps,
-    releases: tuple[str, ...],
-    pytestconfig: pytest.Config,
-) -> dict[str, Callable[[], None]]:
-    """A function per release that completes its upgrade."""
-
-    def upgrade(release: str) -> None:
-        with installed(release, cluster, steps) as store:
-            if release == ROLLING:
-                upgrade_and_fence(store, steps)
-            else:
-                roll_back = not pytestconfig.getoption("--quick")
-                upgrade_with_open_holds(release, 7, store, steps, roll_back=roll_back)
-            with store.evidence_of_failure():
-                expect_holds_and_feed(store)
-
-    for release in releases:
-        import_images(release, cluster, steps)
-    return {release: start(upgrade, release) for release in releases}
-
-
 @pytest.mark.parametrize(
     "release", [ROLLING, pytest.param(NEWEST_RELEASE, marks=pytest.mark.acceptance)]
 )
 def test_rolling_upgrade_and_rollback(
-    upgrades: dict[str, Callable[[], None]], release: str
+    release: str, cluster: Cluster, steps: Steps, pytestconfig: pytest.Config
 ) -> None:
     """No purchase fails, the history is linearizable, and every replica keeps its journal."""
-    upgrades[release]()
+    import_images(release, cluster, steps)
+    with installed(release, cluster, steps) as store:
+        if release == ROLLING:
+            upgrade_and_fence(store, steps)
+        else:
+            roll_back = not pytestconfig.getoption("--quick")
+            upgrade_with_open_holds(release, 7, store, steps, roll_back=roll_back)
+        logs = (store.output / "logs").glob(f"{FIRST_REPLACED}-*.log")
+        assert sum("id=2" in log.read_text("utf-8") for log in logs) > 1  # old and new pod
+        with store.evidence_of_failure():
+            expect_holds_and_feed(store)
 
 
 @pytest.mark.usefixtures("full")

@@ -6,7 +6,6 @@ The full set repeats the deletion scenarios in each mode.
 from __future__ import annotations
 
 import shutil
-from collections.abc import Callable
 from dataclasses import replace
 
 import pytest
@@ -100,8 +99,11 @@ def sell_through_deletions(store: Shop, edition: str, settings: Settings, steps:
     assert {one.name: one.why for one in verdicts if one.word != checker.PASSED} == {}
 
 
-def run_lifecycle(edition: str, cluster: Cluster, steps: Steps) -> None:
-    """Test one edition in a namespace of its own."""
+@pytest.mark.parametrize("edition", HELM)
+def test_lifecycle(edition: str, cluster: Cluster, steps: Steps) -> None:
+    """Install, `helm test --logs`, an upgrade after `kubectl scale`, and a leader's deletion."""
+    if cluster.settings.names:
+        pytest.skip("NAMES selects scenarios only")
     store = Shop(cluster, f"{cluster.settings.namespace}-{edition}", edition)
     with store.temporary_namespace():
         with steps.step(f"install the {edition} edition"):
@@ -109,17 +111,3 @@ def run_lifecycle(edition: str, cluster: Cluster, steps: Steps) -> None:
         assert f"{STORE}-frontend-0" in store.smoke().partition("POD LOGS")[2]
         upgrade_after_scaling(store, edition, steps)
         sell_through_deletions(store, edition, cluster.settings, steps)
-
-
-@pytest.fixture(scope="module")
-def lifecycles(
-    start: Callable[..., Callable[[], None]], cluster: Cluster, steps: Steps
-) -> dict[str, Callable[[], None]]:
-    """A function per edition that completes its lifecycle."""
-    return {edition: start(run_lifecycle, edition, cluster, steps) for edition in HELM}
-
-
-@pytest.mark.parametrize("edition", HELM)
-def test_lifecycle(lifecycles: dict[str, Callable[[], None]], edition: str) -> None:
-    """Install, `helm test --logs`, an upgrade after `kubectl scale`, and a leader's deletion."""
-    lifecycles[edition]()

@@ -23,7 +23,7 @@ from emporium_e2e._s3 import Bucket
 from emporium_e2e.client import wait_until
 from emporium_e2e.fault_agent import FaultAgent
 from emporium_e2e.steps import Steps, report
-from emporium_e2e.workload import FRONTEND_PORT, INSTALL_S, READY_S, STORE, Shop
+from emporium_e2e.workload import CHART, FRONTEND_PORT, INSTALL_S, READY_S, STORE, Shop
 
 RECOVERY_POINT_S = 5.0
 LOAD_S = 2 * RECOVERY_POINT_S
@@ -35,11 +35,12 @@ Sale = tuple[float, Order]
 
 
 def install(shop: Shop, bucket: Bucket) -> None:
-    """A private shop with an archive and backups, and no more pods than the test needs."""
+    """The values of a real sale, with backups, and no more pods than the test needs."""
     name = bucket.server.bucket
     shop.install(
-        *("--set=edition=shop,frontend.replicas=1,cache.mode=frontend", "--set-literal=items="),
-        f"--set=archive.url=s3://{name}/archive,restore.ifExists=true,private=true",
+        f"--values={CHART}/values-sale.yaml",
+        *("--set=frontend.replicas=1,cache.mode=frontend", "--set-literal=items="),
+        f"--set=archive.url=s3://{name}/archive",
         f"--set=backup.enabled=true,backup.s3.bucket={name},backup.s3.prefix=backups/",
         *bucket.grant(shop.kubectl),
     )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -25,6 +26,7 @@ def phase(name: str) -> dict[str, Any]:
 def shop(world: World, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Shop:
     """A release whose customers buy at once and are content."""
     monkeypatch.setattr(workload, "OUTPUT", tmp_path)
+    monkeypatch.setattr(customers, "saving_logs", lambda *_: nullcontext())
     world.answers |= {
         "helm history": [[{"revision": 1}]],
         "helm get values": {"edition": "toys"},

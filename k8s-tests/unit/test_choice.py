@@ -13,6 +13,7 @@ from emporium_e2e.cluster import CONTEXT, KIND, OWN, Machine
 from emporium_e2e.settings import Settings
 from emporium_e2e.steps import Steps
 from emporium_tools.errors import ToolError
+from emporium_tools.programs import run
 
 BARE = Machine("Linux", root=True, docker=False, kind=False)
 LAPTOP = Machine("Darwin", root=False, docker=True, kind=True)
@@ -243,8 +244,16 @@ def test_the_modes_depend_only_on_the_settings() -> None:
 
 
 def test_a_failed_image_build_ends_the_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Otherwise the archive of an earlier build would be tested."""
+    """The error has its exit status."""
     (tmp_path / "build.py").write_text("raise SystemExit(7)")
     monkeypatch.setattr(cluster, "BUILD_PY", tmp_path / "build.py")
-    with pytest.raises(ToolError, match="7"):
-        cluster.build_images(next_images=False)
+    with pytest.raises(ToolError, match="7"), cluster._building_images() as wait:
+        wait()
+
+
+@pytest.mark.parametrize("target", ["e2e", "e2e-full"])
+def test_a_run_does_not_depend_on_the_tests_of_the_local_cluster(target: str) -> None:
+    """They require Linux, whereas kind and an existing cluster also work on macOS."""
+    commands = run(["make", "--dry-run", target], cluster.ASK_S, cwd=cluster.ROOT).decode()
+    assert "k8s-tests/tests" in commands
+    assert "cluster/tests" not in commands
