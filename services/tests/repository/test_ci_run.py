@@ -190,9 +190,7 @@ def test_the_full_suite_tests_the_cluster_that_the_user_names(checkout):
     """One step replaces the e2e parts, which require the local cluster."""
     status, output = checkout.run("--full", E2E_CONTEXT="staging")
     assert status == 0, output
-    assert [call for call in checkout.calls() if call.startswith("e2e-full")] == [
-        "e2e-full"
-    ]
+    assert [call for call in checkout.calls() if call.startswith("e2e-full")] == ["e2e-full"]
 
 
 @pytest.mark.parametrize("context", ["", "staging"])
