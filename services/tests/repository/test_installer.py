@@ -20,6 +20,7 @@ from emporium_images._install import helm, obstacles
 from emporium_images._install.rollout import Rollout
 from emporium_images._install.target import Target
 
+from emporium.ops.config import settings
 from emporium_tools.errors import ToolError
 
 TAG = "0.5.0-abc"
@@ -312,9 +313,11 @@ def followed(tools, monkeypatch, capfd, *stages):
 
 
 def test_replicas_that_wait_for_their_peers_are_no_stall(tools, monkeypatch, capfd):
-    """Each may wait for 35 s, and the number of waiting pods repeats."""
+    """Each may wait as long as the store allows, and the number of waiting pods repeats."""
+    environment = {"EMPORIUM_DATA_DIR": "data", "EMPORIUM_CATALOG": "catalog-0.invalid:8001"}
+    wait_s = int(settings.read(environment, "catalog").core().address_wait_ms / 1000) + 7
     first, second = ["ready", "ready", "unready"], ["ready", "unready", "ready"]
-    assert "probe" not in followed(tools, monkeypatch, capfd, (42, first), (42, second))
+    assert "probe" not in followed(tools, monkeypatch, capfd, (wait_s, first), (wait_s, second))
 
 
 @pytest.mark.parametrize(
