@@ -112,13 +112,16 @@ def releases(request: pytest.FixtureRequest) -> tuple[str, ...]:
 
 
 @pytest.fixture(scope="session")
-def cluster(settings: Settings, steps: Steps, releases: tuple[str, ...]) -> Iterator[Cluster]:
+def cluster(
+    settings: Settings, steps: Steps, releases: tuple[str, ...], request: pytest.FixtureRequest
+) -> Iterator[Cluster]:
     """A cluster that is up and has the images."""
+    runs_scenarios = any("found" in item.fixturenames for item in request.session.items)
     with exit_on_error():
         chosen = e2e.choose_cluster(settings)
     try:
         with exit_on_error():
-            next_images = e2e.NEXT in e2e.scenarios_of(settings, chosen.kind)
+            next_images = e2e.NEXT in e2e.scenarios_of(settings, chosen.kind) and runs_scenarios
             chosen.prepare(steps, next_images=next_images)
         with ThreadPoolExecutor(1) as pool:
             if chosen.kind != CONTEXT and not settings.names:
