@@ -20,6 +20,9 @@ from tests.support.waiting import eventually
 
 FILES = 256
 RECEIVE_BYTES = 2_048
+LARGE_RESPONSE = b"GET /big?200000 HTTP/1.1\r\nHost: a\r\n\r\n"
+"""Asks for more than the kernel buffers. Much larger responses would exceed `UNSENT_BYTES`, and
+their connections would be closed before the descriptors run out."""
 
 
 @contextlib.contextmanager
@@ -60,7 +63,7 @@ def test_more_connections_than_descriptors_end_nobody(tmp_path: Path, words: byt
 
 
 @pytest.mark.acceptance
-@pytest.mark.parametrize("words", sampled([b"GET /big HTTP/1.1\r\nHost: a\r\n\r\n", b"X\r\n\r\n"]))
+@pytest.mark.parametrize("words", sampled([LARGE_RESPONSE, b"X\r\n\r\n"]))
 def test_who_takes_no_answer_keeps_nobody_out(tmp_path: Path, words: bytes) -> None:
     """Neither while the answer waits for it, nor while its connection closes: the one that has
     been behind for the longest goes."""

@@ -61,7 +61,7 @@ def build(settings: Any) -> Callable[[dict[str, Any], Start], Iterable[bytes]]:
             case "/echo":
                 text = environ["wsgi.input"].read().decode()
             case "/big":
-                text = "x" * 2_000_000
+                text = "x" * int(environ["QUERY_STRING"] or 2_000_000)
             case "/begun":
                 text = f"{begun.count('/big')}"
             case "/place":
