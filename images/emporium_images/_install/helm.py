@@ -158,15 +158,17 @@ def _follow(target: Target, helm: subprocess.Popen[bytes]) -> None:
             rollout = Rollout(target)
             lines = [f"Replacing {pod}, which cannot start" for pod in rollout.replace_stuck_pods()]
             lines.append(rollout.progress())
-            new_pods = {pod.uid for pod in rollout.waiting_pods()} - known_pods
+            new_pods = {pod.name for pod in rollout.waiting_pods()} - known_pods
             known_pods |= new_pods
             limit_s = REJOINING_S if rollout.may_be_rejoining() else STALLED_S
             if new_pods or not printed.issuperset(lines):
                 quiet_since = time.monotonic()
             elif time.monotonic() - quiet_since >= limit_s:
                 quiet_since = time.monotonic()
-                if causes := obstacles.explain(target, rollout):
-                    lines += [*causes, "Helm keeps waiting. To change ARGS, press Ctrl-C."]
+                causes = obstacles.explain(target, rollout)
+                lines += causes
+                if causes and not any(pod.restoring for pod in rollout.waiting_pods()):
+                    lines.append("Helm keeps waiting. To change ARGS, press Ctrl-C.")
         except ToolError as error:  # Helm decides whether the upgrade has failed
             lines = [str(error)]
         for line in lines:

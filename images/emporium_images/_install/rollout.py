@@ -89,7 +89,7 @@ class Rollout:
 
     def has_members(self) -> bool:
         """Whether any StatefulSet has a pod."""
-        return any(member in self._pods for name in self.sets for member in self._members(name))
+        return not self._all_members().isdisjoint(self._pods)
 
     def has_ready_catalog(self) -> bool:
         """Whether a catalog replica is ready, which shows that the pods can find each other."""
@@ -98,8 +98,9 @@ class Rollout:
         return any(pod.ready for pod in self._pods.values() if pod.name in members)
 
     def may_be_rejoining(self) -> bool:
-        """Whether the unready pods may only be waiting for their peers to connect."""
-        waiting = self.waiting_pods()
+        """Whether the unready members may only be waiting for their peers to connect."""
+        members = self._all_members()
+        waiting = [pod for pod in self.waiting_pods() if pod.name in members]
         return bool(waiting) and all(pod.running for pod in waiting) and self.has_ready_catalog()
 
     def waiting_pods(self) -> list[Pod]:
@@ -108,9 +109,12 @@ class Rollout:
 
     def progress(self) -> str:
         """The number of pods that are outdated or not ready, as a sentence, or ""."""
-        members = {member for name in self.sets for member in self._members(name)}
+        members = self._all_members()
         waiting = members - {p.name for p in self._pods.values() if p.ready and not p.outdated}
         return f"Waiting for {len(waiting)} of {len(members)} pods" if waiting else ""
+
+    def _all_members(self) -> set[str]:
+        return {member for name in self.sets for member in self._members(name)}
 
     def _members(self, name: str) -> list[str]:
         return [f"{name}-{index}" for index in range(self.sets[name]["spec"]["replicas"])]

@@ -113,10 +113,15 @@ class Tools:
         self.release(image={"registry": "registry.invalid/me", "repository": "shop"})
 
     def pods(
-        self, *states: str, role: str = "catalog", revision: str = "new", image: str = ""
+        self,
+        *states: str,
+        role: str = "catalog",
+        revision: str = "new",
+        image: str = "",
+        uid_suffix: str = "",
     ) -> None:
         """Each state is `ready`, `unready`, `restoring`, `sidecar` (which crashes), or the reason
-        for waiting."""
+        for waiting. An earlier `helm test` has left its pod behind."""
 
         def waiting(name, reason):
             state = {"waiting": {"reason": reason, "message": f'image "{image}"'}}
@@ -134,7 +139,7 @@ class Tools:
                 "kind": "Pod",
                 "metadata": {
                     "name": f"s-{role}-{index}",
-                    "uid": f"s-{role}-{index}",
+                    "uid": f"s-{role}-{index}{uid_suffix}",
                     "labels": {
                         "controller-revision-hash": revision,
                         "app.kubernetes.io/component": role,
@@ -154,7 +159,13 @@ class Tools:
             "spec": {"replicas": len(pods) or 3},
             "status": {"updateRevision": "new", "replicas": len(pods)},
         }
-        self.answer("kubectl *get statefulsets,pods*", {"items": [owner, *pods]})
+        finished = {
+            "kind": "Pod",
+            "metadata": {"name": "s-smoke", "uid": "s-smoke", "labels": {}},
+            "spec": {"containers": [{"image": ""}]},
+            "status": {"containerStatuses": [{"name": "smoke", "state": {"terminated": {}}}]},
+        }
+        self.answer("kubectl *get statefulsets,pods*", {"items": [owner, *pods, finished]})
 
     def calls(self, part: str) -> list[str]:
         return [line for line in (self.directory / "log").read_text().splitlines() if part in line]
@@ -293,8 +304,9 @@ def test_a_stalled_install_shows_its_events_while_helm_waits(tools, monkeypatch,
         assert "denied" in output and "gone" not in output
 
 
-def followed(tools, monkeypatch, capfd, *stages):
-    """The output of an upgrade in which each list of pod states lasts for its seconds."""
+def followed(tools, monkeypatch, capfd, *stages, recreated=False):
+    """The output of an upgrade in which each list of pod states lasts for its seconds. If
+    `recreated`, the pods have new UIDs at each poll."""
     clock = Mock(monotonic=Mock(return_value=0))
     monkeypatch.setattr(helm, "time", clock)
     polls = [states for seconds, states in stages for _ in range(seconds // 6)]
@@ -302,7 +314,7 @@ def followed(tools, monkeypatch, capfd, *stages):
     def wait(_timeout):
         if polls:
             clock.monotonic.return_value += 6
-            tools.pods(*polls.pop(0))
+            tools.pods(*polls.pop(0), uid_suffix=f"-{len(polls)}" if recreated else "")
             raise subprocess.TimeoutExpired("helm", 6)
 
     tools.objects("events", *(event(f"s-catalog-{n}", "Unhealthy", "probe") for n in range(3)))
@@ -329,6 +341,19 @@ def test_a_stall_is_explained_within_a_minute(tools, monkeypatch, capfd, seconds
     assert f"s-catalog-{states.count('ready')}" in followed(
         tools, monkeypatch, capfd, (seconds, states)
     )
+
+
+def test_a_pod_that_is_recreated_again_and_again_is_a_stall(tools, monkeypatch, capfd):
+    stage = (30, ["ready", "ErrImagePull"])
+    assert "ErrImagePull" in followed(tools, monkeypatch, capfd, stage, recreated=True)
+
+
+@pytest.mark.parametrize(("state", "advised"), [("restoring", False), ("ErrImagePull", True)])
+def test_nobody_is_advised_to_interrupt_a_restore(tools, monkeypatch, capfd, state, advised):
+    """New values cannot reach a restoring pod through an upgrade."""
+    output = followed(tools, monkeypatch, capfd, (30, [state] * 3))
+    assert "s-catalog-0" in output
+    assert ("Ctrl-C" in output) == advised
 
 
 @pytest.mark.parametrize(
