@@ -344,6 +344,7 @@ def test_a_stall_is_explained_within_a_minute(tools, monkeypatch, capfd, seconds
 
 
 def test_a_pod_that_is_recreated_again_and_again_is_a_stall(tools, monkeypatch, capfd):
+    """A kubelet that rejects or evicts the pod causes such a loop."""
     stage = (30, ["ready", "ErrImagePull"])
     assert "ErrImagePull" in followed(tools, monkeypatch, capfd, stage, recreated=True)
 
