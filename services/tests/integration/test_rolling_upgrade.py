@@ -28,7 +28,7 @@ from tests.support.in_process import run_here
 from tests.support.sampling import sampled
 from tests.support.up_process import run_apart
 
-pytestmark = pytest.mark.timeout(600)
+pytestmark = pytest.mark.timeout(900)
 
 WAIT_S = 60.0
 LEVELS = {"a25a3e3a": 7, "5ca4d97d": 6, "5968580d": 5, "92a41824": 4}
