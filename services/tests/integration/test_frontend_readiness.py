@@ -62,6 +62,17 @@ def wait_for_outage(store, *names):
         eventually(lambda each=each: (status_of(each) or {}).get("serving") is False, "the outage")
 
 
+def wait_for_broken_link(store, frontend, *ends):
+    """Wait until the frontend reports that the link between these processes is down."""
+    endpoint = store.launcher.plan.endpoint(frontend)
+
+    def reported():
+        problems = (status_of(endpoint) or {}).get("health", {}).get("problems", ())
+        return ("link_down", list(ends)) in [(each["kind"], each["processes"]) for each in problems]
+
+    eventually(reported, f"the link between {ends} is down")
+
+
 def kill(store, *names):
     """Kill processes."""
     for name in names:
@@ -117,7 +128,8 @@ def test_new_frontend_with_an_isolated_replica_stays_unready(store):
     for other in ORDER[:2]:
         store.cut(ORDER[2], other)
     cut_off(store, "frontend-1", ORDER[:2])
-    wait_for_outage(store, "frontend-1")
+    # Until it notices the cut, the isolated replica tells frontends that it reaches the leader.
+    wait_for_broken_link(store, "frontend-1", ORDER[0], ORDER[2])
     replace(store, "frontend-1")
     expect_ready(store)
 
