@@ -156,10 +156,14 @@ def test_random_faults(store, seed):
 def test_a_bad_disk_needs_no_operator(store):
     """The store heals after failed syncs everywhere, a rolled-back follower, and an order group
     that has returned to an earlier epoch."""
+
+    def majority_failed(group):
+        """The last replica may never write, because it has no leader and cannot be elected."""
+        return sum((store.folder.replica(name) / "poisoned").exists() for name in group) >= 2
+
     for group in (ORDERS, CATALOGS):
         store.set_faults(syncs=group)
-        note = store.folder.replica(group[0]) / "poisoned"
-        eventually(lambda note=note: not store.buy() and note.exists(), "the syncs fail")
+        eventually(lambda group=group: not store.buy() and majority_failed(group), "the syncs fail")
         store.set_faults(syncs=[])
         store.sell()
     eventually(lambda: store.run("status").returncode == 0, "a healthy store")
