@@ -225,7 +225,8 @@ PROFILES["few buyers"] = {  # so that a stale cache entry is read before the nex
     "clients": 0,
     "shoppers": 2,
     "frontends": 1,
-    "think_ms": 10.0,
+    "copies": 32,  # large enough that the entry is not evicted
+    "think_ms": 4.0,
 }
 PROFILES["rooms"] = {**PROFILES["conference"], "rooms": True}
 PROFILES["short pages"] = {**PROFILES["conference"], "small_limits": True}

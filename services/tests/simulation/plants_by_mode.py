@@ -29,7 +29,6 @@ NOT_SHOWN: dict[str, dict[str, str]] = {
 FIRST_SEEDS: dict[str, dict[str, int]] = {
     "leader": {
         "accept an old fill": 17,
-        "a replacement leaves stale cache entries": 97,
         "length-only log sync": 30,
         "a lost part of the ledger counts as received": 2,
         "no no-op": 5,

@@ -331,7 +331,7 @@ SHOP_PLANTS = (
     ),
     _plant(
         *("a replacement leaves stale cache entries", "6.9", (Ordering, "place")),
-        *(_ordered_items_only, "stale response to Query", 3, "few buyers"),
+        *(_ordered_items_only, "stale response to Query", 4, "few buyers"),
     ),
     *(
         _plant(*each, profile="conference")
