@@ -158,7 +158,7 @@ def test_a_bad_disk_needs_no_operator(store):
     that has returned to an earlier epoch."""
 
     def majority_failed(group):
-        """The last replica may never write, because it has no leader and cannot be elected."""
+        """The remaining replica may never write: it has no leader, and cannot be elected."""
         return sum((store.folder.replica(name) / "poisoned").exists() for name in group) >= 2
 
     for group in (ORDERS, CATALOGS):
