@@ -167,7 +167,9 @@ def _follow(target: Target, helm: subprocess.Popen[bytes]) -> None:
                 quiet_since = time.monotonic()
                 causes = obstacles.explain(target, rollout)
                 lines += causes
-                if causes and not any(pod.restoring for pod in rollout.waiting_pods()):
+                if any(pod.restoring for pod in rollout.waiting_pods()):
+                    lines.append("Helm keeps waiting for the restore.")
+                elif causes:
                     lines.append("Helm keeps waiting. To change ARGS, press Ctrl-C.")
         except ToolError as error:  # Helm decides whether the upgrade has failed
             lines = [str(error)]

@@ -44,7 +44,7 @@ def restore_log(target: Target, seconds: float) -> list[str]:
 
 
 class Rollout:
-    """A snapshot of the release's StatefulSets and pods."""
+    """A snapshot of the release's StatefulSets, and of its pods that have not completed."""
 
     def __init__(self, target: Target) -> None:
         """Read the snapshot. Raises ToolError."""
@@ -54,7 +54,9 @@ class Rollout:
         self._pods = {
             each["metadata"]["name"]: self._pod(each)
             for each in objects
-            if each["kind"] == "Pod" and "deletionTimestamp" not in each["metadata"]
+            if each["kind"] == "Pod"
+            and "deletionTimestamp" not in each["metadata"]
+            and each["status"].get("phase") != "Succeeded"
         }
 
     def pods_with(self, prefix: str, tag: str) -> list[Pod]:

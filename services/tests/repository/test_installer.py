@@ -163,7 +163,7 @@ class Tools:
             "kind": "Pod",
             "metadata": {"name": "s-smoke", "uid": "s-smoke", "labels": {}},
             "spec": {"containers": [{"image": ""}]},
-            "status": {"containerStatuses": [{"name": "smoke", "state": {"terminated": {}}}]},
+            "status": {"phase": "Succeeded"},
         }
         self.answer("kubectl *get statefulsets,pods*", {"items": [owner, *pods, finished]})
 
@@ -317,7 +317,8 @@ def followed(tools, monkeypatch, capfd, *stages, recreated=False):
             tools.pods(*polls.pop(0), uid_suffix=f"-{len(polls)}" if recreated else "")
             raise subprocess.TimeoutExpired("helm", 6)
 
-    tools.objects("events", *(event(f"s-catalog-{n}", "Unhealthy", "probe") for n in range(3)))
+    probes = (event(f"s-catalog-{n}", "Unhealthy", "probe") for n in range(3))
+    tools.objects("events", event("s-smoke", "FailedScheduling", "before it ran"), *probes)
     process = Mock(wait=wait, returncode=0)
     monkeypatch.setattr(helm, "started", lambda *_, **__: contextlib.nullcontext(process))
     helm.upgrade(TARGET, ["helm"])
@@ -327,7 +328,8 @@ def followed(tools, monkeypatch, capfd, *stages, recreated=False):
 def test_replicas_that_wait_for_their_peers_are_no_stall(tools, monkeypatch, capfd):
     """Each may wait as long as the store allows, and the number of waiting pods repeats."""
     environment = {"EMPORIUM_DATA_DIR": "data", "EMPORIUM_CATALOG": "catalog-0.invalid:8001"}
-    wait_s = int(settings.read(environment, "catalog").core().address_wait_ms / 1000) + 7
+    startup_s = 7
+    wait_s = int(settings.read(environment, "catalog").core().address_wait_ms / 1000) + startup_s
     first, second = ["ready", "ready", "unready"], ["ready", "unready", "ready"]
     assert "probe" not in followed(tools, monkeypatch, capfd, (wait_s, first), (wait_s, second))
 
@@ -338,13 +340,13 @@ def test_replicas_that_wait_for_their_peers_are_no_stall(tools, monkeypatch, cap
 )
 def test_a_stall_is_explained_within_a_minute(tools, monkeypatch, capfd, seconds, states):
     """It is sooner if the pods cannot be waiting for their peers to find them."""
-    assert f"s-catalog-{states.count('ready')}" in followed(
-        tools, monkeypatch, capfd, (seconds, states)
-    )
+    output = followed(tools, monkeypatch, capfd, (seconds, states))
+    assert f"s-catalog-{states.count('ready')}" in output
+    assert "s-smoke" not in output
 
 
 def test_a_pod_that_is_recreated_again_and_again_is_a_stall(tools, monkeypatch, capfd):
-    """A kubelet that rejects or evicts the pod causes such a loop."""
+    """A new UID under the same name is no progress."""
     stage = (30, ["ready", "ErrImagePull"])
     assert "ErrImagePull" in followed(tools, monkeypatch, capfd, stage, recreated=True)
 
@@ -354,6 +356,7 @@ def test_nobody_is_advised_to_interrupt_a_restore(tools, monkeypatch, capfd, sta
     """New values cannot reach a restoring pod through an upgrade."""
     output = followed(tools, monkeypatch, capfd, (30, [state] * 3))
     assert "s-catalog-0" in output
+    assert "Helm keeps waiting" in output
     assert ("Ctrl-C" in output) == advised
 
 
