@@ -163,10 +163,12 @@ def _quota_advice(target: Target, reason: str, containers: int) -> str:
         if hard := quota["status"].get("hard", {}).get("limits.cpu"):
             used = quota["status"].get("used", {}).get("limits.cpu", "0")
             limit = min(limit, (_millicores(hard) - _millicores(used)) // shares)
+    first = ""
     if limit < MIN_CPU_MILLICORES:
-        return f"ask for a quota with at least {shares * MIN_CPU_MILLICORES}m of unused limits.cpu"
+        limit = MIN_CPU_MILLICORES
+        first = f"ask for a quota with at least {shares * limit}m of unused limits.cpu, and then\n"
     parts = (*ROLES, "archive", "backup")
-    return setting_advice(*(f"{part}.resources.limits.cpu={limit}m" for part in parts))
+    return first + setting_advice(*(f"{part}.resources.limits.cpu={limit}m" for part in parts))
 
 
 def _millicores(quantity: str) -> int:

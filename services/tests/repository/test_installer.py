@@ -291,6 +291,15 @@ def test_the_advised_cpu_limits_fit_the_quota(tools, capfd):
     assert install.main([]) == 0
 
 
+def test_a_quota_that_is_too_small_also_needs_cpu_limits(tools, capfd):
+    """A larger quota alone would reject the pods again."""
+    tools.answer("*create --dry-run=server*", "failed quota: q: must specify limits.cpu", 1)
+    tools.objects("resourcequotas", {"status": {"hard": {"limits.cpu": "100m"}}})
+    assert install.main([]) == 1
+    advice = capfd.readouterr().err
+    assert "1000m" in advice and "order.resources.limits.cpu=200m" in advice
+
+
 def test_a_stalled_install_shows_its_events_while_helm_waits(tools, monkeypatch, capfd):
     """There is no pod to inspect. The events of other objects are omitted."""
     monkeypatch.setattr(helm, "POLL_S", 0.01)
