@@ -43,6 +43,17 @@ def scrape(cluster):
     return [each for url in urls for each in samples(requests.get(url, timeout=10).text)]
 
 
+def with_status(read, replicas):
+    """The first result of `read` with the status fields of this many replicas. A replica that is
+    starved of CPU omits them."""
+
+    def complete():
+        found = read()
+        return sum(each.name == "emporium_caught_up" for each in found) == replicas and found
+
+    return eventually(complete, "the replicas export their status")
+
+
 def scrape_until(cluster, name):
     """The samples of a metric that exists only during a fault."""
     return eventually(
@@ -75,7 +86,7 @@ def test_every_query_matches_a_series_of_a_running_store(tmp_path):
             store.lookup("4")
             store.buy("4")
             requests.get(f"{cluster.frontends()[0]}/v1/events", timeout=10)
-            found = scrape(cluster)
+            found = with_status(lambda: scrape(cluster), replicas=2)
             assert routes_without_latency(found) == {"/v1/events"}
             cluster.slow_disk("catalog-0", 200.0)
             for _ in range(3):
@@ -121,9 +132,10 @@ def test_alert_metrics_exist_before_the_group_forms(tmp_path, role):
     life = Lifecycle()
     try:
         replica = build_replica(read(environ, role), find_edition("bookstore"), *PARTS[role], life)
-        values = {each.name: each.value for each in samples(replica.metrics.text().decode())}
+        found = with_status(lambda: samples(replica.metrics.text().decode()), replicas=1)
     finally:
         life.stop()
+    values = {each.name: each.value for each in found}
     assert {"emporium_leadership_changes_total"} <= alert_metrics(role) <= values.keys()
     if role == "order":
         assert values["emporium_ledger_mismatch"] == 0
