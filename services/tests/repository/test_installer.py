@@ -121,7 +121,7 @@ class Tools:
         uid_suffix: str = "",
     ) -> None:
         """Each state is `ready`, `unready`, `restoring`, `sidecar` (which crashes), or the reason
-        for waiting. An earlier `helm test` has left its pod behind."""
+        for waiting. An earlier `helm test` and a failed backup have left their pods behind."""
 
         def waiting(name, reason):
             state = {"waiting": {"reason": reason, "message": f'image "{image}"'}}
@@ -159,13 +159,16 @@ class Tools:
             "spec": {"replicas": len(pods) or 3},
             "status": {"updateRevision": "new", "replicas": len(pods)},
         }
-        finished = {
-            "kind": "Pod",
-            "metadata": {"name": "s-smoke", "uid": "s-smoke", "labels": {}},
-            "spec": {"containers": [{"image": ""}]},
-            "status": {"phase": "Succeeded"},
-        }
-        self.answer("kubectl *get statefulsets,pods*", {"items": [owner, *pods, finished]})
+        finished = [
+            {
+                "kind": "Pod",
+                "metadata": {"name": name, "uid": name, "labels": {}},
+                "spec": {"containers": [{"image": ""}]},
+                "status": {"phase": phase},
+            }
+            for name, phase in (("s-smoke", "Succeeded"), ("s-backup", "Failed"))
+        ]
+        self.answer("kubectl *get statefulsets,pods*", {"items": [owner, *pods, *finished]})
 
     def calls(self, part: str) -> list[str]:
         return [line for line in (self.directory / "log").read_text().splitlines() if part in line]
