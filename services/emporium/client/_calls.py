@@ -67,8 +67,8 @@ class Shared:
     extra_s: float = 0.0  # added to the time limits if the store reports a long request timeout
     # The earliest time at which to ask each frontend for its request timeout again.
     next_probe: dict[int, float] = field(default_factory=dict)
-    # Each origin's proxy, because reading the environment is slow. It is empty if there is none,
-    # and None if `.netrc` does not apply either.
+    # Caches each origin's proxy URL, because reading the environment is slow. "" means no proxy.
+    # None means a direct or local connection, which ignores both the proxy settings and `.netrc`.
     proxies: dict[str, str | None] = field(default_factory=dict)
 
 
@@ -122,8 +122,8 @@ class Call:
         return answer, responses.describe(answer) if answer else reason
 
     async def next_frontend(self, answer: HttpAnswer | None) -> None:
-        """Switch to the next frontend after a failed `attempt`. It pauses after trying all
-        frontends, or if the response has `Retry-After`, but never beyond the deadline. The
+        """Switch to the next frontend after a failed `attempt`. It pauses when it wraps around to
+        the first frontend, or if the response has `Retry-After`, but never beyond the deadline. The
         client calls it at each failover, so a subclass can extend it."""
         failing = _FAILING.get(self)
         await (failing if failing.belongs_to(self._shared) else self).move_on(answer)

@@ -44,7 +44,8 @@ def shared_context(ca_file: str, bundle: str, *, common_name: bool = False) -> s
         status = Path(ca_file or bundle).stat()
         version = status.st_ino, status.st_size, status.st_ctime_ns
     with _loading.setdefault(os.getpid(), threading.Lock()):
-        # gevent replaces the class, and a context of the original one would block its worker.
+        # The cache key includes `ssl.SSLContext`, because gevent's monkey-patching replaces that
+        # class. A context from before the patch would block the whole gevent worker.
         return _load_context(ca_file, bundle, (version, ssl.SSLContext), common_name=common_name)
 
 

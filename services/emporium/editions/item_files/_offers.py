@@ -91,7 +91,8 @@ class Offers:
             report.inactive.update(dict.fromkeys(ids_of(distinctive), row.line))
             return True
         unknown = find(UNKNOWN)
-        # A count or a delivery without prices cannot put an item on sale.
+        # An unknown status is only a warning if the import sets or adds stock (`stock_use`) and has
+        # no price column, because such a file cannot put an item on sale.
         if unknown and ("price" in self._sheet.fields or not self._sheet.options.stock_use):
             raise _unclear(unknown._replace(line=row.line))
         if cell := unknown or find(UNKNOWN_STOCK):
@@ -110,7 +111,9 @@ class Offers:
         on_sale = draft.on_sale.text or sheet.field(product, "on_sale").text
         if not on_sale and self._empty_on_sale == "inactive":
             on_sale = "no"
-        # Under the exact name `on_sale`, an empty cell is the default. A room has no price.
+        # An empty cell is ambiguous if all other cells of its column say yes. It is still accepted
+        # in a column named exactly `on_sale`, where it means the default, and in a row without a
+        # price, such as a hall whose seats other items use.
         is_unclear = self._empty_on_sale == UNKNOWN and draft.on_sale.column != "on_sale"
         if not on_sale and is_unclear and draft.price.text:
             raise _unclear(draft.on_sale)

@@ -125,8 +125,8 @@ def _later(item: ItemState | None) -> ItemAttributes:
 
 def canonical(item: ItemState) -> ItemState:
     """Convert an item to the simplest record class that holds its fields, so that equal items
-    compare equal. In a batch, an item without `ItemAttributes` may have the subclass with
-    attributes, only because other items of the batch need it."""
+    compare equal. An item whose `ItemAttributes` are all defaults may still be an instance of the
+    extended class, if another item of its batch needed that class."""
     return extended(item, _later(item))
 
 
