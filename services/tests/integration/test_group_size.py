@@ -23,7 +23,7 @@ from tests.support.waiting import eventually
 COUNTS = {"frontend": 2, "catalog": 3, "order": 3}
 CLIENTS = 2
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(420)]
+pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(420)]
 
 
 class Load:
