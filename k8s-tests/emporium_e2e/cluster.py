@@ -236,15 +236,15 @@ class OwnCluster(Cluster):
         _run_cluster_py("able")  # raises ToolError before anything is built
         with steps.step("install Debian packages"):
             _run_cluster_py("packages", deadline_s=BUILD_S, show=True)
-        with _building_images() as wait_for_images:  # only to fill the build cache meanwhile
+        with _building_shared_layers() as wait_for_layers:
             with steps.step("install Kubernetes and Helm"):
                 _run_cluster_py("build", deadline_s=BUILD_S, show=True)
                 self._tools = _tools(prefer_own=True)
             self._was_up = _is_up()
             with steps.step(f"start a cluster of {NODES} nodes"):
                 _run_cluster_py("up", str(NODES), deadline_s=UP_S, show=True)
-            with steps.step("finish building the images' layers"):
-                wait_for_images()
+            with steps.step("finish building the images' shared layers"):
+                wait_for_layers()
         self._kubeconfig = Path(_run_cluster_py("kubeconfig").strip())
         self._load_images(steps, next_images=next_images)
 
@@ -418,16 +418,19 @@ KINDS: Final[Mapping[str, type[Cluster]]] = {
 
 
 @contextlib.contextmanager
-def _building_images() -> Iterator[Callable[[], None]]:
-    """Build the images during the block, since the build uses little more than one CPU. Yields a
-    function that waits for the build, and raises ToolError."""
+def _building_shared_layers() -> Iterator[Callable[[], None]]:
+    """Build one image during the block, which caches the slow layers that all images share. The
+    others are left to `make images-load`, because even a cached build takes seconds per image.
+    Yields a function that waits for the build, and raises ToolError."""
 
     def wait() -> None:
-        wait_until("the images are built", BUILD_S, lambda: build.poll() is not None)
+        wait_until("the image is built", BUILD_S, lambda: build.poll() is not None)
         if build.returncode:
             raise ToolError(f"the image build failed with status {build.returncode}; see above")
 
-    with started([sys.executable, str(BUILD_PY), "build"], stdout=sys.stderr, stderr=None) as build:
+    archive = IMAGES.with_name("frontend.tar")
+    command = [sys.executable, str(BUILD_PY), "build", "frontend", "--output", str(archive)]
+    with started(command, stdout=sys.stderr, stderr=None) as build:
         try:
             yield wait
         finally:

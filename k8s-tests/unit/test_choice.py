@@ -247,7 +247,7 @@ def test_a_failed_image_build_ends_the_run(tmp_path: Path, monkeypatch: pytest.M
     """The error has its exit status."""
     (tmp_path / "build.py").write_text("raise SystemExit(7)")
     monkeypatch.setattr(cluster, "BUILD_PY", tmp_path / "build.py")
-    with pytest.raises(ToolError, match="7"), cluster._building_images() as wait:
+    with pytest.raises(ToolError, match="7"), cluster._building_shared_layers() as wait:
         wait()
 
 
