@@ -67,6 +67,13 @@ def test_nothing_runs_without_the_virtual_environment(checkout):
     assert resume_arguments(output) == ["--from", "venv"]
 
 
+def test_resuming_at_chart_check_runs_the_browser_tests(checkout):
+    """They followed that step in earlier releases."""
+    assert checkout.run("--from", "chart-check")[0] == 0
+    assert {"chart-check", "test-page", "test"} <= set(checkout.targets())
+    assert "e2e" not in checkout.targets()
+
+
 def test_the_full_run_has_every_step_unreduced(checkout):
     """Some of them are part of a larger target."""
     checkout.run()
