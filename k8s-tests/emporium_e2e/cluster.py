@@ -419,8 +419,8 @@ KINDS: Final[Mapping[str, type[Cluster]]] = {
 
 @contextlib.contextmanager
 def _building_shared_layers() -> Iterator[Callable[[], None]]:
-    """Build one image during the block, which caches the slow layers that all images share. The
-    others are left to `make images-load`, because even a cached build takes seconds per image.
+    """Build one image during the block, which caches the slow layers that the services share. The
+    other images are left to `make images-load`, because even a cached build takes seconds each.
     Yields a function that waits for the build, and raises ToolError."""
 
     def wait() -> None:

@@ -92,7 +92,7 @@ class Offers:
             return True
         unknown = find(UNKNOWN)
         # An unknown status is only a warning if the import sets or adds stock (`stock_use`) and has
-        # no price column, because such a file only reports counted or delivered units.
+        # no price column, because such a file is taken for a stock count or a delivery.
         if unknown and ("price" in self._sheet.fields or not self._sheet.options.stock_use):
             raise _unclear(unknown._replace(line=row.line))
         if cell := unknown or find(UNKNOWN_STOCK):
