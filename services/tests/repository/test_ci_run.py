@@ -172,7 +172,10 @@ def test_the_simulation_overlaps_with_earlier_steps(checkout):
     assert status == 0
 
 
-@pytest.mark.parametrize("hanging", [["e2e", "simulate"], ["simulate"], ["test"]])
+BACKGROUND = ["cluster-build", "page-packages", "chart-check", "terraform-check", "simulate"]
+
+
+@pytest.mark.parametrize("hanging", [["e2e", *BACKGROUND], ["simulate"], ["test"]])
 def test_ctrl_c_stops_every_step_and_prints_the_summary(checkout, hanging):
     """Running steps can clean up first, also in the background, where the priority is lowest."""
     process = checkout.start(HANG=" ".join(hanging))
