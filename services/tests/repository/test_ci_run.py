@@ -113,6 +113,19 @@ def test_an_invalid_argument_is_rejected(checkout, word):
     assert word in output
 
 
+def test_a_part_and_the_full_suite_exclude_each_other(checkout):
+    """Otherwise a user who asked for one part would wait hours for all of them."""
+    status, output = checkout.run("--full", "--part", "browser")
+    assert (status, checkout.calls()) == (2, [])
+    assert "--full" in output
+
+
+def test_a_failed_prerequisite_does_not_widen_a_resumed_run(checkout):
+    """The suggested command still skips the steps that the user skipped."""
+    status, output = checkout.run("--from", "simulate", FAIL="venv")
+    assert (status, resume_arguments(output)) == (1, ["--from", "simulate"])
+
+
 def test_steps_that_the_machine_cannot_run_are_reported(checkout):
     """They do not fail the run."""
     (checkout.root / "bin" / "npm").unlink()
