@@ -62,8 +62,8 @@ demo: $(LOCAL_READY) ## Kill the leader of a store under load, and verify the or
 	@$(RUN) -m emporium demo $(ARGS)
 
 .PHONY: up
-up: $(LOCAL_READY) ## Run a local store in the foreground (ARGS="--port 7100 --faults")
-	@$(RUN) -m emporium up $(ARGS)
+up: $(LOCAL_READY) ## Run a local store in the foreground (LIKE=toy-store ARGS="--port 7100")
+	@$(RUN) -m emporium up $(if $(LIKE),--like "$(LIKE)" --data "data/$(LIKE)" --faults) $(ARGS)
 
 .PHONY: shop
 shop: $(LOCAL_READY) ## Run the example ticket shop with fake payments (ARGS="--port 5050")

@@ -15,6 +15,7 @@ from pkgutil import iter_modules
 from typing import Final
 
 from emporium.contracts.edition import COURSE, OPENAPI, Edition
+from emporium.editions._design_names import PRESETS, number_of
 
 OURS: Final = tuple(
     sorted(
@@ -32,14 +33,14 @@ class EditionError(ValueError):
 
 
 def designs() -> dict[str, str]:
-    """Map each course design to the built-in edition that lists it in `DESIGNS`."""
+    """Map each course design's number to the built-in edition that lists it in `DESIGNS`."""
     modules = {name: import_module(f"{__name__}.{name}") for name in OURS}
     return {design: name for name in OURS for design in getattr(modules[name], "DESIGNS", ())}
 
 
 def find_edition(name: str, design: str = "", dialect: str = COURSE) -> Edition:
-    """Load an edition with the data of a course design, or with its default data if `design` is
-    empty. Its routes respond in `dialect`. Raises EditionError."""
+    """Load an edition with the data of a course design (a name or a number), or with its default
+    data if `design` is empty. Its routes respond in `dialect`. Raises EditionError."""
     module = f"{__name__}.{name}" if name in OURS else name
     if not _NAME.fullmatch(name) or not _is_edition(module):
         known = ", ".join(OURS)
@@ -47,7 +48,7 @@ def find_edition(name: str, design: str = "", dialect: str = COURSE) -> Edition:
     try:
         edition: Edition = import_module(module).edition(design)
     except LookupError:
-        known = ", ".join(each for each, of in designs().items() if of == name) or "none"
+        known = ", ".join(each for each in PRESETS if designs()[number_of(each)] == name) or "none"
         raise EditionError(
             f"edition {name} has no preset {design[:20]!r}; available presets: {known}"
         ) from None

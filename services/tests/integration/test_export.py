@@ -49,6 +49,7 @@ def export_items(folder, items, **store):
     sampled(
         [
             ("", "Tux", "toys", 5),
+            ("raft-toy-store", "Tux", "toys", 3),
             ("003", "Tux", "toys", 3),
             ("003", 'Tux, "the" penguin', "toys", 5),
             ("004", "Tux", "birds", 5),

@@ -29,6 +29,7 @@ from emporium.contracts._rules.extended import in_use
 from emporium.contracts._rules.spreadsheet import is_converted
 from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import SHOP, Edition
+from emporium.editions._design_names import number_of
 from emporium.ledger._item_export import BOM, RECORD_COLUMN, page_text
 from emporium.ledger.tables import order_lines
 from emporium.local.errors import LocalError
@@ -108,7 +109,7 @@ def _items(catalog: CatalogState, edition: Edition, like: str, decimals: int) ->
     items = [details_of(item, 0) for item in catalog.inventory.all()]
     table = edition.items_table
     implied = all((item.title, item.topic) == (item.item, edition.name) for item in items)
-    if not (implied and like in DESIGNS_WITH_ITEM_FILES):
+    if not (implied and number_of(like) in DESIGNS_WITH_ITEM_FILES):
         added = tuple(column for column in TEXT_COLUMNS if column not in table.columns)
         table = replace(table, columns=table.columns + added)
     extended = edition.name == SHOP or any(

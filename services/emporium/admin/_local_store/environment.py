@@ -7,6 +7,7 @@ from collections.abc import Mapping
 
 from emporium.contracts.roles import ROLES
 from emporium.editions import designs, find_edition
+from emporium.editions._design_names import number_of
 from emporium.local.errors import CommandLineError
 from emporium.local.layout import config_endpoints, with_third_voters
 from emporium.ops.config import settings
@@ -17,7 +18,7 @@ from emporium.ops.errors import SettingsError
 def preset_environment(design: str) -> dict[str, str]:
     """Build the environment variables that all processes of the course design `design` share. They
     do not include a process's role and id."""
-    edition = find_edition(designs()[design], design)
+    edition = find_edition(designs()[number_of(design)], design)
     lines = [(each.role, each.host, each.port, each.where) for each in edition.processes]
     endpoints = with_third_voters(config_endpoints(lines), lambda _host, _port: True)
     defaults = edition.defaults

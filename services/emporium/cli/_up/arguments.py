@@ -35,6 +35,7 @@ from emporium.contracts.activity import InitialItem
 from emporium.contracts.edition import COURSE, ConfiguredProcess, Edition, StoreDefaults
 from emporium.contracts.roles import GROUPS
 from emporium.editions import DEFAULT, designs, find_edition
+from emporium.editions._design_names import number_of
 from emporium.editions.files import (
     FileError,
     items_as_lines,
@@ -93,7 +94,7 @@ def requested_store(arguments: argparse.Namespace, folder: StoreFolder) -> Reque
     if arguments.edition not in (None, before.get("edition")):
         before = {}
     design = arguments.like or str(before.get("like", ""))
-    name = arguments.edition or designs().get(design) or before.get("edition") or DEFAULT
+    name = arguments.edition or designs().get(number_of(design)) or before.get("edition") or DEFAULT
     try:
         edition = find_edition(name, design)
         designed = edition.defaults.dialect if arguments.like else before.get("dialect")

@@ -6,10 +6,9 @@
 | `openapi.yaml` | the OpenAPI description of the frontend's routes |
 | `routes_ROLE.py` | the routes at each role; `routes_common.py`: shared helpers |
 
-`init_000` and `config_000` are the original files of design 000. Design 001 publishes no files, so
-`init_001` is derived from its search and lookup output, which shows a stock of 1000. (Its tests 3
-and 4 instead assume a stock of 3, as in `init_000`.) `config_001` has one process per role, on the
-ports 8000 to 8002, as the design describes.
+`init_000` and `config_000` are the original files of design 000. Design 001's lookup output shows a
+stock of 1000 (`init_001`), but its tests 3 and 4 sell out a stock of 3 (`init_001_tests`, for the
+preset `bookstore`). `config_001` has one process per role, on the ports 8000 to 8002.
 """
 
 from __future__ import annotations
@@ -18,6 +17,7 @@ from importlib import import_module, resources
 from typing import Any, Final
 
 from emporium.contracts.edition import Edition
+from emporium.editions._design_names import number_of
 from emporium.editions.activity import line_of
 from emporium.editions.files import read_config, read_items
 
@@ -30,11 +30,13 @@ class Bookstore(Edition):
     name = "bookstore"
 
     def __init__(self, design: str = "") -> None:
-        if design not in ("", *DESIGNS):
+        number = number_of(design)
+        if number not in ("", *DESIGNS):
             raise LookupError(design)
-        self.items_file = _data(f"init_{design or DESIGNS[0]}")
+        books = "init_001_tests" if design == "bookstore" else f"init_{number or DESIGNS[0]}"
+        self.items_file = _data(books)
         self.items = read_items(self.items_file)
-        self.processes = read_config(_data(f"config_{design}")) if design else ()
+        self.processes = read_config(_data(f"config_{number}")) if design else ()
 
     def routes(self, role: str, dependencies: Any) -> Any:
         """Build a role's routes. They are imported lazily, because each role's container image

@@ -19,6 +19,7 @@ from typing import Any, Final
 import yaml  # type: ignore[import-untyped]
 
 from emporium.contracts.edition import COURSE, Edition, StoreDefaults
+from emporium.editions._design_names import number_of
 from emporium.editions.activity import line_of
 from emporium.editions.files import read_config, read_items
 from emporium.editions.market.dialects import DIALECTS, Dialect, Reply, refusal
@@ -31,15 +32,17 @@ _MESSAGES: Final = {"outcome-unknown": "the outcome is not known"}
 
 class Market(Edition):
     """An edition that identifies items by name. `defaults_of` maps each course design to its store
-    defaults. The key "" applies if no design is chosen."""
+    defaults. A name without an entry has those of its number, and the key "" applies if no design
+    is chosen."""
 
     defaults_of: Mapping[str, StoreDefaults]
 
     def __init__(self, design: str = "") -> None:
         """Load the items and processes of a course design. Raises LookupError if it is unknown."""
-        self.defaults = self.defaults_of[design]
+        number = number_of(design)
+        self.defaults = self.defaults_of.get(design) or self.defaults_of[number]
         self.dialects = tuple(name for edition, name in DIALECTS if edition == self.name)
-        ending = f"_{design}" if design else ""
+        ending = f"_{number}" if design else ""
         self.items_file = self._data(f"items{ending}.csv")
         self.items = read_items(self.items_file, self.name)
         self.processes = read_config(self._data(f"config{ending}")) if design else ()

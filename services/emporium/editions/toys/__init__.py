@@ -25,6 +25,7 @@ class Toys(Market):
     defaults_of = {  # noqa: RUF012 (never changed)
         "": StoreDefaults(cache_mode="frontend", cache_items=5),
         "003": StoreDefaults("leader", "frontend", 5, "003"),
+        "raft-toy-store": StoreDefaults("raft", "frontend", 5, "003"),
         "004": StoreDefaults("leader", "frontend", 1024, "004"),
     }
 

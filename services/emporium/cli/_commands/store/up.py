@@ -29,7 +29,7 @@ from emporium.cli._up.settings import add_setting_options, record_settings
 from emporium.cli._up.supervisor import Supervisor
 from emporium.contracts.edition import SHOP
 from emporium.contracts.roles import GROUPS
-from emporium.editions import designs
+from emporium.editions._design_names import PRESETS
 from emporium.lab.control import Control, ControlServer
 from emporium.local import _https
 from emporium.local.interrupts import stop_signals_interrupt
@@ -87,9 +87,9 @@ def _add_exercises(parser: argparse.ArgumentParser) -> None:
     course = parser.add_argument_group(COURSE)
     course.add_argument(
         "--like",
-        choices=designs(),
-        help="take the items, processes, ports, cache and dialect from this preset (default: the"
-        " existing store's, or none)",
+        choices=PRESETS,
+        help="take the items, processes, ports, cache, dialect and mode from this design"
+        " (default: the existing store's, or none)",
     )
     course.add_argument(
         "--dialect",
