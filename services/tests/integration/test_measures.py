@@ -111,10 +111,12 @@ def test_evaluate_writes_its_document(console: Console, tmp_path: Path, monkeypa
     tiers = {cell["operation"]: set(cell["tiers_ms"]) for cell in figures["cells"][:9]}
     assert {"frontend", "order"} <= tiers["buy"] <= {"frontend", "order", "catalog"}
     lifetimes = {lifetime["mode"]: lifetime for lifetime in figures["lifetimes"]}
+    assert not any(lifetime["failed"] for lifetime in lifetimes.values())
+    assert figures["bare_ms"].keys() == {"1", "2"}
     assert lifetimes["off"]["before_copies"] == 0
     assert lifetimes["server"]["after_copies"] == lifetimes["frontend"]["after_copies"] == 0
     slowest = max(cell["client_ms"] for cell in figures["cells"])
-    assert f"| {slowest / figures['bare_ms']['1']:.2f} |" in path.read_text("utf-8")
+    assert f"| {slowest:.3f} |" in path.read_text("utf-8")
     assert f"{slowest:.3f}" in printed(console)
 
 

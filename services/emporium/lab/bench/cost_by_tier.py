@@ -1,17 +1,18 @@
 """Measures latency per tier with and without a cache, and the cost of cache invalidation.
 
-The course designs ask for these measurements. Three stores that differ only in their cache mode run
-at the same time as a minimal Flask server (the "bare endpoint"), which is the baseline. They are
-measured alternately, in several batches, so that background noise affects all of them. The requests
-use the bookstore's routes, and the time per tier (frontend, cache, order, catalog) comes from the
-`Server-Timing` response header.
+The course designs ask for these measurements. Stores that differ only in their cache mode run at
+the same time as a minimal Flask server (the "bare endpoint"), which shows the cost of HTTP. They
+are measured alternately, in several batches, so that background noise affects all of them. The
+requests use the bookstore's routes, and the time per tier (frontend, cache, order, catalog) comes
+from the `Server-Timing` response header.
 """
 
 from __future__ import annotations
 
 import math
 import statistics
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import Any
 
@@ -54,7 +55,7 @@ class Cell:
 class CopyLifetime:
     """The median latencies of an invalidation cycle, in ms: a cached lookup, the purchase that
     invalidates the entry, and the next lookup. `before_copies` and `after_copies` are the cache hit
-    rates of the two lookups."""
+    rates of the two lookups. `failed` counts the requests that did not succeed."""
 
     mode: str
     before_ms: float
@@ -62,6 +63,7 @@ class CopyLifetime:
     after_ms: float
     before_copies: float
     after_copies: float
+    failed: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,9 +80,13 @@ class Evaluation:
 
     @property
     def unit_ms(self) -> float:
-        """The bare endpoint's latency with the fewest clients. Reports give other latencies as
-        multiples of it."""
+        """The bare endpoint's latency with the fewest clients."""
         return self.bare_ms[min(self.clients)]
+
+    @property
+    def modes(self) -> tuple[str, ...]:
+        """The cache modes that were measured."""
+        return tuple(dict.fromkeys(cell.mode for cell in self.cells))
 
     def cell(self, operation: str, mode: str, clients: int) -> Cell:
         """The result for an operation, cache mode and client count. Raises KeyError."""
@@ -94,26 +100,35 @@ class Evaluation:
         return {lifetime.mode: lifetime for lifetime in self.lifetimes}[mode]
 
 
-def evaluate(clients: Sequence[int], requests: int, progress: Progress) -> Evaluation:
+def evaluate(
+    clients: Sequence[int],
+    requests: int,
+    progress: Progress,
+    stores: Mapping[str, AbstractContextManager[LocalCluster]] | None = None,
+    operations: Mapping[str, dict[str, list[str]]] = OPERATIONS,
+) -> Evaluation:
     """Measure each operation in each cache mode and at each client count, and then the cost of
-    cache invalidation. Raises LocalError."""
-    progress("Starting a bare endpoint and three stores")
-    with systems_under_test.all_of(
-        systems_under_test.bare_endpoint(), *(systems_under_test.store(3, mode) for mode in MODES)
-    ) as (
-        bare,
-        *stores,
-    ):
-        clusters = dict(zip(MODES, stores, strict=True))
+    cache invalidation. `stores` starts a bookstore for each cache mode, including `OFF`, and
+    `operations` has the requests for its books. Raises LocalError."""
+    stores = stores or {mode: systems_under_test.store(3, mode) for mode in MODES}
+    progress(f"Starting a bare endpoint and {plural(len(stores), 'store')}")
+    with systems_under_test.all_of(systems_under_test.bare_endpoint(), *stores.values()) as started:
+        bare, clusters = started[0], dict(zip(stores, started[1:], strict=True))
         bare_ms: dict[int, float] = {}
         cells: list[Cell] = []
         for count in clients:
-            for operation in OPERATIONS:
+            for operation, requested in operations.items():
                 progress(f"  {operation}, {plural(count, 'client')}")
-                found = _operation(bare, clusters, operation, count, requests)
+                systems = [
+                    SystemUnderTest(mode, _address(cluster), requested)
+                    for mode, cluster in clusters.items()
+                ]
+                if operation == LOOK_UP:
+                    systems.append(SystemUnderTest(BARE, bare, {"get": [LOOKUP]}))
+                found = _in_turns(systems, count, requests)
                 if operation == LOOK_UP:
                     bare_ms[count] = _mean_ms(found[BARE])
-                cells += [_cell(operation, mode, count, found[mode]) for mode in MODES]
+                cells += [_cell(operation, mode, count, found[mode]) for mode in clusters]
         progress("  cache invalidation")
         lifetimes = _lifetimes(clusters, max(LEAST_ROUNDS, requests // ROUNDS_SHARE))
     return Evaluation(
@@ -130,13 +145,9 @@ def _address(cluster: LocalCluster) -> str:
     return systems_under_test.frontends_of(cluster)[0]
 
 
-def _operation(
-    bare: str, clusters: dict[str, LocalCluster], operation: str, clients: int, requests: int
+def _in_turns(
+    systems: Sequence[SystemUnderTest], clients: int, requests: int
 ) -> dict[str, list[Sample]]:
-    requested = OPERATIONS[operation]
-    systems = [SystemUnderTest(mode, _address(clusters[mode]), requested) for mode in MODES]
-    if operation == LOOK_UP:
-        systems.append(SystemUnderTest(BARE, bare, {"get": [LOOKUP]}))
     portion = math.ceil(requests / PORTIONS)
     found: dict[str, list[Sample]] = {system.name: [] for system in systems}
     for _ in range(PORTIONS):
@@ -173,6 +184,9 @@ def _lifetime(mode: str, rounds: int, parts: Sequence[dict[str, Any]]) -> CopyLi
     def share(name: str) -> float:
         return sum(int(part["copies"][name]) for part in parts) / rounds
 
-    return CopyLifetime(
-        mode, median_ms("hit"), median_ms("buy"), median_ms("after"), share("hit"), share("after")
+    failed = sum(
+        rounds - sum(len(part["latencies_ms"][name]) for part in parts)
+        for name in ("hit", "buy", "after")
     )
+    medians = median_ms("hit"), median_ms("buy"), median_ms("after")
+    return CopyLifetime(mode, *medians, share("hit"), share("after"), failed)

@@ -208,13 +208,14 @@ class Cycle(_Mode):
 
     def _run(self) -> dict[str, Any]:
         connection, lookup = self._connection(TIMEOUT_S), get("/lookup?item_number=1")
+        purchase = get("/buy?item_number=1")
         latencies: dict[str, list[float]] = {"hit": [], "buy": [], "after": []}
         hits = {"hit": 0, "after": 0}
 
         def client() -> Steps[None]:
             for _ in range(int(self._task["rounds"])):
                 yield from connection.exchange(lookup)
-                for name, request in (("hit", lookup), ("buy", buy("1")), ("after", lookup)):
+                for name, request in (("hit", lookup), ("buy", purchase), ("after", lookup)):
                     response = yield from connection.exchange(request)
                     if response.status in GOOD:
                         latencies[name].append(connection.latency_ms)

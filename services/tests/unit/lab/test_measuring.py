@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import re
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
-from emporium.cli._commands.lab import bench
+from emporium.cli._commands.lab import bench, evaluate
 from emporium.cli._shared.console import Console
 from emporium.compat.reports import markdown_table
 from emporium.lab.bench.cost_by_tier import (
@@ -161,12 +163,29 @@ def evaluation() -> Evaluation:
     return Evaluation(machine, 100, CLIENTS, {1: 2.0, 9: 4.0}, cells, lifetimes)
 
 
-def test_the_document_has_multiples_and_no_milliseconds(evaluation: Evaluation) -> None:
-    """8 ms are 4 bare answers of 2 ms."""
+def test_the_document_has_the_terminals_milliseconds(
+    evaluation: Evaluation, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """No latency in it depends on that of the bare endpoint."""
     text = document(evaluation, "images", None)
-    assert "| 4.00 | 36.00 |" in text
-    assert "| 1.00 | 2.00 |" in text
-    assert " ms" not in text
+    assert "| 8.000 | 72.000 |" in text
+    assert "| 1.000 | 8.000 | 4.000 | 100% | 0% |" in text
+    evaluate.show(Console(), evaluation)
+    latency = re.compile(r"\d+\.\d{3}")
+    assert latency.findall(capsys.readouterr().out) == latency.findall(text)
+    slower = document(replace(evaluation, bare_ms={1: 5.0, 9: 7.0}), "images", None)
+    assert slower == text.replace("| 2.000 | 4.000 |", "| 5.000 | 7.000 |")
+    assert evaluation.unit_ms == 2.0
+
+
+def test_a_store_without_a_cache_has_no_invalidation_section(evaluation: Evaluation) -> None:
+    """Only the measured cache modes appear."""
+    cells = tuple(each for each in evaluation.cells if each.mode == OFF)
+    uncached = replace(evaluation, cells=cells, lifetimes=(evaluation.lifetime(OFF),))
+    text = document(uncached, "images", None)
+    assert "| buy, no cache | 8.000 | 72.000 |" in text
+    assert "cache server" not in text
+    assert evaluation_report.COPIES_PLOT not in text
 
 
 def test_a_report_without_plots_links_to_none(evaluation: Evaluation) -> None:

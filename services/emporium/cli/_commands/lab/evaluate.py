@@ -1,8 +1,4 @@
-"""`evaluate`: measure latency by tier and cache mode, as the course designs' assignments require.
-
-The console shows milliseconds on this machine. The report shows multiples of the response time of
-an HTTP endpoint that does no work, which carry over to other machines.
-"""
+"""`evaluate`: measure latency by tier and cache mode, as the bookstore designs do."""
 
 from __future__ import annotations
 
