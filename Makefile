@@ -148,10 +148,13 @@ build/profile/installed: requirements/profile.txt $(READY)
 evaluate: $(READY) ## Latency per tier, with and without cache (CLIENTS=1,3,5,9 REQUESTS=1000)
 	@$(RUN) -m emporium evaluate --clients $(CLIENTS) --requests $(REQUESTS) $(ARGS)
 
+# A running store keeps its own mode.
+SWEEP_MODE = $(if $(filter --fr% --u%,$(ARGS)),,--mode order=leader)
+
 .PHONY: sweep
 sweep: $(READY) ## Measure latency by purchase probability (EDITIONS="stocks toys")
 	@for edition in $(EDITIONS); do \
-	  $(RUN) -m emporium sweep --edition $$edition $(ARGS) || exit 1; \
+	  $(RUN) -m emporium sweep --edition $$edition $(SWEEP_MODE) $(ARGS) || exit 1; \
 	done
 
 ##@ Develop

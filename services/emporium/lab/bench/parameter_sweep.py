@@ -19,6 +19,7 @@ from dataclasses import dataclass, field, replace
 from emporium.admin._inspect.digests import Digest
 from emporium.admin._inspect.findings import Finding
 from emporium.admin._inspect.orders_files import compare_orders_files
+from emporium.contracts.roles import GROUPS
 from emporium.lab.bench import failover
 from emporium.lab.bench.systems_under_test import machine
 from emporium.lab.checkers.conservation import replicas_equal
@@ -29,6 +30,7 @@ from emporium.lab.faults.runner import FaultRunner
 from emporium.lab.report.customers import CustomerReport
 from emporium.lab.workload import customers
 from emporium.lab.workload.customers import CustomerSettings
+from emporium.local.modes import DEFAULT_MODE
 
 Progress = Callable[[str], None]
 
@@ -62,6 +64,13 @@ class ParameterSweep:
     orders_file: str = "orders.csv"  # the file that each order replica writes
     modes: tuple[tuple[str, str], ...] = ()  # settings that select the groups' election modes
     store_delay_ms: int = 0  # simulated storage latency, added to each response from a replica
+    counts: Mapping[str, int] = field(default_factory=COUNTS.copy)  # processes by role
+    settings: tuple[tuple[str, str], ...] = ()  # further settings of the fresh stores
+
+    @property
+    def group_modes(self) -> dict[str, str]:
+        """The election mode of each group, by role."""
+        return {role: dict(self.modes).get(f"{role.upper()}_MODE", DEFAULT_MODE) for role in GROUPS}
 
 
 @dataclass(frozen=True, slots=True)
@@ -154,13 +163,14 @@ def _fresh(asked: ParameterSweep, cache: str) -> AbstractContextManager[LocalClu
     # had to queue for a thread would time out.
     if asked.store_delay_ms:
         sizes["THREADS"] = min(asked.visits.clients + SPARE_THREADS, MAX_THREADS)
+    sized = [(name, str(size)) for name, size in sizes.items() if size]
     return LocalCluster.fresh(
-        COUNTS,
+        dict(asked.counts),
         items=asked.items,
         edition=asked.edition,
         cache_mode=cache,
         faults=False,
-        settings=(*asked.modes, *((name, str(size)) for name, size in sizes.items() if size)),
+        settings=(*asked.modes, *asked.settings, *sized),
     )
 
 

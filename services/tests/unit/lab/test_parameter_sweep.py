@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import io
+import json
 import re
+import shlex
 from dataclasses import replace
 from pathlib import Path
 
@@ -12,6 +15,7 @@ from emporium.admin._inspect.findings import Finding
 from emporium.cli._commands.lab.sweep import run_parameter_sweep
 from emporium.cli._shared.console import Console
 from emporium.cli.main import build_parser
+from emporium.lab.bench import parameter_sweep
 from emporium.lab.bench.parameter_sweep import (
     MeasuredPoint,
     ParameterSweep,
@@ -138,6 +142,48 @@ def test_without_plots_the_text_names_none(result: ParameterSweepResult) -> None
     text = document(result, plots=False)
     assert "images/" not in text
     assert "\n\n\n" not in text
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        "",
+        "--edition toys --mode order=raft --p 0.125,1 --clients 7 --iterations 3 --seed 5",
+        "--mode order=leader --cache off,server --cache-items 2 --store-delay-ms 9 --kills 4",
+        "--mode raft --kill none",
+    ],
+)
+def test_the_reports_command_repeats_the_sweep(
+    options: str, result: ParameterSweepResult, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It has every argument that affects the measurement, and the report names the modes."""
+    sweeps: list[ParameterSweep] = []
+
+    def record(asked: ParameterSweep, _progress: object) -> ParameterSweepResult:
+        sweeps.append(asked)
+        return replace(result, asked=asked)
+
+    def report_of(words: list[str]) -> str:
+        arguments = build_parser("sweep").parse_args([*words, "--no-plots", f"--output={tmp_path}"])
+        run_parameter_sweep(arguments, Console(io.StringIO()))
+        return (tmp_path / f"{sweeps[-1].edition}.md").read_text("utf-8")
+
+    monkeypatch.setattr(parameter_sweep, "measure", record)
+    [command] = re.findall("`emporium (.*?)`", report_of(["sweep", *options.split()]))
+    text = report_of(shlex.split(command))
+    first, second = sweeps
+    assert replace(first, modes=()) == replace(second, modes=())
+    mode = re.search("raft|leader|$", options)[0] or "primary-backup"
+    assert first.group_modes == second.group_modes
+    assert mode in text.replace(command, "")
+    assert json.loads(next(tmp_path.glob("*.json")).read_text("utf-8"))["modes"]["order"] == mode
+
+
+def test_each_client_has_its_own_mean_latencies(result: ParameterSweepResult) -> None:
+    """Only client 0 sent requests, and it read no order back."""
+    text = document(result)
+    assert "| 0 | 2.0 | 4.0 | 40.0 | 40.0 | - | - |" in text
+    assert "| 4 | - | - | - | - | - | - |" in text
 
 
 @pytest.mark.parametrize("iterations", [1, 5, 15, 200])

@@ -6,6 +6,7 @@ The exit code is 0 if all requests got responses, all orders match and all repli
 from __future__ import annotations
 
 import argparse
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -13,7 +14,7 @@ from emporium.cli._selection.connection import remote_urls
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands
 from emporium.cli._shared.simulated_clients import add_shop, edition_of
-from emporium.client.http_client import StoreError
+from emporium.client.http_client import Client, StoreError
 from emporium.editions import DEFAULT, EditionError, find_edition
 from emporium.editions.files import items_as_lines
 from emporium.lab.bench import parameter_sweep
@@ -28,7 +29,7 @@ from emporium.lab.workload.customer_arguments import (
     MOST_ITERATIONS,
     probabilities,
 )
-from emporium.lab.workload.customers import CustomerSettings
+from emporium.lab.workload.customers import START_S, CustomerSettings
 from emporium.local.errors import CommandLineError, LocalError
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.local.layout import CACHE_MODES
@@ -191,6 +192,12 @@ def _requested(arguments: argparse.Namespace) -> ParameterSweep:
         arguments.kills,
         arguments.cache_items or (shop.defaults.cache_items if shop else 0),
         shop.orders_table.file if shop else "",
-        settings_of(arguments.mode),
+        settings_of(_modes_of(running) if running else arguments.mode),
         arguments.store_delay_ms,
     )
+
+
+def _modes_of(frontends: Sequence[str]) -> dict[str, str]:
+    """The election modes of a running store, by role. Raises StoreError."""
+    with Client(frontends, retry_s=START_S) as client:
+        return dict(client.get("/v1/cluster").get("modes") or {})
