@@ -10,30 +10,8 @@ import pytest
 
 from emporium.lab.cluster import fault_injection
 from emporium.lab.cluster.kubernetes import KubernetesCluster
-from emporium.lab.scenarios.context import NotPossibleError
 from emporium_e2e import cluster, session
 from emporium_e2e.cluster import CONTEXT
-
-THREADS = {"race", "retry-storm"}
-"""Scenarios that start threads and need no fault."""
-
-
-class ReachedError(Exception):
-    """A scenario has all its faults, and begins."""
-
-
-class ScenarioContext:
-    """Ends a scenario when it lacks a fault, and when it has all of them."""
-
-    def __init__(self, faults: frozenset[str]) -> None:
-        self._injectable = faults
-
-    def needs(self, *faults: str) -> None:
-        if set(faults) - self._injectable:
-            raise NotPossibleError
-
-    def __getattr__(self, name: str) -> Any:
-        raise ReachedError(name)
 
 
 def faults(verbs: frozenset[str], folder: Path) -> frozenset[str]:
@@ -51,17 +29,7 @@ def faults(verbs: frozenset[str], folder: Path) -> frozenset[str]:
 def test_the_list_of_each_kind_is_complete(kind: str, tmp_path: Path) -> None:
     """It has every scenario without its fault, and no other one."""
     can = faults(cluster.KINDS[kind].verbs, tmp_path)
-    context: Any = ScenarioContext(can)
-    missing = set()
-    for name, scenario in session.SCENARIOS.items():
-        if name in THREADS:
-            continue
-        try:
-            scenario.run(context)
-        except NotPossibleError:
-            missing.add(name)
-        except ReachedError:
-            pass
+    missing = {name for name, each in session.SCENARIOS.items() if not can >= {*each.needs.faults}}
     if kind == CONTEXT:
         missing.add("next-version")  # the tests can't load its images
     assert set(session.not_run().of(kind)) == missing

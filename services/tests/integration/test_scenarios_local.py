@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import pytest
 
+from emporium import Client
+from emporium.cli.main import main
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.scenarios import kill_loop, runner
 from emporium.lab.scenarios.context import Options
-from emporium.lab.scenarios.items import scenario_items
+from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
 from emporium.local.layout import DEFAULT_COUNTS
 from emporium.local.modes import settings_of
 from tests.support.sampling import sampled
@@ -50,6 +53,48 @@ def test_lasting_faults_are_tolerated(tmp_path: Path, mode: str) -> None:
     """Scenarios 41 and 42 pass. They get their own store, where no earlier fault delays a
     failback."""
     expect_passed("41-42", mode, tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("design", "expected"),
+    [
+        pytest.param("bookstore", [1, 2, 3, 4, 11, 13], marks=pytest.mark.slow),
+        pytest.param(
+            "replicated-bookstore",
+            [*range(1, 10), *range(11, 17), 18, 19, 41, 42],
+            marks=pytest.mark.long,
+        ),
+        *(
+            pytest.param(design, [9, 11, 13, 14, 18, 41], marks=pytest.mark.long)
+            for design in ("stock-bazaar", "toy-store", "raft-toy-store")
+        ),
+    ],
+)
+def test_a_design_passes_the_scenarios_that_fit_it(
+    design: str, expected: list[int], tmp_path: Path
+) -> None:
+    """The store starts without the load's items, and every other scenario is listed."""
+    status = main(["scenarios", f"--like={design}", f"--output={tmp_path}"])
+    report = json.loads((tmp_path / "scenarios" / "scenarios.json").read_text("utf-8"))
+    assert status == 0, (tmp_path / "scenarios" / "scenarios.md").read_text("utf-8")
+    assert [result["number"] for result in report["results"]] == expected
+    assert len(report["left_out"]) == len(runner.ONE_MACHINE) - len(expected)
+
+
+@pytest.mark.slow
+def test_the_load_leaves_the_stores_items_alone(tmp_path: Path) -> None:
+    """Even an item with the ID of a load item is not bought, and a second run reuses the items of
+    the first."""
+    counts = {"frontend": 1, "catalog": 1, "order": 1}
+    own = "init,101,500,9,poetry,Odes\n"
+    with LocalCluster.fresh(counts, items=own, cache_mode="off") as cluster:
+        for _ in range(2):
+            report = runner.run(cluster, ["retry-storm"], tmp_path, print, OPTIONS)
+            assert report.passed, report.to_text()
+        with Client(cluster.frontends()) as client:
+            stock = {each.item: each.stock for each in client.items()}
+    assert stock.pop("101") == 500
+    assert len(stock) == len(LOAD_ITEMS) + 1
 
 
 @pytest.mark.acceptance

@@ -175,6 +175,17 @@ class KubernetesCluster(HttpCluster):
             raise FaultInjectionError(f"no pod of {self._store} has the annotation {SECRETS}")
         return max(found)
 
+    def has_volumes(self) -> bool:
+        """Whether every replica keeps its data when its pod is deleted. Raises
+        FaultInjectionError."""
+        pattern = re.compile(re.escape(self._store) + r"-(catalog|order)-\d+")
+        return not any(
+            volume["name"] == "data" and "emptyDir" in volume
+            for pod in self._list()
+            if pattern.fullmatch(pod["metadata"]["name"])
+            for volume in pod.get("spec", {}).get("volumes", [])
+        )
+
     def reachable(self) -> bool:
         """Whether the API server answers."""
         try:

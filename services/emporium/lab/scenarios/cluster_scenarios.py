@@ -20,7 +20,7 @@ from emporium.lab.cluster.port import (
     MemberStatus,
 )
 from emporium.lab.faults import kinds
-from emporium.lab.scenarios.context import NotPossibleError, ScenarioContext
+from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.scenarios.timed_faults import Compare, Threshold, leader_on_another_node, repeat
 from emporium.lab.workload.store import Store
 
@@ -36,7 +36,6 @@ token is valid."""
 
 def node_cut(context: ScenarioContext) -> None:
     """Partition the leader's node, then reconnect it; the majority keeps serving."""
-    context.needs(fault_injection.CUT_NODE, fault_injection.HEAL_NODE)
     times, proof = context.options.repeats, ("the same processes reconnect", _same_process)
     _on_its_node(
         context, (fault_injection.CUT_NODE, fault_injection.HEAL_NODE), times, proof, CUT_THRESHOLD
@@ -45,7 +44,6 @@ def node_cut(context: ScenarioContext) -> None:
 
 def node_crashed(context: ScenarioContext) -> None:
     """Crash and restart the leader's node; its volumes and pods recover."""
-    context.needs(fault_injection.CRASH_NODE, fault_injection.RESTART_NODE)
     proof = ("the processes were restarted", lambda before, after: not _same_process(before, after))
     _on_its_node(
         context, (fault_injection.CRASH_NODE, fault_injection.RESTART_NODE), len(GROUPS), proof
@@ -97,9 +95,6 @@ def _begin(context: ScenarioContext, begin: str, end: str, pod: str) -> str:
 
 def node_drained(context: ScenarioContext) -> None:
     """Drain the catalog leader's node; the disruption budget blocks a second eviction."""
-    context.needs(
-        fault_injection.DRAIN_NODE, fault_injection.UNCORDON_NODE, fault_injection.EVICT_POD
-    )
     before = leader_on_another_node(context, "catalog")
     begin, end = fault_injection.DRAIN_NODE, fault_injection.UNCORDON_NODE
     nodes: list[str] = []
@@ -170,24 +165,17 @@ class _RunningCounts:
 
 def upgrade(context: ScenarioContext) -> None:
     """Run `helm upgrade` with a changed setting; every pod is replaced in turn."""
-    _roll(
-        context,
-        lambda: context.cluster.inject(fault_injection.UPGRADE, set=CHANGED),
-        fault_injection.UPGRADE,
-    )
+    _roll(context, lambda: context.cluster.inject(fault_injection.UPGRADE, set=CHANGED))
 
 
 def rollback(context: ScenarioContext) -> None:
     """Run `helm rollback`; every pod is replaced in turn."""
-    _roll(
-        context, lambda: context.cluster.inject(fault_injection.ROLLBACK), fault_injection.ROLLBACK
-    )
+    _roll(context, lambda: context.cluster.inject(fault_injection.ROLLBACK))
 
 
-def _roll(context: ScenarioContext, update: Callable[[], object], *needs: str) -> None:
+def _roll(context: ScenarioContext, update: Callable[[], object]) -> None:
     """Replace every pod by a rolling update. Every purchase and read of the background load must
     get a response, which `runner.finish` checks after stopping the load."""
-    context.needs(*needs)
     context.all_answered = True
     before = context.cluster.replicas()
     update()
@@ -200,9 +188,6 @@ def _roll(context: ScenarioContext, update: Callable[[], object], *needs: str) -
 def next_version(context: ScenarioContext) -> None:
     """Upgrade to an image with the next message version, then roll back."""
     tag = context.options.next_tag
-    if not tag:
-        raise NotPossibleError("this scenario requires --next-tag")
-    context.needs(fault_injection.UPGRADE, fault_injection.ROLLBACK)
     values = ",".join(f"image.tags.{role}={tag}" for role in ROLES)
     version = max(_message_versions(context).values())
     _prove_version(context, version, "before")
@@ -241,7 +226,6 @@ def secrets_rotated(context: ScenarioContext) -> None:
     is checked indirectly: after each Helm upgrade, every pod must be new and reach its peers. The
     operator token is checked directly, by sending the old and the new token.
     """
-    context.needs(fault_injection.UPGRADE)
     secret, token = context.cluster.secret_generations()
     old = context.cluster.operator_token()
     for values in (
@@ -294,7 +278,6 @@ def _check_token(context: ScenarioContext, what: str, token: str, expected: int)
 
 def api_outage(context: ScenarioContext) -> None:
     """Stop the Kubernetes API server temporarily; purchases continue."""
-    context.needs(fault_injection.API_OUTAGE)
     # Let pending failbacks finish first. Otherwise their leader changes would be blamed on the
     # outage.
     for role in GROUPS:
@@ -361,7 +344,6 @@ class _BackgroundFault:
 
 def scaled(context: ScenarioContext) -> None:
     """Scale the StatefulSets up and down; the set of voters does not change."""
-    context.needs(fault_injection.SCALE)
     counts = {role: len(context.replicas(role)) for role in ("catalog", "frontend", "order")}
     now: list[MemberStatus] = []
     for role, steps in (("catalog", (2, 0, -1, 0)), ("frontend", (1, 0)), ("order", (1, 0))):

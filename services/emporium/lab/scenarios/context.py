@@ -13,6 +13,7 @@ from pathlib import Path
 
 from emporium.admin._inspect.findings import Finding
 from emporium.client.shops import shop_of
+from emporium.contracts.roles import GROUPS
 from emporium.lab.checkers.history import Recorder
 from emporium.lab.cluster.port import (
     Cluster,
@@ -44,6 +45,7 @@ class Options:
     next_tag: str = ""  # the tag of images with the next wire protocol version
     load: LoadSettings = field(default_factory=LoadSettings)
     hold_s: float = 4.0  # how long to watch for a failback that must not happen
+    volumes: bool = True  # whether a killed replica keeps its data
 
 
 class NotPossibleError(Exception):
@@ -99,6 +101,10 @@ class ScenarioContext(FaultRunner):
             raise NotPossibleError(
                 f"this cluster does not support these faults: {', '.join(missing)}"
             )
+
+    def replicated_groups(self) -> list[str]:
+        """The groups that have followers."""
+        return [role for role in GROUPS if len(self.replicas(role)) > 1]
 
     # --- clients ---
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from emporium.client.http_client import Recorded
 from emporium.lab.checkers.history import now_ns
-from emporium.lab.cluster.port import KILL, MemberStatus
+from emporium.lab.cluster.port import MemberStatus
 from emporium.lab.scenarios import golden
 from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.scenarios.purchase_scenarios import check_even_load, check_stock_everywhere
@@ -61,13 +61,13 @@ def _crash(context: ScenarioContext, victim: MemberStatus, number: int) -> None:
     context.result.figures["longest_gap_s"] = longest_gap_s(context.recorder.operations(), killed)
 
 
-def _dead(context: ScenarioContext) -> MemberStatus | None:
-    """Find a dead catalog replica, and return its status from before the kill, if that was saved.
-    Returns None if all replicas are running."""
+def _killed(context: ScenarioContext, *, leader: bool) -> MemberStatus | None:
+    """The catalog replica that is dead, or the leader or follower that an earlier scenario killed
+    and the platform has restarted. Returns its status from before the kill, if that was saved."""
     for replica in context.replicas("catalog"):
         if not replica.pid and not replica.process:
             return context.memory.get(replica.name, replica)
-    return None
+    return next((each for each in context.memory.values() if each.leading == leader), None)
 
 
 def _recover(context: ScenarioContext, before: MemberStatus, number: int) -> None:
@@ -111,7 +111,6 @@ def _check_failback(context: ScenarioContext) -> None:
 
 def primary_crashes(context: ScenarioContext) -> None:
     """Kill the catalog leader; a follower takes over."""
-    context.needs(KILL)
     before = _healthy_primary(context)
     _crash(context, before, 5)
     after = context.wait_leader("catalog", before.epoch)
@@ -121,8 +120,7 @@ def primary_crashes(context: ScenarioContext) -> None:
 
 def primary_recovers(context: ScenarioContext) -> None:
     """Restart the killed leader; it catches up and, with failback, leads again."""
-    context.needs(KILL)
-    victim = _dead(context)
+    victim = _killed(context, leader=True)
     if victim is None:
         victim = _healthy_primary(context)
         _crash(context, victim, 5)
@@ -133,7 +131,6 @@ def primary_recovers(context: ScenarioContext) -> None:
 
 def backup_crashes(context: ScenarioContext) -> None:
     """Kill a catalog follower; clients are unaffected."""
-    context.needs(KILL)
     before = _healthy_primary(context)
     victim = context.backups("catalog")[0]
     _crash(context, victim, 7)
@@ -144,8 +141,7 @@ def backup_crashes(context: ScenarioContext) -> None:
 
 def backup_recovers(context: ScenarioContext) -> None:
     """Restart the killed follower; it catches up."""
-    context.needs(KILL)
-    victim = _dead(context)
+    victim = _killed(context, leader=False)
     if victim is None:
         _healthy_primary(context)
         victim = context.backups("catalog")[0]

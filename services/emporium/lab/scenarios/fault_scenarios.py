@@ -8,13 +8,11 @@ from typing import Any
 
 from emporium.client.http_client import Order, OrderOutcome, PurchaseOutcome, Recorded, Refused
 from emporium.client.orders import BUY
-from emporium.contracts.roles import GROUPS
 from emporium.lab.checkers._order_operations import operation
 from emporium.lab.checkers.history import now_ns
-from emporium.lab.cluster.port import CUT, LOSE_DISK, PAUSE, DeadlinePassedError, MemberStatus
+from emporium.lab.cluster.port import DeadlinePassedError, MemberStatus
 from emporium.lab.faults import kinds
 from emporium.lab.scenarios.context import ScenarioContext
-from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium.lab.scenarios.post_run_checks import has_carts
 from emporium.lab.workload.store import Store
 from emporium.ops.random_ids import new_request_id
@@ -40,7 +38,6 @@ def pause_primary(context: ScenarioContext) -> None:
     The leader's outgoing messages are delayed, so that some are still queued when it is paused.
     When it resumes, they reach the other replicas with an epoch that is outdated by then.
     """
-    context.needs(PAUSE, CUT)
     before = context.settled_primary("catalog")
     others = [r.name for r in context.replicas("catalog") if r.name != before.name]
     with context.outage(kinds.delay(context.cluster, others, DELAY_MS), before) as outage:
@@ -91,11 +88,12 @@ def _pause(context: ScenarioContext, before: MemberStatus, others: list[str]) ->
 
 def retry_storm(context: ScenarioContext) -> None:
     """Send one idempotency key from many clients; exactly one order is created."""
-    request_id, item = new_request_id(), LOAD_ITEMS[0]
+    items = context.options.load.items
+    request_id, item = new_request_id(), items[0]
     gate = threading.Barrier(STORM_CLIENTS)
     results: list[PurchaseOutcome] = []
     cart: dict[str, Any] = {
-        "lines": [(each, 1) for each in LOAD_ITEMS[:2]],
+        "lines": [(each, 1) for each in items[:2]],
         "customer": "storm",
         "hold_seconds": None,
     }
@@ -149,8 +147,7 @@ def retry_storm(context: ScenarioContext) -> None:
 
 def lost_disk(context: ScenarioContext) -> None:
     """Delete a follower's data in each group; it rebuilds and votes again."""
-    context.needs(LOSE_DISK)
-    victims = [context.backups(role)[-1] for role in GROUPS]
+    victims = [context.backups(role)[-1] for role in context.replicated_groups()]
     with context.outage(kinds.lose_disk(context.cluster), *victims) as outage:
         context.wait_for_purchases()
     for victim, replica in zip(victims, outage.recovered, strict=True):
@@ -164,7 +161,6 @@ def lost_disk(context: ScenarioContext) -> None:
 
 def one_way_cuts(context: ScenarioContext) -> None:
     """Drop the catalog leader's outgoing, then incoming messages; it is replaced."""
-    context.needs(CUT)
     for outward in (True, False):
         before = context.settled_primary("catalog")
         others = [r.name for r in context.replicas("catalog") if r.name != before.name]

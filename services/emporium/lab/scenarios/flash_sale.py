@@ -16,7 +16,7 @@ from emporium.client.http_client import Client, Refused
 from emporium.contracts._messages.events import EVENTS_LEVEL, EXPIRED
 from emporium.contracts._messages.shop_requests import CUSTOMER_LIMIT
 from emporium.contracts.roles import GROUPS
-from emporium.lab.cluster.port import KILL, Cluster, MemberStatus
+from emporium.lab.cluster.port import Cluster, MemberStatus
 from emporium.lab.faults import kinds
 from emporium.lab.scenarios import flash_sale_checks
 from emporium.lab.scenarios.context import ScenarioContext
@@ -42,7 +42,6 @@ def unsupported(cluster: Cluster) -> str:
 
 def run(context: ScenarioContext) -> None:
     """Kill both leaders while 5,000 customers compete for 1,000 tickets; exactly 1,000 are sold."""
-    context.needs(KILL)
     leaders = [context.settled_primary(role) for role in GROUPS]
     connect = partial(_connect, context, context.cluster.operator_token())
     crowd = Crowd(f"ticket-{new_suffix()}", connect, context.recorder)

@@ -6,9 +6,9 @@ disrupt its elections. The replicas must still agree on one leader.
 
 from __future__ import annotations
 
-from emporium.lab.cluster.port import CUT, KILL, MemberStatus
+from emporium.lab.cluster.port import MemberStatus
 from emporium.lab.faults import kinds
-from emporium.lab.scenarios.context import NotPossibleError, ScenarioContext
+from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.scenarios.frontend_views import reaches, view_of
 
 GROUP = "order"
@@ -30,10 +30,7 @@ def _picks(context: ScenarioContext) -> list[int | None]:
 
 def two_frontends(context: ScenarioContext) -> None:
     """Partition the order leader from one frontend; the leader does not change."""
-    context.needs(CUT)
     frontends = context.replicas("frontend")
-    if len(frontends) == 1:
-        raise NotPossibleError("this scenario requires two frontends")
     before = context.settled_primary(GROUP)
     picks: list[int | None] = []
 
@@ -54,7 +51,6 @@ def two_frontends(context: ScenarioContext) -> None:
 
 def frontends_gone(context: ScenarioContext) -> None:
     """Kill all frontends and the order leader; the replicas elect a new leader."""
-    context.needs(KILL)
     before = context.settled_primary(GROUP)
     victims: list[MemberStatus] = [*context.replicas("frontend"), before]
     with context.outage(kinds.kill(context.cluster), *victims) as outage:

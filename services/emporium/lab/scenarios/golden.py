@@ -36,6 +36,8 @@ READ_TWICE = (1, 2)
 """Scenarios that read every item twice."""
 SECTIONS = (CLIENT, CATALOG_EACH, CATALOG_RETURNED, CATALOG_ALL, ORDER_ALL)
 """The sections that are always compared. `CACHE` is compared only if the golden file has it."""
+_LISTINGS = ("query_by_topic,", "search,", "put_search_cache,")
+"""The lines of a request for all items. No scenario sends one, but an open web UI does."""
 _BASE = re.compile(r"http://[^/ ]+")
 _CLIENT = re.compile(r"^Client\d+: ")
 
@@ -50,10 +52,11 @@ class Marks:
     away: str = ""
 
 
-def load(number: int) -> dict[str, list[str]]:
-    """The golden logs of a scenario by section. Raises ValueError for an unknown section."""
+def load(number: int, variant: str = "") -> dict[str, list[str]]:
+    """The golden logs of a scenario by section. `variant` is the suffix of the file's name. Raises
+    ValueError for an unknown section."""
     folder = resources.files(__package__).joinpath("golden_logs")
-    text = folder.joinpath(f"scenario{number}.log").read_text(encoding="utf-8")
+    text = folder.joinpath(f"scenario{number}{variant}.log").read_text(encoding="utf-8")
     sections: dict[str, list[str]] = {name: [] for name in SECTIONS}
     current: list[str] = []
     for line in text.splitlines():
@@ -104,6 +107,7 @@ def written(context: ScenarioContext, marks: Marks, *, racing: bool) -> dict[str
     sections: dict[str, list[str]] = {name: [] for name in (CACHE, CATALOG_ALL, ORDER_ALL)}
     for name, length in marks.lengths.items():
         lines = log_marks.without(context.cluster.logs(name)[length:])
+        lines = [line for line in lines if line not in _LISTINGS]
         role = name.rsplit("-", 1)[0]
         if role == "catalog":
             sections[name] = [line for line in lines if line.startswith("update,")]
@@ -118,9 +122,9 @@ def written(context: ScenarioContext, marks: Marks, *, racing: bool) -> dict[str
 
 
 def _expected(
-    number: int, context: ScenarioContext, marks: Marks, *, racing: bool
+    number: int, context: ScenarioContext, marks: Marks, variant: str, *, racing: bool
 ) -> dict[str, list[str]]:
-    expected = load(number)
+    expected = load(number, variant)
     each, returned = expected.pop(CATALOG_EACH), expected.pop(CATALOG_RETURNED)
     for name in marks.lengths:
         if name.startswith("catalog-"):
@@ -153,11 +157,12 @@ def compare(
     *,
     racing: bool = False,
     words: Mapping[str, str] | None = None,
+    variant: str = "",
 ) -> None:
     """Check that the logs match the golden file, allowing followers time to catch up. `words` maps
     placeholders in the file to values from this run. Passing `words`, even if empty, also allows
     duplicate lines from retried requests, which the crash scenarios need."""
-    expected = _expected(number, context, marks, racing=racing)
+    expected = _expected(number, context, marks, variant, racing=racing)
     for name, value in (words or {}).items():
         expected = {k: [line.replace(name, value) for line in v] for k, v in expected.items()}
     in_order = set() if racing else {CLIENT, CACHE}

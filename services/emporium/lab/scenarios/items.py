@@ -3,9 +3,8 @@
 
     python3 -m emporium.lab.scenarios.items     print them as an items file
 
-The store under test starts with `scenario_items(...)`, in the course designs' `init` format.
 Scenarios 1-8 use the original books. The scenarios under load have a million units of every item
-that the background load buys, plus one scarce item.
+that the background load buys, plus one scarce item. A run creates these if the store lacks them.
 """
 
 from __future__ import annotations

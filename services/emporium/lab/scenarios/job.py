@@ -4,13 +4,15 @@ It waits until the store is healthy, runs the scenarios, which delete pods, and 
 the store and the history of all clients. It prints each step as a line and at the end the report
 between two marker lines; the files go to the report directory. The exit code is the verdict. Faults
 that a pod may not inject are delegated to a fault agent, a program outside the cluster, if there is
-one (`--fault-agent`; see `lab/cluster/fault_injection.py`). A scenario that needs an unavailable
-fault gets the verdict "not shown", and the report names the missing fault.
+one (`--fault-agent`; see `lab/cluster/fault_injection.py`). Without names, it runs the scenarios
+that fit the store and lists the others. A named scenario that cannot run gets the verdict "not
+shown", which fails the job.
 """
 
 from __future__ import annotations
 
 import argparse
+import dataclasses
 import os
 import sys
 from collections.abc import Mapping, Sequence
@@ -19,12 +21,14 @@ from typing import Final
 
 from emporium.admin.smoke import DEADLINE_S, getter, wait_until_healthy
 from emporium.client._tls import trusting
+from emporium.client.http_client import StoreError
 from emporium.lab.cluster import fault_injection
 from emporium.lab.cluster.kubernetes import InPodApi, KubernetesCluster
 from emporium.lab.cluster.port import FaultInjectionError
-from emporium.lab.report.results import Report, print_marked
+from emporium.lab.report.results import print_marked
 from emporium.lab.scenarios import runner
 from emporium.lab.scenarios.context import Options
+from emporium.local.interrupts import stop_signals_interrupt
 from emporium.ops.config import settings
 from emporium.ops.config.arguments import whole_number
 from emporium.ops.errors import SettingsError
@@ -36,6 +40,11 @@ KNOWN: Final = (*runner.SCENARIOS, runner.FLASH_SALE, *runner.KUBERNETES)
 MOST_REPEATS, MOST_PURCHASES, MOST_GAP_S = 1000, 1_000_000, 600
 MALFORMED: Final = 2
 """Exit code for invalid arguments and settings."""
+_ON_REQUEST: Final = {
+    "scaled": "changes the replica counts, so it runs only by name",
+    "rolling-deletion": "takes minutes, so it runs only by name",
+}
+"""The scenarios that a job without names and without a fault agent skips, with the reason."""
 
 
 def _verbs(text: str) -> tuple[str, ...]:
@@ -64,15 +73,15 @@ def _arguments(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="emporium.lab.scenarios.job",
         description="Run fault scenarios from a pod in the store's namespace and print a report."
-        " Scenarios delete pods; other faults require an external fault agent, without which the"
-        " verdict is 'not shown'. The exit code is 0 only if every scenario passes.",
+        " Scenarios delete pods; other faults require an external fault agent. A named scenario"
+        " that cannot run fails. The exit code is 0 only if every scenario that runs passes.",
     )
     add = parser.add_argument
     add(
         "names",
         nargs="*",
         metavar="NAME",
-        help="scenario names, numbers or ranges such as 9-16 (default: all)",
+        help="scenario names, numbers or ranges such as 9-16 (default: those that fit the store)",
     )
     add("--list", action="store_true", help="list the scenarios and exit")
     add(
@@ -137,32 +146,43 @@ def main(arguments: Sequence[str]) -> int:
     except (SettingsError, ValueError, OSError) as error:
         print(f"emporium.lab.scenarios.job: {error}", file=sys.stderr)
         return MALFORMED
-    with trusting(cluster.ports.ca_file):
-        return _run(chosen, cluster)
+    try:
+        # Unwinding on SIGTERM ends a partition, which would otherwise outlive a deleted job.
+        with stop_signals_interrupt(), trusting(cluster.ports.ca_file):
+            return _run(chosen, cluster)
+    except (StoreError, FaultInjectionError) as error:
+        print(f"emporium.lab.scenarios.job: {error}", file=sys.stderr)
+    except KeyboardInterrupt:
+        print("emporium.lab.scenarios.job: interrupted", file=sys.stderr)
+    return 1
 
 
 def _run(chosen: argparse.Namespace, cluster: KubernetesCluster) -> int:
+    _print("Waiting until the store is healthy …")
     for url in cluster.frontends():
         problems = wait_until_healthy(getter(url), DEADLINE_S)
         if problems:
             print(f"emporium.lab.scenarios.job: the store is unhealthy: {'; '.join(problems)}")
             return 1
+    options = dataclasses.replace(_options(chosen), volumes=cluster.has_volumes())
+    known = KNOWN if chosen.names or chosen.fault_agent else [_by_default(each) for each in KNOWN]
     passed = True
     for number in range(1, chosen.rounds + 1):
         output = chosen.output / f"round-{number:02}" if chosen.rounds > 1 else chosen.output
         report = runner.run(
-            cluster, chosen.names, output, _print, _options(chosen), KNOWN, again=number > 1
+            cluster, chosen.names, output, _print, options, known, again=number > 1, strict=True
         )
-        passed = passed and (report.passed or _has_only_left_out(report))
+        # A later round is empty if all chosen scenarios need a fresh store.
+        passed = passed and (report.passed or (number > 1 and not report.results))
         print_marked(report.to_text())
         _collect_report(cluster)  # the files of a pod that has ended can't be read
     return os.EX_OK if passed else 1
 
 
-def _has_only_left_out(report: Report) -> bool:
-    """Whether all scenarios of a round were skipped, for example because they need a fresh store
-    and so run only in the first round."""
-    return not report.results and bool(report.left_out)
+def _by_default(scenario: runner.Scenario) -> runner.Scenario:
+    if why := _ON_REQUEST.get(scenario.name):
+        return dataclasses.replace(scenario, unsupported=lambda _cluster: why)
+    return scenario
 
 
 def connect(

@@ -6,9 +6,8 @@ from contextlib import ExitStack
 from signal import SIGKILL
 
 from emporium.contracts.roles import GROUPS
-from emporium.lab.cluster.port import KILL
 from emporium.lab.faults import kinds
-from emporium.lab.scenarios.context import NotPossibleError, ScenarioContext
+from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.scenarios.timed_faults import restart_together
 
 
@@ -19,10 +18,7 @@ def order_primary(context: ScenarioContext) -> None:
 
 def cache_and_frontend(context: ScenarioContext) -> None:
     """Kill the cache, then a frontend; clients use the other frontend."""
-    context.needs(KILL)
     frontends = context.replicas("frontend")
-    if len(frontends) == 1:
-        raise NotPossibleError("this scenario requires two frontends")
     victims = [*context.replicas("cache"), frontends[-1]]
     with ExitStack() as stack:
         for victim in victims:
@@ -37,7 +33,6 @@ def cache_and_frontend(context: ScenarioContext) -> None:
 
 def everything_at_once(context: ScenarioContext) -> None:
     """Kill and restart all catalog and order replicas; the store recovers."""
-    context.needs(KILL)
     primaries = {role: context.primary(role) for role in GROUPS}
     victims = [replica for role in GROUPS for replica in context.replicas(role)]
     restart_together(context, victims, SIGKILL)
@@ -51,7 +46,6 @@ def both_primaries(context: ScenarioContext) -> None:
 
 
 def _kill_leaders(context: ScenarioContext, *roles: str) -> None:
-    context.needs(KILL)
     leaders = [context.settled_primary(role) for role in roles]
     with context.outage(kinds.kill(context.cluster), *leaders) as outage:
         context.all_gone(leaders)

@@ -11,12 +11,11 @@ from typing import Final
 
 from emporium.client.http_client import Recorded
 from emporium.lab.checkers.history import now_ns
-from emporium.lab.cluster.port import CUT, SLOW_DISK, DeadlinePassedError, MemberStatus
+from emporium.lab.cluster.port import DeadlinePassedError, MemberStatus
 from emporium.lab.faults import kinds
 from emporium.lab.faults.runner import Outage
 from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.scenarios.frontend_views import reaches, view_of
-from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium.lab.scenarios.timed_faults import longest_gap_s
 from emporium.lab.workload.store import Store
 
@@ -30,7 +29,6 @@ def partial_partition(context: ScenarioContext) -> None:
     The order group changes its leader. The first partition stays in place while the new leader is
     partitioned from a frontend. A follower then has to relay that frontend's purchases.
     """
-    context.needs(CUT)
     catalog, order = context.settled_primary("catalog"), context.settled_primary("order")
     injected = now_ns()
     with context.outage(kinds.two_way_partition(context.cluster, [catalog.name]), order) as outage:
@@ -45,7 +43,6 @@ def partial_partition(context: ScenarioContext) -> None:
 
 def slow_disk(context: ScenarioContext) -> None:
     """Slow the catalog leader's disk; it hands over and stays a follower while slow."""
-    context.needs(SLOW_DISK)
     slow = context.settled_primary("catalog")
     with context.outage(kinds.slow_disk(context.cluster, SYNC_DELAY_MS), slow) as outage:
         successor = _expect_handover(context, outage)
@@ -110,9 +107,9 @@ def _expect_relayed_sales(context: ScenarioContext, outage: Outage) -> None:
     """Check that the partitioned frontend still sells, with a client that uses only this frontend.
     The background load cannot show that, because it fails over to the other frontends."""
     (leader,), frontend = outage.targets, context.cluster.frontends()[0]
-    deadline_s, sold = context.options.load.deadline_s, 0
+    item, deadline_s, sold = context.options.load.items[0], context.options.load.deadline_s, 0
     with Store([frontend], name="relayed", recorder=context.recorder, retry_s=deadline_s) as store:
-        while sold < RELAYED_PURCHASES and isinstance(store.buy(LOAD_ITEMS[0]), Recorded):
+        while sold < RELAYED_PURCHASES and isinstance(store.buy(item), Recorded):
             context.result.figures.setdefault("relay_s", time.monotonic() - outage.began_s)
             sold += 1
     detail = f"{sold} of {RELAYED_PURCHASES} purchases"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from emporium.lab.cluster import fault_injection
-from emporium.lab.cluster.port import KILL, MemberStatus
+from emporium.lab.cluster.port import MemberStatus
 from emporium.lab.faults import kinds
 from emporium.lab.scenarios.context import ScenarioContext
 from emporium.lab.scenarios.timed_faults import Threshold, latency, repeat, restart_together
@@ -16,19 +16,16 @@ ROLLING_LOAD_S = 900.0
 
 def graceful_deletion(context: ScenarioContext) -> None:
     """Delete the leader's pod gracefully; it transfers leadership."""
-    context.needs(KILL)
     repeat(context, lambda name: context.cluster.kill(name, GRACEFUL), GRACEFUL_THRESHOLD)
 
 
 def forced_deletion(context: ScenarioContext) -> None:
     """Force-delete the leader's pod; the replacement waits for the same volume."""
-    context.needs(KILL)
     repeat(context, lambda name: context.cluster.kill(name, FORCED))
 
 
 def process_killed(context: ScenarioContext) -> None:
     """Kill the leader's process; its container restarts in the same pod."""
-    context.needs(fault_injection.KILL_PROCESS)
 
     def inject(name: str) -> None:
         context.cluster.inject(fault_injection.KILL_PROCESS, pod=name)
@@ -49,7 +46,6 @@ def _container_restarted(before: MemberStatus, after: MemberStatus) -> bool:
 
 def role_deleted(context: ScenarioContext) -> None:
     """Delete all pods of each role in turn; every role recovers."""
-    context.needs(KILL)
     for role in ("cache", "catalog", "order", "frontend"):
         victims = context.replicas(role)
         if victims:
@@ -59,13 +55,11 @@ def role_deleted(context: ScenarioContext) -> None:
 
 def release_restarted(context: ScenarioContext) -> None:
     """Delete all pods at once; the store recovers with all its data."""
-    context.needs(KILL)
     restart_together(context, context.cluster.replicas(), GRACEFUL)
 
 
 def rolling_deletion(context: ScenarioContext) -> None:
     """Delete each pod in turn under sustained load, and measure purchase latency."""
-    context.needs(KILL)
     if context.load is None:
         return
     needed = context.options.rolling_purchases

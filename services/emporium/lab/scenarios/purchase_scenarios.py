@@ -12,16 +12,22 @@ from emporium.client.addresses import base_url
 from emporium.client.http_client import PurchaseOutcome, Recorded, Refused, StoreError
 from emporium.contracts.roles import GROUPS
 from emporium.lab.cluster.port import DeadlinePassedError, MemberStatus
-from emporium.lab.scenarios import golden
+from emporium.lab.scenarios import _books, golden
 from emporium.lab.scenarios.context import ScenarioContext
-from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium.lab.workload.store import Store
 
 EVEN_READS = 12
 UNKNOWN_STOCK = -1
 CACHE_READY_S = 20.0
-TOPICS = ("distributed systems", "graduate school")
-STOCKS = {"1": 3, "2": 3, "3": 3, "4": 6, "5": 3, "6": 3, "7": 3}
+TOPICS = _books.TOPICS
+STOCKS = {book.item: book.stock for book in _books.SEVEN.books}
+
+
+def _shelf(context: ScenarioContext) -> _books.Shelf:
+    """The books with which the store started. Call it before `begin`, because its reads are
+    logged."""
+    with context.store(logged=False, recorded=False) as store:
+        return _books.shelf_of(_books.read_books(store)) or _books.SEVEN
 
 
 def begin(context: ScenarioContext) -> golden.Marks:
@@ -35,10 +41,11 @@ def begin(context: ScenarioContext) -> golden.Marks:
         context.settled_primary(role)
     store = context.store(logged=False, recorded=False)
     if context.cluster.cache_mode() != "off":
+        item = context.options.load.items[0]
         context.cluster.wait_until(
-            lambda: store.lookup(LOAD_ITEMS[0]).cached, CACHE_READY_S, "the cache serves a lookup"
+            lambda: store.lookup(item).cached, CACHE_READY_S, "the cache serves a lookup"
         )
-        for book in STOCKS:
+        for book in (each.item for each in _shelf(context).books):
             what = f"the cache entries of book {book} are invalidated"
             gone = functools.partial(_drop_copies, context, store, book)
             context.cluster.wait_until(gone, context.options.settle_s, what)
@@ -63,26 +70,30 @@ def _drop_copies(context: ScenarioContext, store: Store, book: str) -> bool:
 
 def search_twice(context: ScenarioContext) -> None:
     """Search each topic twice; the cache serves the second search."""
+    shelf = _shelf(context)
     marks = begin(context)
     store = context.store()
     answers = [store.get(f"/search?topic={quote(topic)}") for _ in range(2) for topic in TOPICS]
     context.check("both searches of a topic agree", answers[:2] == answers[2:])
     counts = [len(answer.get("result", [])) for answer in answers[:2]]
-    context.check("all books are found", counts == [2, 4], f"{counts}")
-    golden.compare(context, 1, marks)
+    expected = [sum(book.topic == topic for book in shelf.books) for topic in TOPICS]
+    context.check("all books are found", counts == expected, f"{counts}")
+    golden.compare(context, 1, marks, variant=shelf.golden)
 
 
 def lookup_twice(context: ScenarioContext) -> None:
     """Look up each book twice; the cache serves the second lookup."""
+    shelf = _shelf(context)
     marks = begin(context)
     store = context.store()
     wrong = []
-    for item, stock in STOCKS.items():
+    for book in shelf.books:
+        item, stock = book.item, book.stock
         first, second = store.lookup_book(item), store.lookup_book(item)
         if (first.stock, second.stock) != (stock, stock) or first.title != second.title:
             wrong.append(f"book {item}: {first}, {second}")
     context.check("both lookups of a book are correct", not wrong, "; ".join(wrong))
-    golden.compare(context, 2, marks)
+    golden.compare(context, 2, marks, variant=shelf.golden)
 
 
 def buy_until_gone(context: ScenarioContext) -> None:

@@ -10,10 +10,24 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from emporium.contracts.roles import GROUPS
 from emporium.lab.checkers import history
-from emporium.lab.cluster.port import Cluster, FaultInjectionError, MemberStatus, modes_of
+from emporium.lab.cluster import fault_injection as agent
+from emporium.lab.cluster.port import (
+    CUT,
+    KILL,
+    LOSE_DISK,
+    PAUSE,
+    SLOW_DISK,
+    Cluster,
+    FaultInjectionError,
+    MemberStatus,
+    modes_of,
+)
 from emporium.lab.report.results import Report, ScenarioResult
 from emporium.lab.scenarios import (
+    _books,
+    _own_items,
     cluster_scenarios,
     crash_scenarios,
     fault_scenarios,
@@ -24,6 +38,7 @@ from emporium.lab.scenarios import (
     pod_deletion_scenarios,
     purchase_scenarios,
 )
+from emporium.lab.scenarios._needs import Needs, StoreProfile
 from emporium.lab.scenarios.context import NotPossibleError, Options, ScenarioContext
 from emporium.lab.scenarios.post_run_checks import (
     CHECKED,
@@ -34,7 +49,7 @@ from emporium.lab.scenarios.post_run_checks import (
     wait_for_every_kind,
 )
 from emporium.lab.scenarios.timed_faults import latency
-from emporium.lab.workload import customers
+from emporium.lab.workload.store import Store
 
 Progress = Callable[[str], None]
 TRACE_FRAMES = 3
@@ -42,6 +57,7 @@ TRACE_FRAMES = 3
 
 
 BOOKSTORE = "bookstore"
+_POSSIBLE = "the fault can be made"
 RESTART_GAP_S = 60.0
 """The write downtime limit for scenarios that kill all processes of a role. Nothing sells until
 they restart. Restarting six pods took 8.4 s on a busy machine, and a busier machine can take much
@@ -63,6 +79,7 @@ class Scenario:
     gap_s: float = 0.0  # overrides the run's write downtime limit, unless 0
     # Returns the reason why the scenario cannot run on a store, or an empty string.
     unsupported: Callable[[Cluster], str] = lambda _: ""
+    needs: Needs = dataclasses.field(default_factory=Needs)
 
     def options(self, run: Options) -> Options:
         """Return the options `run`, with `longest_gap_s` replaced by this scenario's `gap_s` if
@@ -77,84 +94,128 @@ class Scenario:
         return " ".join((self.run.__doc__ or "").split("\n\n")[0].split())
 
 
+def _course(
+    number: int,
+    name: str,
+    act: Callable[[ScenarioContext], None],
+    needs: Needs,
+    *,
+    follows_a_crash: bool = False,
+) -> Scenario:
+    return Scenario(
+        number, name, act, follows_a_crash=follows_a_crash, fresh_store=True, needs=needs
+    )
+
+
+def _loaded(
+    number: int, name: str, act: Callable[[ScenarioContext], None], needs: Needs, gap_s: float = 0.0
+) -> Scenario:
+    return Scenario(number, name, act, under_load=True, gap_s=gap_s, needs=needs)
+
+
+def _rolling(*faults: str, next_tag: bool = False) -> Needs:
+    """The needs of a scenario that replaces pods while no request may fail."""
+    return Needs(faults, GROUPS, two_frontends=True, next_tag=next_tag)
+
+
+_CATALOG, _ORDER = ("catalog",), ("order",)
+_CRASH = Needs((KILL,), _CATALOG)
+_RECOVERY = Needs((KILL,), _CATALOG, volumes=True)
+_FAILOVER = Needs((KILL,), any_replicated=True)
+_RESTART = Needs((KILL,), volumes=True)
+
 SCENARIOS = (
-    Scenario(1, "search", purchase_scenarios.search_twice, fresh_store=True),
-    Scenario(2, "lookup", purchase_scenarios.lookup_twice, fresh_store=True),
-    Scenario(3, "buy", purchase_scenarios.buy_until_gone, fresh_store=True),
-    Scenario(4, "race", purchase_scenarios.race_for_the_last, fresh_store=True),
-    Scenario(5, "primary-crash", crash_scenarios.primary_crashes, fresh_store=True),
-    Scenario(
-        6,
-        "primary-recovery",
-        crash_scenarios.primary_recovers,
-        follows_a_crash=True,
-        fresh_store=True,
+    _course(1, "search", purchase_scenarios.search_twice, Needs()),
+    _course(2, "lookup", purchase_scenarios.lookup_twice, Needs(unsold=_books.ALL)),
+    _course(3, "buy", purchase_scenarios.buy_until_gone, Needs(unsold=("1",))),
+    _course(4, "race", purchase_scenarios.race_for_the_last, Needs(unsold=("2",))),
+    _course(5, "primary-crash", crash_scenarios.primary_crashes, _CRASH),
+    _course(
+        6, "primary-recovery", crash_scenarios.primary_recovers, _RECOVERY, follows_a_crash=True
     ),
-    Scenario(7, "backup-crash", crash_scenarios.backup_crashes, fresh_store=True),
-    Scenario(
-        8,
-        "backup-recovery",
-        crash_scenarios.backup_recovers,
-        follows_a_crash=True,
-        fresh_store=True,
+    _course(7, "backup-crash", crash_scenarios.backup_crashes, _CRASH),
+    _course(8, "backup-recovery", crash_scenarios.backup_recovers, _RECOVERY, follows_a_crash=True),
+    _loaded(9, "order-primary", kill_scenarios.order_primary, Needs((KILL,), _ORDER)),
+    _loaded(
+        10,
+        "cache-and-frontend",
+        kill_scenarios.cache_and_frontend,
+        Needs((KILL,), two_frontends=True),
     ),
-    Scenario(9, "order-primary", kill_scenarios.order_primary, under_load=True),
-    Scenario(10, "cache-and-frontend", kill_scenarios.cache_and_frontend, under_load=True),
-    Scenario(
-        11,
-        "all-at-once",
-        kill_scenarios.everything_at_once,
-        under_load=True,
-        gap_s=RESTART_GAP_S,
-    ),
-    Scenario(12, "pause", fault_scenarios.pause_primary, under_load=True),
-    Scenario(13, "retry-storm", fault_scenarios.retry_storm, under_load=True),
-    Scenario(14, "lost-disk", fault_scenarios.lost_disk, under_load=True),
-    Scenario(15, "one-way-cut", fault_scenarios.one_way_cuts, under_load=True),
-    Scenario(16, "both-primaries", kill_scenarios.both_primaries, under_load=True),
+    _loaded(11, "all-at-once", kill_scenarios.everything_at_once, _RESTART, RESTART_GAP_S),
+    _loaded(12, "pause", fault_scenarios.pause_primary, Needs((PAUSE, CUT), _CATALOG)),
+    _loaded(13, "retry-storm", fault_scenarios.retry_storm, Needs()),
+    _loaded(14, "lost-disk", fault_scenarios.lost_disk, Needs((LOSE_DISK,), any_replicated=True)),
+    _loaded(15, "one-way-cut", fault_scenarios.one_way_cuts, Needs((CUT,), _CATALOG)),
+    _loaded(16, "both-primaries", kill_scenarios.both_primaries, Needs((KILL,), GROUPS)),
 )
 
-FLASH_SALE = Scenario(19, "flash-sale", flash_sale.run, unsupported=flash_sale.unsupported)
+FLASH_SALE = Scenario(
+    19,
+    "flash-sale",
+    flash_sale.run,
+    unsupported=flash_sale.unsupported,
+    needs=Needs((KILL,), GROUPS),
+)
 
 ONE_MACHINE = (
     *SCENARIOS,
-    Scenario(17, "two-frontends", frontend_scenarios.two_frontends, under_load=True),
-    Scenario(18, "frontends-gone", frontend_scenarios.frontends_gone, under_load=True),
+    _loaded(
+        17,
+        "two-frontends",
+        frontend_scenarios.two_frontends,
+        Needs((CUT,), _ORDER, two_frontends=True),
+    ),
+    _loaded(18, "frontends-gone", frontend_scenarios.frontends_gone, Needs((KILL,), _ORDER)),
     FLASH_SALE,
-    Scenario(41, "partial-partition", lasting_fault_scenarios.partial_partition, under_load=True),
-    Scenario(42, "slow-disk", lasting_fault_scenarios.slow_disk, under_load=True),
+    _loaded(
+        41, "partial-partition", lasting_fault_scenarios.partial_partition, Needs((CUT,), _ORDER)
+    ),
+    _loaded(42, "slow-disk", lasting_fault_scenarios.slow_disk, Needs((SLOW_DISK,), _CATALOG)),
 )
 """The scenarios for a local store. Some do not run on Kubernetes, where all frontends share one
 name and address. The numbers 21 to 40 are reserved for `KUBERNETES`."""
 
 KUBERNETES = (
-    Scenario(21, "graceful-deletion", pod_deletion_scenarios.graceful_deletion, under_load=True),
-    Scenario(22, "forced-deletion", pod_deletion_scenarios.forced_deletion, under_load=True),
-    Scenario(23, "process-killed", pod_deletion_scenarios.process_killed, under_load=True),
-    Scenario(
-        24,
-        "role-deleted",
-        pod_deletion_scenarios.role_deleted,
-        under_load=True,
-        gap_s=RESTART_GAP_S,
+    _loaded(21, "graceful-deletion", pod_deletion_scenarios.graceful_deletion, _FAILOVER),
+    _loaded(22, "forced-deletion", pod_deletion_scenarios.forced_deletion, _FAILOVER),
+    _loaded(
+        23,
+        "process-killed",
+        pod_deletion_scenarios.process_killed,
+        Needs((agent.KILL_PROCESS,), any_replicated=True),
     ),
-    Scenario(25, "node-drained", cluster_scenarios.node_drained, under_load=True),
-    Scenario(26, "node-cut", cluster_scenarios.node_cut, under_load=True),
-    Scenario(27, "upgrade", cluster_scenarios.upgrade, under_load=True),
-    Scenario(28, "rollback", cluster_scenarios.rollback, under_load=True),
-    Scenario(
-        31,
-        "release-restarted",
-        pod_deletion_scenarios.release_restarted,
-        under_load=True,
-        gap_s=RESTART_GAP_S,
+    _loaded(24, "role-deleted", pod_deletion_scenarios.role_deleted, _RESTART, RESTART_GAP_S),
+    _loaded(
+        25,
+        "node-drained",
+        cluster_scenarios.node_drained,
+        Needs((agent.DRAIN_NODE, agent.UNCORDON_NODE, agent.EVICT_POD), GROUPS),
     ),
-    Scenario(32, "node-crashed", cluster_scenarios.node_crashed, under_load=True),
-    Scenario(33, "next-version", cluster_scenarios.next_version, under_load=True),
-    Scenario(34, "api-outage", cluster_scenarios.api_outage, under_load=True),
-    Scenario(35, "scaled", cluster_scenarios.scaled, under_load=True),
-    Scenario(36, "secrets-rotated", cluster_scenarios.secrets_rotated, under_load=True),
-    Scenario(37, "rolling-deletion", pod_deletion_scenarios.rolling_deletion, under_load=True),
+    _loaded(
+        26, "node-cut", cluster_scenarios.node_cut, Needs((agent.CUT_NODE, agent.HEAL_NODE), GROUPS)
+    ),
+    _loaded(27, "upgrade", cluster_scenarios.upgrade, _rolling(agent.UPGRADE)),
+    _loaded(28, "rollback", cluster_scenarios.rollback, _rolling(agent.ROLLBACK)),
+    _loaded(
+        31, "release-restarted", pod_deletion_scenarios.release_restarted, _RESTART, RESTART_GAP_S
+    ),
+    _loaded(
+        32,
+        "node-crashed",
+        cluster_scenarios.node_crashed,
+        Needs((agent.CRASH_NODE, agent.RESTART_NODE), GROUPS),
+    ),
+    _loaded(
+        33,
+        "next-version",
+        cluster_scenarios.next_version,
+        _rolling(agent.UPGRADE, agent.ROLLBACK, next_tag=True),
+    ),
+    _loaded(34, "api-outage", cluster_scenarios.api_outage, Needs((agent.API_OUTAGE,))),
+    _loaded(35, "scaled", cluster_scenarios.scaled, Needs((agent.SCALE,), GROUPS)),
+    _loaded(36, "secrets-rotated", cluster_scenarios.secrets_rotated, _rolling(agent.UPGRADE)),
+    _loaded(37, "rolling-deletion", pod_deletion_scenarios.rolling_deletion, _RESTART),
 )
 """Scenarios that need a platform that restarts processes by itself."""
 
@@ -199,29 +260,43 @@ def run(
     known: Sequence[Scenario] = ONE_MACHINE,
     *,
     again: bool = False,
+    strict: bool = False,
 ) -> Report:
-    """Run scenarios against a store that was started with `items.scenario_items()`.
+    """Run the named scenarios, or without names all that fit the store, and list the others as
+    skipped. The load's items are created if the store lacks them.
 
-    Scenarios 1-8 compare the processes' logs of operations (activity logs) with expected lines, so
-    they need a fresh store. The report (`scenarios.html`, `.md` and `.json`), each scenario's
-    history and the activity logs go to `output_dir`. Scenarios 1-8 are reported as skipped if the
-    store is not a bookstore, or if `again` says that this store has run them before. Raises
-    ValueError for an unknown name, and StoreError.
+    A named scenario that cannot run gets the verdict "not shown". Unless `strict`, it is skipped
+    instead if it does not apply to the store's edition. With `again`, the store has run scenarios
+    1-8 before, so they are skipped. The report (`scenarios.html`, `.md` and `.json`), each
+    scenario's history and the activity logs go to `output_dir`. Raises ValueError for an unknown
+    name, and StoreError.
     """
     chosen = choose(names, known)
+    options = options or Options()
     output_dir.mkdir(parents=True, exist_ok=True)
     (output_dir / "client_log").unlink(missing_ok=True)  # left over from an earlier run
     report = Report(f"Emporium scenarios: {modes_of(cluster)}")
-    why = ONCE if again else "" if customers.edition_of(cluster.frontends()) == BOOKSTORE else BOOKS
-    report.left_out = {s.name: why for s in chosen if why and s.fresh_store}
-    report.left_out |= {s.name: reason for s in chosen if (reason := s.unsupported(cluster))}
-    audit, memory = StoreAudit(), dict[str, MemberStatus]()
+    store = StoreProfile.of(cluster)
+    runs: list[Scenario] = []
+    for scenario in chosen:
+        foreign = _foreign(scenario, store, cluster)
+        why = foreign or _obstacle(scenario, store, options, named=bool(names))
+        if again and scenario.fresh_store:
+            report.left_out[scenario.name] = ONCE
+        elif why and (not names or (foreign and not strict)):
+            report.left_out[scenario.name] = why
+        else:
+            runs.append(_impossible(scenario, why) if why else scenario)
     for name, why in report.left_out.items():
         progress(f"{name} skipped: {why}")
-    for scenario in [s for s in chosen if s.name not in report.left_out]:
+    if runs:
+        with Store(cluster.frontends(), token=cluster.operator_token()) as operator:
+            options = dataclasses.replace(options, load=_own_items.provide(operator, options.load))
+    audit, memory = StoreAudit(), dict[str, MemberStatus]()
+    for scenario in runs:
         progress(f"{scenario.number:2} {scenario.name}: {scenario.summary}")
         result = ScenarioResult(scenario.number, scenario.name, scenario.summary)
-        own = scenario.options(options or Options())
+        own = scenario.options(options)
         context = ScenarioContext(cluster, own, result, output_dir, progress, memory)
         play(context, scenario, audit, f"history-{scenario.number:02}.jsonl")
         report.results.append(result)
@@ -232,12 +307,39 @@ def run(
     return report
 
 
+def _foreign(scenario: Scenario, store: StoreProfile, cluster: Cluster) -> str:
+    """Why a scenario does not apply to this kind of store, or an empty string."""
+    if scenario.fresh_store and store.edition != BOOKSTORE:
+        return BOOKS
+    return scenario.unsupported(cluster)
+
+
+def _obstacle(scenario: Scenario, store: StoreProfile, options: Options, *, named: bool) -> str:
+    """Why a scenario cannot run, or an empty string. Scenarios 1-8 buy the store's own books, so
+    they run on a used store only if they are named."""
+    why = scenario.needs.unmet(store, options)
+    if scenario.fresh_store and not why:
+        return store.used(() if named else _books.ALL)
+    return why
+
+
+def _impossible(scenario: Scenario, why: str) -> Scenario:
+    """A scenario that gets the verdict "not shown" instead of injecting its fault."""
+
+    def refuse(_context: ScenarioContext) -> None:
+        raise NotPossibleError(why)
+
+    refuse.__doc__ = scenario.run.__doc__
+    return dataclasses.replace(scenario, run=refuse)
+
+
 def _line(result: ScenarioResult) -> str:
     parts = [f"{result.number:2} {result.name}: {result.verdict}", f"{result.seconds:.1f} s"]
     gap = result.figures.get("longest_gap_s")
     if isinstance(gap, float):
         parts.append(f"write downtime {gap:.2f} s")
-    bad = [found.name for found in result.checks + result.evidence if not found.passed]
+    failed = [found for found in result.checks + result.evidence if not found.passed]
+    bad = [found.detail if found.name == _POSSIBLE else found.name for found in failed]
     if bad or result.error:
         parts.append("; ".join([*bad, *result.error.splitlines()[:1]]))
     return ", ".join(parts)
@@ -295,7 +397,7 @@ def _attempt(context: ScenarioContext, part: Callable[[], object]) -> None:
     try:
         part()
     except NotPossibleError as error:
-        context.evidence("the fault can be made", shown=False, detail=str(error))
+        context.evidence(_POSSIBLE, shown=False, detail=str(error))
     except Exception as error:  # noqa: BLE001 (the later scenarios run after any error)
         frames = traceback.extract_tb(error.__traceback__)[-TRACE_FRAMES:]
         trace = [f"  {Path(frame.filename).name}:{frame.lineno} {frame.line}" for frame in frames]

@@ -14,7 +14,6 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from emporium.client.orders import BUY
-from emporium.contracts.roles import GROUPS
 from emporium.lab import downtime
 from emporium.lab.checkers.history import UNKNOWN, Operation, now_ns
 from emporium.lab.cluster.port import DeadlinePassedError, MemberStatus
@@ -181,17 +180,18 @@ def repeat(
     times: int = 0,
     proof: tuple[str, Compare] | None = None,
 ) -> None:
-    """Inject a fault into the catalog and order leaders in turn, `times` times (0 means
+    """Inject a fault into the leader of each replicated group in turn, `times` times (0 means
     `options.repeats`), and report the write downtimes. `proof` is a label for the report, and a
     test that each fault really had its effect. A missed threshold is reported but does not fail the
     scenario, because it depends on the machine's speed."""
     gaps: list[float] = []
     shown: list[bool] = []
     processes: list[str] = []
-    epochs = {role: context.primary(role).epoch for role in GROUPS}
+    groups = context.replicated_groups()
+    epochs = {role: context.primary(role).epoch for role in groups}
     times = times or context.options.repeats
     for number in range(times):
-        role = GROUPS[number % len(GROUPS)]
+        role = groups[number % len(groups)]
         gap, before, now = inject_timed(context, role, inject, recover)
         gaps.append(gap)
         if proof is not None:
@@ -199,11 +199,11 @@ def repeat(
             shown.append(proof[1](before, now))
         processes.append(f"{now.name} {before.process or before.pid} → {now.process or now.pid}")
         context.progress(f"   {number + 1}/{times} {role} leader: write downtime {gaps[-1]:.2f} s")
-    after = {role: context.primary(role).epoch for role in GROUPS}
-    detail = ", ".join(f"{role} {epochs[role]} → {after[role]}" for role in GROUPS)
+    after = {role: context.primary(role).epoch for role in groups}
+    detail = ", ".join(f"{role} {epochs[role]} → {after[role]}" for role in groups)
     if proof is not None:
         context.evidence(proof[0], all(shown), ", ".join(processes))
-    newer = all(after[role] > epochs[role] for role in GROUPS[: len(gaps)])
+    newer = all(after[role] > epochs[role] for role in groups[: len(gaps)])
     context.evidence("a new epoch for each fault", newer, detail)
     context.result.figures["gaps_s"] = " ".join(f"{gap:.2f}" for gap in gaps)
     context.result.figures["gap_median_s"] = statistics.median(gaps)

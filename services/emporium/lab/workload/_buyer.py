@@ -111,6 +111,7 @@ class Shopping:
     sell_share: float
     operator_token: Callable[[], str]
     features: StoreFeatures | None  # None: only plain purchases
+    items: Sequence[str] = LOAD_ITEMS  # those that never sell out
 
 
 class Buyer:
@@ -153,14 +154,16 @@ class Buyer:
         item, quantity = shopping.choose(chance), chance.randint(*shopping.quantities)
         request: dict[str, Any]
         if plan.cart:
-            others = [each for each in LOAD_ITEMS if each != item]
+            others = [each for each in shopping.items if each != item]
             more = chance.sample(others, chance.randrange(0 if plan.hold_s else 1, MAX_LINES))
             lines = [(each, chance.randint(*shopping.quantities)) for each in more]
             lines.insert(chance.randint(0, len(lines)), (item, quantity))
             request = {"lines": lines, "customer": self._name, "hold_seconds": plan.hold_s}
         else:
-            # A SELL order cannot be cancelled, so only a plan without later steps may sell.
-            side = SELL if chance.random() < shopping.sell_share and not plan.steps else BUY
+            # A SELL order cannot be cancelled, so only a plan without later steps may sell. The
+            # scarce item is never sold, because dialect 002 rejects a sale that exceeds the stock.
+            may_sell = not plan.steps and item in shopping.items
+            side = SELL if chance.random() < shopping.sell_share and may_sell else BUY
             request = {"item": item, "quantity": quantity, "side": side}
         return _OpenOrder(request, [request.get("side", BUY), *plan.steps])
 

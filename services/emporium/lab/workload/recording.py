@@ -47,6 +47,8 @@ class LoadSettings:
     quantities: tuple[int, int] = (1, 10)  # minimum and maximum units per purchase
     sell_share: float = 0.3  # the fraction of plain orders that sell, if the edition allows it
     seed: int = 1
+    items: tuple[str, ...] = LOAD_ITEMS
+    scarce_item: str = SCARCE_ITEM
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,6 +105,7 @@ class Load:
             self._sell_share,
             self.operator_token or str,
             StoreFeatures(self._frontends) if self.operator_token else None,
+            settings.items,
         )
         self._downtime, self._running = Downtime(time.monotonic()), True
         # `keep_rate` subtracts the time spent on requests from the pause, so that the additional
@@ -166,9 +169,9 @@ class Load:
     def _failed(self, name: str, error: Exception) -> None:
         self.errors.append(f"{name}: {type(error).__name__}: {error}")
 
-    @staticmethod
-    def _choose(chance: random.Random) -> str:
-        return SCARCE_ITEM if chance.random() < SCARCE_SHARE else chance.choice(LOAD_ITEMS)
+    def _choose(self, chance: random.Random) -> str:
+        scarce = chance.random() < SCARCE_SHARE
+        return self.settings.scarce_item if scarce else chance.choice(self.settings.items)
 
     def _record(self, write: Operation) -> None:
         self._recorder.record(write)

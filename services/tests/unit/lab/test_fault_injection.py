@@ -370,7 +370,7 @@ def test_the_report_is_fetched_after_each_round(
     def inject(verb: str) -> None:
         collected.append((verb, len(rounds)))
 
-    def run(*_: object, again: bool) -> Report:
+    def run(*_: object, again: bool, **_more: object) -> Report:
         rounds.append(again)
         if again:
             return Report("none", left_out={"buy": "why"})
@@ -379,7 +379,11 @@ def test_the_report_is_fetched_after_each_round(
         )
 
     cluster = SimpleNamespace(
-        ports=PLAIN, frontends=list, injectable=lambda: {fault_injection.COLLECT}, inject=inject
+        ports=PLAIN,
+        has_volumes=bool,
+        frontends=list,
+        injectable=lambda: {fault_injection.COLLECT},
+        inject=inject,
     )
     monkeypatch.setattr(job, "connect", lambda *_: cluster)
     monkeypatch.setattr("emporium.lab.scenarios.runner.run", run)

@@ -14,6 +14,7 @@ from emporium.lab.cluster.port import FaultInjectionError
 from emporium.lab.report.results import FAILED, NOT_SHOWN, PASSED, Report
 from emporium.lab.scenarios import kill_loop, purchase_scenarios, runner
 from emporium.lab.scenarios.context import Options, ScenarioContext
+from emporium.lab.scenarios.items import LOAD_ITEMS, SCARCE_ITEM
 from emporium.lab.workload.recording import LoadSettings
 from tests.support import fake_replicas, fake_store, healing_cluster
 from tests.support.fake_cluster import FakeCluster
@@ -167,6 +168,37 @@ def test_customers_of_a_bazaar_sell_too(tmp_path: Path) -> None:
         assert report.left_out == {"backup-recovery": runner.BOOKS}
     failed = {found.name for found in result.checks if not found.passed}
     assert {"conservation", "reads linearizable"} <= failed
+
+
+def test_without_names_only_what_fits_runs(tmp_path: Path) -> None:
+    """After a customer's purchase, the course tests leave the books alone. They are listed with
+    the reason, as is a scenario whose fault is missing."""
+    known = runner.choose(["1-8", "13", "15"])
+    with FakeCluster.open() as cluster:
+        cluster.store.buy("7", 1, "buy", "a-customers-order")
+        report = runner.run(cluster.without("cut"), [], tmp_path, print, QUICK, known)
+        assert {sale.item for sale in cluster.store.sales[1:]} <= {*LOAD_ITEMS, SCARCE_ITEM}
+    assert report.passed, explain(report)
+    assert [result.number for result in report.results] == [13]
+    assert "cut" in report.left_out.pop("one-way-cut")
+    assert [("book 7" in why) for why in report.left_out.values()] == [True] * 8
+
+
+@pytest.mark.parametrize(
+    ("edition", "name", "reason"),
+    [("bookstore", "buy", "book 1"), ("stocks", "buy", "bookstore"), ("stocks", "19", "level")],
+)
+def test_a_named_scenario_that_cannot_run_fails(
+    edition: str, name: str, reason: str, tmp_path: Path
+) -> None:
+    """Its line gives the reason, and it buys nothing."""
+    lines: list[str] = []
+    with FakeCluster.open("", edition) as cluster:
+        cluster.store.buy("1", 1, "buy", "a-customers-order")
+        report = runner.run(cluster, [name], tmp_path, lines.append, QUICK, strict=True)
+        assert len(cluster.store.sales) == 1
+    assert [result.verdict for result in report.results] == [NOT_SHOWN], explain(report)
+    assert reason in lines[-1]
 
 
 def test_a_load_without_a_cached_read_is_not_shown(tmp_path: Path) -> None:
