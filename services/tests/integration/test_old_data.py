@@ -13,6 +13,9 @@ from unittest.mock import Mock
 import pytest
 import requests
 
+from emporium.admin._archive.layout import History
+from emporium.admin._archive.markers import find_end
+from emporium.admin._backup.object_store import open_target
 from emporium.admin._backup.pods import place
 from emporium.cli import main as cli
 from emporium.client.addresses import direct_request
@@ -23,12 +26,16 @@ from emporium.local.folder import StoreFolder
 from emporium.local.launcher import Launcher
 from emporium.local.layout import HOST, Plan, default_endpoints, port_offsets
 from emporium.ops.config._named_tokens import digest_of
+from emporium.replication._proofs import ABANDONED, MISSING
+from emporium.storage._private_file import is_marked_private
+from emporium.storage._proofs_file import read_proofs
 from emporium.storage.backup import decode_backup
 from tests.support import level_3
 from tests.support.old_data import contents, unpack
 from tests.support.sampling import sampled
 from tests.support.store_journals import state_at_start
 from tests.support.up_process import Up, config_text
+from tests.support.waiting import eventually
 
 pytestmark = pytest.mark.local
 
@@ -121,7 +128,10 @@ def test_up_serves_old_data(fixture, kind, tmp_path):
 @pytest.mark.parametrize(
     ("fixture", "kind"),
     [
-        ("a25a3e3a-rooms", "store"),
+        ("583c7883-proofs", "store"),
+        pytest.param("583c7883-proofs", "archive", marks=pytest.mark.slow),
+        pytest.param("583c7883-proofs", "placed", marks=pytest.mark.long),
+        pytest.param("a25a3e3a-rooms", "store", marks=pytest.mark.slow),
         pytest.param("a25a3e3a-rooms", "archive", marks=pytest.mark.slow),
         pytest.param("a25a3e3a-rooms", "placed", marks=pytest.mark.long),
         pytest.param("5ca4d97d-deducted", "store", marks=pytest.mark.acceptance),
@@ -175,6 +185,7 @@ def test_a_released_shop_continues_its_sale(fixture, kind, tmp_path, run):
         "5968580d-hall",
         "5ca4d97d-deducted",
         "a25a3e3a-rooms",
+        "583c7883-proofs",
     ],
 )
 def test_a_released_backup_restores_the_state_of_its_store(fixture, tmp_path, run):
@@ -211,10 +222,11 @@ def test_a_released_shop_converts_its_halls(tmp_path, run):
 
 
 @pytest.mark.acceptance
+@pytest.mark.parametrize("fixture", sampled(["583c7883-proofs", "a25a3e3a-rooms"]))
 @pytest.mark.parametrize("kind", sampled(["store", "placed"], 1))
-def test_a_released_shop_stays_private_and_imports_its_export(kind, tmp_path, run):
+def test_a_released_shop_stays_private_and_imports_its_export(fixture, kind, tmp_path, run):
     """Only the edited cell is applied."""
-    unpack("a25a3e3a-rooms", tmp_path)
+    unpack(fixture, tmp_path)
     export = tmp_path / "items.csv"
     export.write_bytes(export.read_bytes().replace(b"Studio", b"Attic", 1))
     with running(root := tmp_path / kind) as send:
@@ -225,7 +237,45 @@ def test_a_released_shop_stays_private_and_imports_its_export(kind, tmp_path, ru
         assert (room["title"], room["capacity"]) == ("Attic", 33)
 
 
-@pytest.mark.parametrize("fixture", ["5ca4d97d-deducted", "a25a3e3a-rooms"])
+@pytest.mark.parametrize("source", ["backup", "archive", "new-backup"])
+def test_a_restore_of_released_data_is_private(source, tmp_path, run):
+    """A new backup of the bare replicas learns that from their file `private`."""
+    unpack("583c7883-proofs", tmp_path)
+    if source == "new-backup":
+        run((tmp_path / "store/replicas").rename(tmp_path / "bare"), "backup", tmp_path / source)
+    run(tmp_path / "new", "restore", tmp_path / source)
+    assert is_marked_private(tmp_path / "new/replicas/catalog-0")
+
+
+@pytest.mark.parametrize(("kind", "state"), [("stopped", MISSING), ("resumed", ABANDONED)])
+def test_a_released_proof_names_the_last_row_of_its_archive(kind, state, tmp_path):
+    """The file `missing-rows` also keeps the operator's decision."""
+    unpack("583c7883-proofs", tmp_path)
+    (proof,) = read_proofs(tmp_path / kind / "replicas/catalog-0")
+    with open_target(str(tmp_path / "archive")) as objects:
+        (history,) = History.all(objects)
+        tip = find_end(history).tip
+    assert (proof.state, proof.source) == (state, history.name)
+    assert (proof.row, proof.chain) == (tip.last, tip.chain)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", ["stopped", "resumed"])
+def test_a_released_store_that_lacks_orders_sells_only_once_resumed(kind, tmp_path, run):
+    """It runs without its archive, so the file `missing-rows` is the only evidence."""
+    unpack("583c7883-proofs", tmp_path)
+    order = {"item": "flyer", "quantity": 1}
+    with running(root := tmp_path / kind) as send:
+        if kind == "stopped":
+            attempt = partial(send, "POST", "/v1/orders", "while-orders-are-missing", order)
+            eventually(
+                lambda: "missing" in attempt().json()["detail"], "the leader rejects the order"
+            )
+            run(root, "resume-sales", "--yes")
+        level_3.call(send, "POST /v1/orders", 201, order)
+
+
+@pytest.mark.parametrize("fixture", ["5ca4d97d-deducted", "a25a3e3a-rooms", "583c7883-proofs"])
 def test_the_markers_of_a_released_archive_reveal_a_lost_end(fixture, tmp_path):
     """The intact archive verifies."""
     unpack(fixture, tmp_path)

@@ -8,7 +8,7 @@ from tests.fixtures.record_layouts import layouts
 from tests.support.old_data import FIXTURES
 
 
-@pytest.mark.parametrize("release", ["92a41824", "5968580d", "5ca4d97d", "a25a3e3a"])
+@pytest.mark.parametrize("release", ["92a41824", "5968580d", "5ca4d97d", "a25a3e3a", "583c7883"])
 def test_no_released_record_has_changed(release):
     """Even a field with a default changes the hashes of stored rows. Add a new record instead."""
     lines = (FIXTURES / f"{release}-layouts.txt").read_text().splitlines()

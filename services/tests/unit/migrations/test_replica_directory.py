@@ -63,6 +63,7 @@ def replicas(fixture, root):
         ("5968580d-hall", {11}),
         ("5ca4d97d-deducted", {12}),
         ("a25a3e3a-rooms", {13}),
+        ("583c7883-proofs", {13}),
     ],
 )
 def test_golden_logs_give_the_released_digests(fixture, formats, tmp_path):
