@@ -27,6 +27,7 @@ from emporium_e2e.cluster import (
     PREVIOUS_RELEASE,
     RELEASE_AT_LEVEL_6,
     RELEASE_WITHOUT_HTTPS,
+    RELEASE_WITHOUT_PROOFS,
     SHOP_RELEASE,
     Cluster,
     build_release_images,
@@ -244,7 +245,13 @@ def test_rolling_upgrade_and_rollback(
 
 @pytest.mark.usefixtures("full")
 @pytest.mark.parametrize(
-    ("older", "level"), [(SHOP_RELEASE, 4), (RELEASE_WITHOUT_HTTPS, 5), (RELEASE_AT_LEVEL_6, 6)]
+    ("older", "level"),
+    [
+        (SHOP_RELEASE, 4),
+        (RELEASE_WITHOUT_HTTPS, 5),
+        (RELEASE_AT_LEVEL_6, 6),
+        (RELEASE_WITHOUT_PROOFS, 7),
+    ],
 )
 def test_rolling_upgrade_that_skips_a_release(
     cluster: Cluster, steps: Steps, older: str, level: int

@@ -28,7 +28,9 @@ def immutable_fields(documents):
     }
 
 
-@pytest.fixture(params=["c35b047", "b93e8d8", "92a41824", "5968580d", "5ca4d97d", "a25a3e3a"])
+@pytest.fixture(
+    params=["c35b047", "b93e8d8", "92a41824", "5968580d", "5ca4d97d", "a25a3e3a", "583c7883"]
+)
 def released(request):
     """The chart of a release."""
     return checkout(request.param) / "charts" / "emporium"

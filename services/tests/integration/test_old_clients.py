@@ -13,6 +13,7 @@ from emporium.lab.cluster.local import LocalCluster
 from emporium.testing import TemporaryStore
 from emporium_tools.releases import checkout
 from tests.support.in_process import run_here
+from tests.support.sampling import sampled
 
 COUNTS = {"frontend": 1, "catalog": 1, "order": 1}
 OLD_CLIENT = """
@@ -68,9 +69,10 @@ def field_types(documents):
 
 
 @pytest.mark.acceptance
-def test_the_client_of_the_newest_release_sells():
+@pytest.mark.parametrize("release", sampled(["583c7883", "a25a3e3a"]))
+def test_the_client_of_a_recent_release_sells(release):
     """It recognizes each response as the store's."""
-    source = checkout("a25a3e3a") / "services"
+    source = checkout(release) / "services"
     with TemporaryStore() as store:
         store.client.create_item("seat", price=100, capacity=3)
         command = [sys.executable, "-c", NEWEST_CLIENT, store.url, store.sell_token]

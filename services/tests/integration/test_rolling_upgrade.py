@@ -31,7 +31,7 @@ from tests.support.up_process import run_apart
 pytestmark = pytest.mark.timeout(900)
 
 WAIT_S = 60.0
-LEVELS = {"a25a3e3a": 7, "5ca4d97d": 6, "5968580d": 5, "92a41824": 4}
+LEVELS = {"583c7883": 7, "a25a3e3a": 7, "5ca4d97d": 6, "5968580d": 5, "92a41824": 4}
 
 
 def released(commit):
@@ -55,7 +55,7 @@ def old_store(request, release, tmp_path):
     items = tmp_path / "items"
     items.write_text(scenario_items())
     settings = {"SNAPSHOT_ENTRIES": "100", "CATALOG_MODE": mode, "ORDER_MODE": mode}
-    if release == "a25a3e3a":
+    if LEVELS.get(release) == 7:
         settings["ARCHIVE"] = str(tmp_path / "archive")
     plan = temporary_plan(
         {"frontend": 2, "catalog": 3, "order": 3},

@@ -212,7 +212,7 @@ def test_only_unpaid_holds_are_released(store, shop):
 
 
 @pytest.mark.acceptance
-@pytest.mark.parametrize("release", sampled(["a25a3e3a", "5ca4d97d"]))
+@pytest.mark.parametrize("release", sampled(["583c7883", "a25a3e3a", "5ca4d97d"]))
 def test_payments_survive_a_deployment_and_stay_with_their_store(store, shop, release):
     """In the second store, the same buyers get the same order numbers and keys."""
     shop.deploy(checkout(release) / "docs/ticket_sale")

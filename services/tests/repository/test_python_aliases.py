@@ -144,10 +144,11 @@ for package in sys.argv[2:]:
 
 
 @pytest.mark.acceptance
-def test_released_pickles_find_their_moved_classes():
+@pytest.mark.parametrize("release", sampled(["583c7883", "a25a3e3a"]))
+def test_released_pickles_find_their_moved_classes(release):
     """A pickle names a class by its module, even if that module is private."""
     packages = ("cli", "catalog", "contracts", "frontend/api")
-    lines = python("-c", PICKLE_CLASSES, checkout("a25a3e3a") / "services", *packages).splitlines()
+    lines = python("-c", PICKLE_CLASSES, checkout(release) / "services", *packages).splitlines()
     assert len(lines) > 200
     for name, pickled in map(str.split, lines):
         assert pickle.loads(bytes.fromhex(pickled)).__qualname__ == name  # noqa: S301

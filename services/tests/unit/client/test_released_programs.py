@@ -24,13 +24,13 @@ import dataclasses, os, pickle, sys
 from emporium.client import http_client
 assert http_client.__file__.startswith(os.getcwd())
 classes = filter(dataclasses.is_dataclass, vars(http_client).values())
-names = {each: [field.name for field in dataclasses.fields(each)] for each in classes}
-pickle.dump([(each(*fields), fields) for each, fields in names.items()], sys.stdout.buffer)
+names = {each: {field.name: field.name for field in dataclasses.fields(each)} for each in classes}
+pickle.dump([(each(**fields), fields) for each, fields in names.items()], sys.stdout.buffer)
 """
 
 
 @pytest.mark.parametrize(
-    "release", sampled(["a25a3e3a", "5ca4d97d", "b93e8d8", "5968580d", "92a41824"], 3)
+    "release", sampled(["583c7883", "a25a3e3a", "b93e8d8", "5ca4d97d", "5968580d", "92a41824"], 3)
 )
 def test_a_pickled_record_gets_the_defaults_of_later_fields(release):
     """Each value is the name of its field, so a field that has moved is noticed too."""
