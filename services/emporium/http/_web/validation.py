@@ -134,6 +134,8 @@ def _convert(value: object, annotation: Any, path: str) -> object:
     with suppress(*_INVALID):  # the valid elements of a long list skip the slow path
         return msgspec.convert(value, annotation)
     info = _type_info(annotation)
+    if _is_string(info):
+        web.reject_other_than_string(path, value)
     match _unwrapped(info), value:
         case inspect.StructType(cls=struct), dict() as document:
             return _convert_fields(document, struct, f"{path}.")
@@ -175,6 +177,15 @@ def _element_type(annotation: Any) -> Any:
 
 def _unwrapped(info: inspect.Type) -> inspect.Type:
     return _unwrapped(info.type) if isinstance(info, inspect.Metadata) else info
+
+
+def _is_string(info: inspect.Type) -> bool:
+    """Whether the type is a string, which may be nullable."""
+    match _unwrapped(info):
+        case inspect.UnionType(types=(inner, inspect.NoneType())):
+            return _is_string(inner)
+        case plain:
+            return isinstance(plain, inspect.StrType)
 
 
 def _rule(info: inspect.Type) -> str:

@@ -343,10 +343,20 @@ def json_number(field: str, value: object, low: int, high: int) -> int:
     raise errors.BadRequest(field, f"{field} must be an integer from {low} to {high}")
 
 
+def reject_other_than_string(field: str, value: object) -> None:
+    """Raise BadRequest if a JSON value is neither a string nor null. The field's own rule would
+    mislead, because the number 4 seems to consist of allowed characters."""
+    kinds = {bool: "a boolean", int: "a number", float: "a number", list: "a list"}
+    if value is not None and not isinstance(value, str):
+        kind = kinds.get(type(value), "an object")
+        raise errors.BadRequest(field, f"{field} must be a string, not {kind}")
+
+
 def words(field: str, value: object, longest: int) -> str:
     """Validate a string of 1 to `longest` characters. Raises BadRequest."""
     if isinstance(value, str) and is_text(value, longest):
         return value
+    reject_other_than_string(field, value)
     raise errors.BadRequest(field, f"{field} must be 1 to {longest} characters, {RULE}")
 
 
@@ -355,6 +365,7 @@ def formed(field: str, value: object, form: re.Pattern[str], rule: str) -> str:
     message."""
     if isinstance(value, str) and form.fullmatch(value):
         return value
+    reject_other_than_string(field, value)
     raise errors.BadRequest(field, f"{field} {rule}")
 
 

@@ -8,6 +8,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType, defstruct
 
 from emporium.frontend.api._bodies import fields
 from emporium.frontend.api._openapi import json_schemas
+from emporium.http._web import web
 from emporium.http._web.validation import convert
 from emporium.ops.errors import BadRequest
 
@@ -83,3 +84,36 @@ def test_a_zero_fraction_is_accepted_in_any_container(annotation, shape):
     for bad in (1.5, True, float("inf")):
         with pytest.raises(BadRequest):
             convert({"value": shape(bad)}, struct)
+
+
+NOT_STRINGS = [(4, "number"), (4.5, "number"), (True, "boolean"), (["a"], "list"), ({}, "object")]
+
+
+@pytest.mark.parametrize(("value", "kind"), NOT_STRINGS)
+@pytest.mark.parametrize(
+    ("struct", "valid", "field"),
+    [
+        (fields.Purchase, LINE, "item"),
+        (fields.Purchase, LINE, "side"),
+        (fields.SingleItemCart, LINE, "customer"),
+        (fields.NewItem, {"item": "a", "price": 1}, "title"),
+        (fields.ItemChange, {}, "topic"),
+        (fields.ItemChange, {}, "sale_starts_at"),
+        (fields.FaultRequest, {"action": "kill"}, "from"),
+    ],
+)
+def test_a_string_field_names_the_wrong_type(struct, valid, field, value, kind):
+    """The number 4 seems to satisfy a rule about characters."""
+    with pytest.raises(BadRequest, match=f"{field} must be a string.*{kind}"):
+        convert(valid | {field: value}, struct)
+
+
+@pytest.mark.parametrize(("value", "kind"), NOT_STRINGS)
+@pytest.mark.parametrize("check", [fields.item, lambda value: web.words("item", value, 9)])
+def test_the_routes_of_the_editions_name_the_wrong_type(check, value, kind):
+    """A missing or malformed string still gets the rule."""
+    with pytest.raises(BadRequest, match=f"item must be a string.*{kind}"):
+        check(value)
+    for malformed in (None, ""):
+        with pytest.raises(BadRequest, match="characters"):
+            check(malformed)
