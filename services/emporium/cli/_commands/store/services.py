@@ -10,6 +10,7 @@ from __future__ import annotations
 import argparse
 import os
 import sys
+import time
 from typing import Any, Final
 
 from emporium.admin._inspect.standalone import DEFAULT_ROOT, prepare_directory
@@ -20,12 +21,17 @@ from emporium.cli._shared.options import Commands
 from emporium.cli._shared.setting_options import add_setting, option_of
 from emporium.contracts.roles import GROUPS, ROLES
 from emporium.editions import designs
+from emporium.local import ports
+from emporium.local.errors import LocalError
 from emporium.local.launcher import SERVE
 from emporium.ops.config.setting_kinds import PREFIX, Setting
-from emporium.ops.config.settings import RECORDS, SETTINGS, ReplicaSettings, settings_of
+from emporium.ops.config.settings import RECORDS, SETTINGS, ReplicaSettings, Settings, settings_of
 
 ID: Final[Setting[Any]] = SETTINGS["replica"]
 DATA_DIR: Final[Setting[Any]] = SETTINGS["data_dir"]
+PORT_WAIT_S: Final = 4.0
+"""How long to wait for a taken port, because a process that was just stopped may still hold it."""
+_VIEWERS: Final = {"catalog": "items", "order": "orders"}
 
 
 def register(commands: Commands) -> None:
@@ -54,7 +60,8 @@ def register(commands: Commands) -> None:
 
 def serve(arguments: argparse.Namespace, _console: Console) -> int:
     """Replace this process with the service. Without `--data`, a replica keeps its data in
-    `./data/ROLE-ID`. Raises CommandLineError for inconsistent settings."""
+    `./data/ROLE-ID`. Raises CommandLineError for inconsistent settings, and LocalError for a port
+    that is taken."""
     role: str = arguments.command
     options = {name: text for name, text in vars(arguments).items() if name.startswith(PREFIX)}
     given = {name: text for name, text in options.items() if text is not None}
@@ -66,6 +73,7 @@ def serve(arguments: argparse.Namespace, _console: Console) -> int:
     names = {each.variable: option_of(each) for each in SETTINGS.values()}
     from_outside = {name for name in names if environ.get(name) and not given.get(name)}
     found = check_settings(environ, role, {n: o for n, o in names.items() if n not in from_outside})
+    _check_ports(found)
     if isinstance(found, ReplicaSettings):
         try:
             prepare_directory(found, arguments.like or "")
@@ -73,3 +81,26 @@ def serve(arguments: argparse.Namespace, _console: Console) -> int:
             # Only warn: the replica itself decides at startup whether the directory is usable.
             Console(sys.stderr).line(f"emporium: cannot prepare {found.data_dir}: {error.strerror}")
     os.execve(SERVE[0], [*SERVE, role], environ)  # noqa: S606 (no shell is wanted)
+
+
+def _check_ports(found: Settings) -> None:
+    """Raise LocalError if the service cannot listen on one of its ports."""
+    has_peers = found.role != "frontend" or len(found.frontend) > 1
+    deadline = time.monotonic() + PORT_WAIT_S
+    for use, port, is_used in (
+        ("", found.port, found.plain_http),
+        (" HTTPS", found.https_port, bool(found.https_cert_file)),
+        (" internal", found.internal_port, has_peers),
+        (" health", found.health_port, True),
+    ):
+        if not is_used:
+            continue
+        while not ports.is_free(found.host, port) and time.monotonic() < deadline:
+            time.sleep(0.1)
+        if why := ports.refusal(found.host, port):
+            viewer = _VIEWERS.get(found.role, "status")
+            raise LocalError(
+                f"port {port} ({found.name}{use}) {why}",
+                f"this command starts a process, so free the port or pass --port N; to look at a"
+                f" running store, use `emporium {viewer}`",
+            )

@@ -4,14 +4,24 @@ from __future__ import annotations
 
 import os
 import re
+import socket
 import sys
 from pathlib import Path
 
 import pytest
 
 from emporium.cli import main as cli
+from emporium.cli._commands.store import services
+from emporium.contracts.roles import ROLES
 from emporium.editions import designs, find_edition
+from emporium.local import ports
 from emporium.ops.files import JOURNAL
+
+
+@pytest.fixture
+def free_ports(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The default ports count as free, even if a store runs on this machine."""
+    monkeypatch.setattr(ports, "_bind_error", lambda *_: None)
 
 
 def test_a_wrong_value_is_refused_with_what_is_allowed(capsys: pytest.CaptureFixture[str]) -> None:
@@ -32,6 +42,7 @@ def test_settings_that_dont_fit_together_are_refused(
     assert "EMPORIUM_ID" in capsys.readouterr().err
 
 
+@pytest.mark.usefixtures("free_ports")
 def test_a_replica_keeps_its_price_decimals(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -53,6 +64,7 @@ def test_each_role_has_its_own_options(capsys: pytest.CaptureFixture[str]) -> No
         assert ("--restock-below" in capsys.readouterr().out) == has_it
 
 
+@pytest.mark.usefixtures("free_ports")
 @pytest.mark.parametrize("design", designs())
 @pytest.mark.parametrize("role", ["catalog", "order", "frontend"])
 def test_like_gives_what_no_option_and_no_variable_says(
@@ -77,3 +89,39 @@ def test_like_gives_what_no_option_and_no_variable_says(
     assert environ["EMPORIUM_DIALECT"] == edition.defaults.dialect
     assert (environ["EMPORIUM_ORDER_MODE"], environ["EMPORIUM_LEASE_MS"]) == ("raft", "77")
     assert Path(environ["EMPORIUM_ITEMS_FILE"]).is_file()
+
+
+@pytest.fixture
+def port(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> int:
+    """A free public port, for a service that ends with SystemExit instead of starting."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(os, "execve", lambda *_: sys.exit())
+    return ports.free_base("127.0.0.1", (0, 1000, 2000))
+
+
+@pytest.mark.parametrize("offset", [0, 1000, 2000])
+@pytest.mark.parametrize("role", ROLES)
+def test_a_taken_port_is_one_error_and_leaves_nothing(role, offset, port, capsys, monkeypatch):
+    """The error names the port and its owner."""
+    monkeypatch.setattr(services, "PORT_WAIT_S", 0)
+    frontends = f"--frontend=127.0.0.1:{port},127.0.0.1:1"
+    with socket.create_server(("127.0.0.1", port + offset)):
+        assert cli.main([role, f"--port={port}", frontends]) == 1
+    error, hint = capsys.readouterr().err.splitlines()
+    assert f"{port + offset}" in error and f"pid {os.getpid()}" in error
+    assert ("emporium items" in hint) == (role == "catalog")
+    assert not [*Path().iterdir()]
+
+
+def test_a_single_frontend_needs_no_internal_port(port):
+    """Only other frontends would connect to it."""
+    with socket.create_server(("127.0.0.1", port + 1000)), pytest.raises(SystemExit):
+        cli.main(["frontend", f"--port={port}", f"--frontend=127.0.0.1:{port}"])
+
+
+def test_a_service_waits_for_the_port_of_its_predecessor(port, monkeypatch):
+    """A script may start it directly after `kill`."""
+    with socket.create_server(("127.0.0.1", port)) as predecessor:
+        monkeypatch.setattr(services.time, "sleep", lambda _: predecessor.close())
+        with pytest.raises(SystemExit):
+            cli.main(["catalog", f"--port={port}"])
