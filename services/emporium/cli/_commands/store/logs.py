@@ -10,10 +10,12 @@ from emporium.cli._selection.options import KUBERNETES, Use, declare
 from emporium.cli._selection.release import release_of
 from emporium.cli._shared import audit
 from emporium.cli._shared.console import Console
-from emporium.cli._shared.options import Commands, folder_of
+from emporium.cli._shared.options import Commands, chosen_names, folder_of
 from emporium.contracts._rules.text import in_a_line
+from emporium.contracts.roles import GROUPS
 from emporium.local.errors import CommandLineError, LocalError
-from emporium.local.launcher import last_lines
+from emporium.local.folder import StoreFolder
+from emporium.local.launcher import Launcher, last_lines
 from emporium.ops.config.arguments import whole_number
 
 FOLLOW_S = 0.2
@@ -26,7 +28,8 @@ def register(commands: Commands) -> None:
         "names",
         metavar="ROLE-ID",
         nargs="*",
-        help="processes to show, such as catalog-0 (default: all)",
+        help="a process (catalog-0), a whole role (catalog) or a group's leader (catalog-leader)"
+        " (default: all)",
     )
     parser.add_argument(
         "--follow", "-f", action="store_true", help="keep printing new lines until interrupted"
@@ -51,11 +54,12 @@ def show_logs(arguments: argparse.Namespace, console: Console) -> int:
     if vars(arguments).get("audit"):
         release = release_of(arguments)
         if arguments.names and not release:
-            _log_files(folder_of(arguments).root / "logs", arguments.names)
+            named = _log_files(folder_of(arguments), arguments.names)
+            arguments.names = [path.stem for path in named]
         return audit.show(arguments, release, console)
     if vars(arguments).get("namespace"):
         raise CommandLineError("--namespace requires --audit; use `kubectl logs` for other lines")
-    paths = _log_files(folder_of(arguments).root / "logs", arguments.names)
+    paths = _log_files(folder_of(arguments), arguments.names)
     width = max(len(path.stem) for path in paths)
     positions = {path: path.stat().st_size for path in paths}
     for path in paths:
@@ -75,21 +79,29 @@ def _show(console: Console, path: Path, line: str, width: int, count: int) -> No
     console.line(prefix + in_a_line(line))
 
 
-def _log_files(folder: Path, names: list[str]) -> list[Path]:
+def _log_files(store: StoreFolder, words: list[str]) -> list[Path]:
+    """The logs that the words select, as in `chosen_names`. Only a leader needs a running store."""
+    folder = store.root / "logs"
     present = sorted(folder.glob("*.log")) if folder.is_dir() else []
-    if not names:
+    if not words:
         if not present:
             raise LocalError(
                 f"there are no logs in {folder}", "pass the store's directory with --data DIR"
             )
         return present
-    for name in names:
-        if folder / f"{name}.log" not in present:
+    found: list[Path] = []
+    for word in words:
+        name = word
+        if word in {f"{role}-leader" for role in GROUPS}:
+            (name,) = chosen_names(Launcher.running(store), [word])
+        paths = [path for path in present if name in (path.stem, path.stem.rpartition("-")[0])]
+        if not paths and (word != "cache" or set(words) == {"cache"}):
             known = ", ".join(path.stem for path in present) or "none"
             raise LocalError(
                 f"there is no log for {name!r} in {folder}", f"available logs: {known}"
             )
-    return [folder / f"{name}.log" for name in names]
+        found += paths
+    return list(dict.fromkeys(found))
 
 
 def read_added(path: Path, position: int) -> tuple[int, list[str]]:
