@@ -58,6 +58,7 @@ class Run:
     # Provides a directory for each start of the store. By default, it runs next to the lab file.
     workspace: Callable[[lab_file.Lab], Path] | None = None
     lab: lab_file.Lab | None = None
+    file_error: str = ""  # why `lab` could not be read
     started: bool = False  # whether the store answered
     results: dict[str, Result] = field(default_factory=dict)
     sessions: list[Session] = field(default_factory=list)
@@ -82,6 +83,7 @@ class Run:
             return
         except FileError as error:
             reason = NotChecked(f"{error}{'' if lexists(self.path) else '. --init creates it.'}")
+            self.file_error = "" if self.lab else str(reason)
         except Problem as problem:
             reason = NotChecked(str(problem), *problem.calls)
         except KeyboardInterrupt:

@@ -44,6 +44,7 @@ class Submission:
     output: Path
     rules: Rules | None = None
     interrupted: bool = False
+    file_error: str = ""  # why the last run could not read the lab file
     exhausted: bool = False  # the store hung or never started, so further runs would waste time
     _ignored: Sequence[str] = ()
     _unusual: Sequence[str] = ()
@@ -102,7 +103,7 @@ class Submission:
     def _execute(self, run: Run) -> None:
         with _time_limit(self.limit_s) as signals:
             run.execute(is_late=lambda: signals == {signal.SIGUSR1})
-        self.interrupted = run.interrupted
+        self.interrupted, self.file_error = run.interrupted, run.file_error
         self.exhausted |= run.late
 
     def _excuse_inherited_data(self, run: Run) -> None:

@@ -345,6 +345,49 @@ def test_an_invalid_file_starts_nothing(text, named, capsys):
     assert not Path("started").exists()
 
 
+@pytest.mark.parametrize("name", ["lab.toml", ".", "nowhere/lab.toml"])
+def test_a_missing_file_is_one_line_and_leaves_nothing(name, capsys):
+    """The line says how to get the file."""
+    assert main(["check-lab", name]) == 2
+    printed = capsys.readouterr()
+    (line,) = (printed.out + printed.err).splitlines()
+    assert "lab.toml" in line and "--init" in line
+    assert not [*Path().iterdir()]
+
+
+@pytest.mark.parametrize("content", [b"edition =", b"PK\x03\x04", b'edition = "cars"'])
+def test_an_unusable_file_is_one_line(content, capsys):
+    """A grader's script still finds the report."""
+    Path("lab.toml").write_bytes(content)
+    assert main(["check-lab"]) == 2
+    printed = capsys.readouterr()
+    (line,) = (printed.out + printed.err).splitlines()
+    assert "lab.toml" in line
+    assert json.loads((REPORTS / "report.json").read_text())["verdict"] == "not checked"
+
+
+@pytest.mark.parametrize(
+    ("option", "result"),
+    [
+        ("--json", REPORTS / "report.json"),
+        ("--output=out", Path("out/report.json")),
+        ("--repeat=1", REPORTS / "summary.json"),
+    ],
+)
+def test_a_missing_file_is_recorded_for_a_grader(option, result):
+    """A submission without a file must not vanish from the results."""
+    assert main(["check-lab", option]) == 2
+    assert json.loads(result.read_text())["verdict"] == "not checked"
+
+
+def test_a_missing_file_removes_the_earlier_report():
+    """A grader would take it for this run's."""
+    REPORTS.mkdir(parents=True)
+    (REPORTS / "report.json").write_text('{"verdict": "passed"}')
+    assert main(["check-lab"]) == 2
+    assert not (REPORTS / "report.json").exists()
+
+
 @pytest.mark.parametrize("edition", ["toys", "stocks", "bookstore"])
 def test_init_writes_a_valid_file_once(edition):
     """Its commented settings are valid too."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import os
 import random
 import sys
 from collections.abc import Callable
@@ -29,6 +30,7 @@ from emporium.ops.config.arguments import whole_number
 EXIT_STATUS: Final = {PASSED: 0, FAILED: 1, NOT_CHECKED: 2}
 TIME_LIMIT_S: Final = 900
 SEEDS: Final = 2**31
+OUTPUT: Final = "output/check-lab"
 
 
 def register(commands: Commands) -> None:
@@ -92,9 +94,9 @@ def register(commands: Commands) -> None:
     parser.add_argument(
         "--output",
         metavar="DIR",
-        default="output/check-lab",
+        default=OUTPUT,
         help=f"directory for {', '.join(report.FILES)}, or for {gradebook.FILES[0]} and the"
-        " reports of many runs (default: output/check-lab)",
+        f" reports of many runs (default: {OUTPUT})",
     )
     add_json(parser)
     parser.set_defaults(run=check_lab)
@@ -146,10 +148,19 @@ def _progress(console: Console) -> Callable[[str], None]:
     return lambda text: console.progress(report.one_line(text), keep=True)
 
 
+def _wants_report(arguments: argparse.Namespace) -> bool:
+    """Whether to write a report. Without a readable lab file, the user is probably in the wrong
+    directory, so only the options of a grader's script ask for one."""
+    if _is_grading(arguments) or arguments.json or arguments.output != OUTPUT:
+        return True
+    return os.access(lab_file.locate(arguments.file[0]), os.R_OK)
+
+
 def _check(arguments: argparse.Namespace, console: Console) -> int:
     rules = None if arguments.rules is None else Rules(Path(arguments.rules))
     output = Path(arguments.output)
-    output.mkdir(parents=True, exist_ok=True)
+    if wants_report := _wants_report(arguments):
+        output.mkdir(parents=True, exist_ok=True)
     # Delete the previous report first, so that a grader cannot mistake it for the result if this
     # run is killed.
     report.clear(output)
@@ -163,7 +174,10 @@ def _check(arguments: argparse.Namespace, console: Console) -> int:
         path, progress = lab_file.locate(arguments.file[0]), _progress(console)
         store = Submission(path, arguments.checks or (), progress, arguments.time_limit, output)
         plain, interrupted = store.check_in_place(seed), store.interrupted
-        report.write(plain, output)
+        if wants_report:
+            report.write(plain, output)
+        if store.file_error and not arguments.json:
+            raise CommandLineError(report.one_line(store.file_error))
         summary, details = report.summary(plain), report.details(plain) + report.to_read(plain)
         written = str(output / report.FILES[0])
     if arguments.json:
