@@ -32,6 +32,7 @@ from emporium.contracts.roles import GROUPS
 from emporium.editions._design_names import PRESETS
 from emporium.lab.control import Control, ControlServer
 from emporium.local import _https
+from emporium.local._failback import wait_for_preferred_leaders
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.local.launcher import Launcher
 from emporium.local.modes import add_mode
@@ -166,12 +167,12 @@ def _start(launcher: Launcher, console: Console, requested: RequestedStore) -> N
     count = plural(len(launcher.plan.endpoints), "process", "processes")
     console.line(f"Starting {count}; data in {launcher.folder.root}")
     launcher.start_all(fork=True)
-    absent = wait_until_answers(
-        launcher,
-        READY_S,
-        lambda reason: console.line(f"  waiting: {reason}", "dim"),
-        reopening=requested.existing is not None,
-    )
+
+    def waiting(reason: str) -> None:
+        console.line(f"  waiting: {reason}", "dim")
+
+    reopening = requested.existing is not None
+    absent = wait_until_answers(launcher, READY_S, waiting, reopening=reopening)
     create_missing_table(requested)
     if lacks_orders(launcher):
         console.line("The store has started, but serves only reads.", "red")
@@ -181,7 +182,10 @@ def _start(launcher: Launcher, console: Console, requested: RequestedStore) -> N
             console.line(f"  - {each.severity}: {each.text}")
             console.line(f"    {each.remedy}", "bold")
         return
+    unsettled = wait_for_preferred_leaders(launcher, absent, waiting)
     console.line(f"The store is ready after {time.monotonic() - started:.1f} s.", "green")
+    if unsettled:
+        console.line(f"{unsettled}; see {launcher.folder.command('status')}.", "yellow")
     for name, how_far in absent.items():
         if how_far:
             console.line(f"{name} is still recovering: {how_far}.", "yellow")

@@ -1,0 +1,93 @@
+"""`up` waits for the leaders that the election modes prefer."""
+
+from unittest.mock import Mock
+
+import pytest
+
+from emporium.local import _failback
+from emporium.local.layout import DEFAULT_COUNTS, Plan, default_endpoints
+from emporium.local.readiness import NotReady
+
+STORE = Mock(plan=Plan("toys", "off", default_endpoints(DEFAULT_COUNTS)))
+
+
+class Groups:
+    """Both groups have the same mode. Each pause of the wait moves on to the next leader."""
+
+    def __init__(self):
+        self.mode, self.leaders, self.changed, self.pauses = "", [], {}, 0
+
+    def wait(self, mode, *leaders, without=(), seconds=60):
+        """The reason that remains."""
+        self.mode, self.leaders = mode, leaders
+        return _failback.wait_for_preferred_leaders(STORE, without, lambda _: None, seconds)
+
+    def status_of(self, endpoint):
+        """What a replica reports."""
+        leading = endpoint.replica == self.leaders[self.pauses]
+        usual = {"mode": self.mode, "voter": True, "serving": True, "leading": leading}
+        return self.changed.get(endpoint.replica, usual)
+
+    def pause(self, _seconds):
+        """Replaces `sleep`."""
+        self.pauses += 1
+
+
+@pytest.fixture
+def groups(monkeypatch):
+    """The groups of a store that is otherwise ready."""
+    found = Groups()
+    monkeypatch.setattr(_failback, "status_of", found.status_of)
+    monkeypatch.setattr(_failback, "first_not_ready", lambda *_: None)
+    monkeypatch.setattr(_failback.time, "sleep", found.pause)
+    return found
+
+
+@pytest.mark.parametrize(
+    ("mode", "leaders"),
+    [
+        ("leader", (0, 0, None, 1, 2)),
+        ("primary-backup", (2, None, 0)),
+        ("leader", (2,)),
+        ("primary-backup", (0,)),
+        ("raft", (1,)),
+    ],
+)
+def test_the_wait_ends_as_soon_as_the_preferred_replica_leads(groups, mode, leaders):
+    """Nobody leads during the transfer. A start with the right leaders does not pause at all."""
+    assert groups.wait(mode, *leaders) is None
+    assert groups.pauses == len(leaders) - 1
+
+
+@pytest.mark.parametrize(
+    "status",
+    [
+        None,
+        {"voter": False, "serving": True},
+        {"voter": True, "serving": False},
+        {"voter": True, "serving": True, "impaired": True},
+    ],
+)
+def test_a_replica_that_cannot_lead_is_not_awaited(groups, status):
+    """The next replica in the mode's order is."""
+    groups.changed[2] = status
+    assert groups.wait("leader", 0, 1) is None
+    assert groups.pauses == 1
+
+
+def test_a_replica_that_the_store_starts_without_is_not_awaited(groups):
+    """It is not even asked, because it may not respond."""
+    assert groups.wait("leader", 1, without={"catalog-2", "order-2"}) is None
+
+
+def test_the_wait_is_bounded(groups):
+    """The result names the replica."""
+    assert groups.wait("leader", 0, seconds=0).name == "catalog-2"
+
+
+def test_the_frontends_must_find_the_new_leader(groups, monkeypatch):
+    """The store was ready with the old leader."""
+    unready = iter([NotReady("frontend-0", "gets no response"), None])
+    monkeypatch.setattr(_failback, "first_not_ready", lambda *_: next(unready))
+    assert groups.wait("leader", 0, 2, 2) is None
+    assert groups.pauses == 2
