@@ -17,6 +17,7 @@ from msgspec import Meta, Struct
 
 from emporium.contracts.roles import ROLES
 from emporium.editions import find_edition
+from emporium.editions._design_names import number_of
 from emporium.editions.text_files import FileError, read_text
 from emporium.lab._check_lab.transport import address_of
 
@@ -259,7 +260,7 @@ def _validate_api(api: Api) -> None:
 def template(edition: str, design: str = "") -> str:
     """Return the commented lab.toml that `--init` writes. If `design` names a course design, the
     file has that design's items, ports and requests."""
-    changed, preset = _DESIGNS.get(design, {}), find_edition(edition, design)
+    changed, preset = _DESIGNS.get(number_of(design), {}), find_edition(edition, design)
     values = {
         each.name: each.default for kind in (Lab, Api) for each in msgspec.structs.fields(kind)
     }

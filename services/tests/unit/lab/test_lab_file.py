@@ -4,6 +4,7 @@ import pytest
 
 from emporium.cli.main import main
 from emporium.editions import designs, find_edition
+from emporium.editions._design_names import NUMBERS
 from emporium.editions.text_files import FileError
 from emporium.lab._check_lab import lab_file
 
@@ -57,6 +58,14 @@ def test_init_like_a_design_has_its_processes_and_requests(design, settings, tmp
     assert {(p.role, p.port) for p in lab.process} == {(p.role, p.port) for p in edition.processes}
     assert (lab.edition, lab.items[0]) == (edition.name, edition.items[0].item)
     assert len(lab_file.read_table(path)["api"]) == settings
+
+
+@pytest.mark.parametrize(("name", "number"), NUMBERS.items())
+def test_init_like_a_name_writes_the_file_of_its_number(name, number, tmp_path):
+    """A lab file has neither a stock nor a mode, in which the two can differ."""
+    for design in (name, number):
+        assert main(["check-lab", str(tmp_path / design), "--init", "--like", design]) == 0
+    assert (tmp_path / name).read_text() == (tmp_path / number).read_text()
 
 
 @pytest.mark.parametrize(

@@ -15,6 +15,7 @@ from typing import Final
 from emporium.cli._shared.console import Console
 from emporium.cli._shared.options import Commands, add_json
 from emporium.editions import designs
+from emporium.editions._design_names import PRESETS, number_of
 from emporium.editions.text_files import FileError
 from emporium.lab._check_lab import gradebook, lab_file, report
 from emporium.lab._check_lab.labs import ALL
@@ -55,7 +56,7 @@ def register(commands: Commands) -> None:
     )
     init.add_argument(
         "--like",
-        choices=designs(),
+        choices=PRESETS,
         help="course design whose items, ports and requests --init writes (default: none)",
     )
     grading = parser.add_argument_group("grading")
@@ -132,12 +133,13 @@ def _is_grading(arguments: argparse.Namespace) -> bool:
 def _init(arguments: argparse.Namespace, console: Console) -> int:
     if _is_grading(arguments) or arguments.time_limit:
         raise CommandLineError("--init takes one file, and no --rules, --repeat or --time-limit")
-    edition = designs().get(arguments.like, arguments.edition or "toys")
+    design = arguments.like or ""
+    edition = designs().get(number_of(design), arguments.edition or "toys")
     if arguments.edition not in (None, edition):
-        raise CommandLineError(f"design {arguments.like} has edition {edition}", "omit --edition")
+        raise CommandLineError(f"design {design} has edition {edition}", "omit --edition")
     path = lab_file.locate(arguments.file[0])
     with path.open("x", encoding="utf-8") as file:
-        file.write(lab_file.template(edition, arguments.like or ""))
+        file.write(lab_file.template(edition, design))
     console.line(f"Wrote {path}. Enter your items, commands and ports, and run the check.")
     return 0
 

@@ -20,7 +20,7 @@ from emporium.cli._shared.option_groups import COURSE, SHORT_USAGE, TOPICS, topi
 from emporium.cli._shared.options import Commands
 from emporium.cli._shared.setting_options import add_setting, option_of
 from emporium.contracts.roles import GROUPS, ROLES
-from emporium.editions import designs
+from emporium.editions._design_names import PRESETS
 from emporium.local import ports
 from emporium.local.errors import LocalError
 from emporium.local.launcher import SERVE
@@ -51,8 +51,8 @@ def register(commands: Commands) -> None:
                 add_setting(groups[topic_of(setting)], setting, *aliases)
         groups[COURSE].add_argument(
             "--like",
-            choices=designs(),
-            help="take the addresses, items, mode, cache and dialect from this preset (default:"
+            choices=PRESETS,
+            help="take the addresses, items, mode, cache and dialect from this design (default:"
             " none)",
         )
         parser.set_defaults(run=serve)

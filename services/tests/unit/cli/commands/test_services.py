@@ -14,6 +14,7 @@ from emporium.cli import main as cli
 from emporium.cli._commands.store import services
 from emporium.contracts.roles import ROLES
 from emporium.editions import designs, find_edition
+from emporium.editions._design_names import PRESETS, number_of
 from emporium.local import ports
 from emporium.ops.files import JOURNAL
 
@@ -65,7 +66,7 @@ def test_each_role_has_its_own_options(capsys: pytest.CaptureFixture[str]) -> No
 
 
 @pytest.mark.usefixtures("free_ports")
-@pytest.mark.parametrize("design", designs())
+@pytest.mark.parametrize("design", PRESETS)
 @pytest.mark.parametrize("role", ["catalog", "order", "frontend"])
 def test_like_gives_what_no_option_and_no_variable_says(
     role: str, design: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -84,11 +85,21 @@ def test_like_gives_what_no_option_and_no_variable_says(
         cli.main([role, "--like", design, "--faults", "--lease-ms", "77"])
     [environ] = started
     assert environ["EMPORIUM_FAULTS"] == "true"
-    edition = find_edition(designs()[design], design)
+    edition = find_edition(designs()[number_of(design)], design)
     assert environ["EMPORIUM_EDITION"] == edition.name
     assert environ["EMPORIUM_DIALECT"] == edition.defaults.dialect
     assert (environ["EMPORIUM_ORDER_MODE"], environ["EMPORIUM_LEASE_MS"]) == ("raft", "77")
-    assert Path(environ["EMPORIUM_ITEMS_FILE"]).is_file()
+    assert environ["EMPORIUM_ITEMS_FILE"] == edition.items_file
+    assert Path(edition.items_file).is_file()
+
+
+@pytest.mark.usefixtures("free_ports")
+@pytest.mark.parametrize(("design", "mode"), [("raft-toy-store", "raft"), ("003", "leader")])
+def test_like_gives_the_order_mode_of_the_design(design, mode, tmp_path, monkeypatch):
+    """The name and the number of this design differ in it."""
+    monkeypatch.setattr(os, "execve", lambda *given: sys.exit(given[2]["EMPORIUM_ORDER_MODE"]))
+    with pytest.raises(SystemExit, match=mode):
+        cli.main(["order", "--like", design, f"--data={tmp_path}"])
 
 
 @pytest.fixture
