@@ -23,7 +23,7 @@ therefore never change."""
 ARCHIVE: Final = "archive"
 """The source name that means the archive as a whole. It is used when no single archived history is
 known to have all changes."""
-PROCEDURE: Final = "see docs/operating/missing-orders.md"
+PROCEDURE: Final = 'see "Missing orders" in docs/operating/recovery.md'
 
 
 class ResumeSales(Record, frozen=True):

@@ -226,7 +226,7 @@ def test_a_start_that_harms_or_cannot_help_is_not_the_first_remedy(store):
 def test_a_rolled_back_store_is_referred_to_its_procedure(store):
     """The usual remedy cannot help, because the archiver works."""
     code, (problem,) = store.status()
-    assert code == 1 and "missing-orders.md" in problem["remedy"]
+    assert code == 1 and "recovery.md" in problem["remedy"]
 
 
 def catalog(*statuses):
