@@ -21,7 +21,7 @@ LESSON: Final = re.compile(r"(?m)^## (?=[1-9]\. )")
 
 
 def lessons() -> tuple[str, list[str]]:
-    """The commands that replace the store, and the text of each lesson."""
+    """The commands that start the store, and the text of each lesson."""
     before, *found = LESSON.split((ROOT / "docs/teaching/lessons.md").read_text("utf-8"))
     (setup,) = re.findall(r"(?s)activate\n(.*?)```", before)
     return setup, [text.partition("\n## ")[0] for text in found]
@@ -46,6 +46,7 @@ def test_each_lesson_shows_what_it_says(terminal: Terminal) -> None:
     setup, texts = lessons()
     assert texts
     terminal.up("emporium up --faults")  # as in the dev container
+    terminal.run("emporium down")
     *preparation, up = setup.splitlines()
     terminal.run("\n".join(preparation))
     terminal.up(up)
