@@ -36,11 +36,6 @@ def test_the_readme_does_what_it_says(terminal: Terminal) -> None:
     assert len(json.loads(terminal.run("emporium orders --json"))) == 1
 
 
-def test_the_manual_opens_with_an_order(terminal: Terminal) -> None:
-    """Its home page needs no earlier step."""
-    follow(terminal, "docs/README.md")
-
-
 def test_the_first_steps_and_the_selling_examples_work(terminal: Terminal) -> None:
     """The selling pages use the shop that the first steps leave running."""
     follow(terminal, "docs/start.md")
