@@ -79,7 +79,10 @@ def test_the_package_has_every_lesson():
 
 def test_a_run_that_cannot_start_has_its_own_headline(capsys):
     """It is neither a pass nor a failure."""
-    assert check("absent") == 2
+    with serve(lambda _: Response(status=503)) as address:
+        file = Path(submit("a", address), "lab.toml")
+        file.write_text(f"{file.read_text()}\nstartup_seconds = 0\nfailover_seconds = 0")
+        assert check("a") == 2
     assert "Verdict: not checked" in capsys.readouterr().out
 
 

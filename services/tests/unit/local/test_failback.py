@@ -4,6 +4,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from emporium.cli._commands.store import up
 from emporium.local import _failback
 from emporium.local.layout import DEFAULT_COUNTS, Plan, default_endpoints
 from emporium.local.readiness import NotReady
@@ -91,3 +92,19 @@ def test_the_frontends_must_find_the_new_leader(groups, monkeypatch):
     monkeypatch.setattr(_failback, "first_not_ready", lambda *_: next(unready))
     assert groups.wait("leader", 0, 2, 2) is None
     assert groups.pauses == 2
+
+
+def test_up_reports_ready_only_after_the_failback(groups, monkeypatch):
+    """The store could already sell before."""
+    groups.mode, groups.leaders = "leader", (0, None, 2)
+    monkeypatch.setattr(up, "wait_until_answers", Mock(return_value={}))
+    monkeypatch.setattr(up, "lacks_orders", Mock(return_value=False))
+    monkeypatch.setattr(up, "create_missing_table", Mock())
+
+    def stop_when_ready(text, *_):
+        if "is ready" in text:
+            raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        up._start(STORE, Mock(line=stop_when_ready), Mock())
+    assert groups.leaders[groups.pauses] == 2
