@@ -37,6 +37,10 @@ images-load: ## Build the images and load them into a local cluster, for `helm i
 install: ## Build and install or upgrade a store on the current context (REGISTRY=HOST/PATH NAMESPACE=shop RELEASE=shop ARGS="-f values.yaml")
 	@$(INSTALLER) $(INSTALL_OPTIONS)
 
+.PHONY: test-job
+test-job: ## Run the chart's test Job, which deletes pods of the installed store (NAMESPACE=shop RELEASE=shop NAMES="1-8")
+	@$(INSTALLER) --context="$(CONTEXT)" --test-job="$(NAMES)"
+
 .PHONY: kind-tools
 kind-tools:
 	@for each in docker kind kubectl helm; do command -v $$each >/dev/null || \

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Build the images, and install or upgrade a store on a Kubernetes cluster.
 
-This is `make install`, and with --load-only `make images-load`. It needs only Python's standard
-library, and validates the tools, the cluster and the values before it builds.
+This is `make install`, with --load-only `make images-load`, and with --test-job `make test-job`. It
+needs only Python's standard library, and validates the tools, the cluster and the values before it
+builds.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ sys.dont_write_bytecode = True
 import build  # noqa: E402 - checks the Python version and extends the import path
 
 # isort: split
-from emporium_images._install import helm, loaders, preflight  # noqa: E402
+from emporium_images._install import helm, loaders, preflight, scenario_job  # noqa: E402
 from emporium_images._install.rollout import Rollout, restore_log  # noqa: E402
 from emporium_images._install.target import Target, current_context, node_platforms  # noqa: E402
 from emporium_images.source import REGISTRY, ROLES, Source, content_tag, read_source  # noqa: E402
@@ -152,6 +153,13 @@ def _read_arguments(arguments: Sequence[str]) -> argparse.Namespace:
         action="store_true",
         help="Load the images into a local cluster, and install nothing (default: off).",
     )
+    parser.add_argument(
+        "--test-job",
+        type=str.split,
+        metavar="NAMES",
+        help="Install nothing, and run the test Job with these scenarios, or if empty with those"
+        " that fit the store (default: off).",
+    )
     parser.add_argument("options", nargs="*", help="Options for `helm upgrade`, after `--`.")
     given = parser.parse_args(arguments)
     label = "lowercase letters, digits and inner hyphens"
@@ -172,19 +180,28 @@ def _read_arguments(arguments: Sequence[str]) -> argparse.Namespace:
 
 def main(arguments: Sequence[str]) -> int:
     """The command line. Returns 0, 1 after an error, or 130 after an interrupt."""
+    command = "install"
     try:
         given = _read_arguments(arguments)
         context = given.context or current_context()
         # `make kind-up` has always used the namespace `default`.
         namespace = given.namespace or ("default" if context == "kind-emporium" else "shop")
         names = (context, namespace, given.release)
+        where = f"context {context}, namespace {namespace}, release {given.release}"
+        lock = cache.only_one(f"install-{given.release}-{cache.key_of(*names)}")
+        if given.test_job is not None:
+            command = "test-job"
+            print(f"Testing {where}", flush=True)
+            with lock:
+                scenario_job.run_job(Target(*names), given.test_job)
+            return 0
         print(
             "Loading images for" if given.load_only else "Installing on",
-            f"context {context}, namespace {namespace}, release {given.release},",
+            f"{where},",
             f"registry {given.registry}" if given.registry else "without a registry",
             flush=True,
         )
-        with cache.only_one(f"install-{given.release}-{cache.key_of(*names)}"):
+        with lock:
             _install(
                 Target(*names),
                 given.registry,
@@ -193,10 +210,10 @@ def main(arguments: Sequence[str]) -> int:
                 load_only=given.load_only,
             )
     except ToolError as error:
-        print(f"install: {error}", file=sys.stderr)
+        print(f"{command}: {error}", file=sys.stderr)
         return 1
     except KeyboardInterrupt:
-        print("install: interrupted; repeat the command to continue", file=sys.stderr)
+        print(f"{command}: interrupted; repeat the command to continue", file=sys.stderr)
         return 130
     return 0
 

@@ -497,8 +497,8 @@ client:
     # @schema {enum: [scenarios, client, sweep]}
     # -- Workload: `scenarios` (deletes pods), `client` or `sweep`
     run: scenarios
-    # -- Job arguments. `scenarios` takes names, numbers, `--list` and `--help`; empty runs all,
-    # including those that need `make e2e`. `client` and `sweep` take the flags of `emporium client`
+    # -- Job arguments. `scenarios` takes names, numbers, `--list` and `--help`; empty runs those
+    # that fit the store. `client` and `sweep` take the flags of `emporium client`
     args: []
     # @schema {minimum: 1, maximum: 604800}
     # -- Job timeout

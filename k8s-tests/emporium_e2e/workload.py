@@ -162,6 +162,17 @@ class Shop:
         files = (values, *self.cluster.settings.values)
         return [*(f"--values={path}" for path in files), f"--set-file=items={file}"]
 
+    def bug_options(self, bug: Path) -> list[str]:
+        """Upload a `sitecustomize.py`. Returns Helm's options with which every pod imports it."""
+        self.kubectl.text("create", "configmap", "bug", f"--from-file={bug}")
+        volume = {"name": "bug", "configMap": {"name": "bug"}}
+        path = f"/opt/emporium/services/{bug.name}"
+        mount = {"name": "bug", "mountPath": path, "subPath": bug.name}
+        return [
+            f"--set-json=extraVolumes={json.dumps([volume])}",
+            f"--set-json=extraVolumeMounts={json.dumps([mount])}",
+        ]
+
     def release_values(self) -> Path:
         """A file with the release's current values."""
         return self._values_file("current-values", self.helm.values(self.helm.revision()))

@@ -16,9 +16,10 @@ from typing import Final
 
 import pytest
 
+from emporium_e2e._default_job import DEFAULT_JOB_S, DEFAULT_SCENARIOS, passed_in
 from emporium_e2e.cluster import CONTEXT, LOAD_IMAGES, ROOT, Cluster
 from emporium_e2e.settings import Settings
-from emporium_e2e.steps import Steps
+from emporium_e2e.steps import Steps, report
 from emporium_e2e.workload import INSTALL_S, Shop
 from emporium_tools.programs import end_group, started
 from tests.support.terminal import Terminal, blocks, skip_without_namespaces
@@ -37,7 +38,10 @@ def store(cluster: Cluster, settings: Settings) -> Iterator[Shop]:
     if cluster.kind == CONTEXT:
         pytest.skip("the README's commands do not select a kubeconfig context")
     made = Shop(cluster, NAMESPACE, "readme")
-    if made.kubectl.find("namespace", NAMESPACE):
+    existing = made.kubectl.find("namespace", NAMESPACE)
+    if existing and "deletionTimestamp" in existing["metadata"]:  # that of the previous test
+        made.remove_namespace()
+    elif existing:
         pytest.fail(f"the README's commands need a cluster without a namespace {NAMESPACE}")
     yield made
     # Its pods take 20 s to end, and the next store needn't wait for them.
@@ -65,6 +69,12 @@ def terminal(store: Shop, tmp_path: Path) -> Iterator[Terminal]:
         end_group(outer)
 
 
+def block_with(words: str) -> str:
+    """The README's first code block that has these words."""
+    found = blocks((ROOT / "README.md").read_text("utf-8"))
+    return next(text for _, text in found if words in text)
+
+
 def answer(terminal: Terminal, url: str) -> str:
     """What the port-forward answers, after its own lines; nothing while it starts."""
     return terminal.run(f"curl -s '{url}'; true")
@@ -84,11 +94,9 @@ def order_pods(store: Shop) -> set[str]:
 @pytest.mark.acceptance
 def test_the_readme_does_what_it_says(terminal: Terminal, store: Shop, steps: Steps) -> None:
     """Its shop sells after each deletion, the named replica takes over, and `helm test` passes."""
-    found = [text for _, text in blocks((ROOT / "README.md").read_text("utf-8"))]
-    load, install = next(text for text in found if "helm install" in text).splitlines()
+    load, install = block_with(LOAD_IMAGES).splitlines()
     assert load.partition("#")[0].strip() == LOAD_IMAGES  # which has prepared this cluster
-    watch = next(text for text in found if "port-forward" in text)
-    forward, delete_primary, delete_role, test = watch.splitlines()
+    forward, delete_primary, delete_role, test = block_with("port-forward").splitlines()
     page = forward.partition("# ")[2]
     primary, successor = re.findall(r"catalog-(\d)", delete_primary)
 
@@ -114,3 +122,34 @@ def test_the_readme_does_what_it_says(terminal: Terminal, store: Shop, steps: St
         eventually(lambda: before_loss.isdisjoint(order_pods(store)), "the role is new", SELLS_S)
         eventually(sells, "the store sells after the loss of a role", SELLS_S)
         terminal.run(test, INSTALL_S)
+
+
+def test_the_test_job_passes_on_the_readmes_store(
+    terminal: Terminal, store: Shop, steps: Steps
+) -> None:
+    """After the README's deletions, the Job passes every scenario that needs no fault agent, and
+    leaves the release as it was. In a second run, a named test fails because its book is sold."""
+    with store.evidence_of_failure():
+        terminal.run(block_with(LOAD_IMAGES).splitlines()[1], INSTALL_S + SELLS_S)
+        terminal.run(block_with("port-forward"), INSTALL_S)
+        with steps.step("run `make test-job` on the README's store"):
+            output = terminal.run(block_with("make test-job"), DEFAULT_JOB_S)
+        report(output)
+        assert passed_in(output) == DEFAULT_SCENARIOS
+        assert store.helm.revision() == 1
+        assert not store.kubectl.items("jobs,roles,rolebindings")
+        again = terminal.run('make test-job NAMES="buy retry-storm"; echo status $?', DEFAULT_JOB_S)
+        assert passed_in(again) == [13]
+        assert "status 0" not in again
+
+
+@pytest.mark.usefixtures("full")
+def test_the_readmes_design_passes_the_test_job(terminal: Terminal, store: Shop) -> None:
+    """The commands install a design in a namespace of its own."""
+    commands = block_with("-f charts/emporium/values-")
+    (namespace,) = re.findall(r" -n (\S+)", commands)
+    assert not store.kubectl.find("namespace", namespace), f"the namespace {namespace} exists"
+    try:
+        assert passed_in(terminal.run(commands, INSTALL_S + DEFAULT_JOB_S))
+    finally:
+        store.kubectl.text("delete", "namespace", namespace, "--ignore-not-found", "--wait=false")

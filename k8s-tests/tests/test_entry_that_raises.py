@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
 import pytest
@@ -17,18 +16,6 @@ from emporium_tools.errors import ProgramError
 
 BUG = ROOT / "services/tests/support/apply_bug/sitecustomize.py"
 CART = {LOAD_ITEMS[0]: 1}
-
-
-def install_with_the_bug(shop: Shop) -> None:
-    """Every pod imports the bug at its start."""
-    shop.kubectl.text("create", "configmap", "bug", f"--from-file={BUG}")
-    volume = {"name": "bug", "configMap": {"name": "bug"}}
-    mount = {"name": "bug", "mountPath": f"/opt/emporium/services/{BUG.name}", "subPath": BUG.name}
-    shop.install(
-        "--set=frontend.replicas=1,cache.mode=frontend",
-        f"--set-json=extraVolumes={json.dumps([volume])}",
-        f"--set-json=extraVolumeMounts={json.dumps([mount])}",
-    )
 
 
 def names_the_entry(shop: Shop, *words: str) -> bool:
@@ -47,7 +34,7 @@ def test_every_acknowledged_order_is_recovered(
     """The journals come from the volumes of the stopped group."""
     if empty.cluster.kind == CONTEXT:
         pytest.skip("`emporium pods` would use the current context")
-    install_with_the_bug(empty)
+    empty.install("--set=frontend.replicas=1,cache.mode=frontend", *empty.bug_options(BUG))
     monkeypatch.setenv("PYTHONPATH", str(BUG.parent))
     data = f"--data={tmp_path / 'left'}"
     where = (f"--namespace={empty.namespace}", data)

@@ -175,7 +175,7 @@ def test_ci_runs_pod_volume_and_node_faults() -> None:
     """This holds on the project's own cluster, which leaves no other out."""
     names = session.scenarios_of(Settings(), OWN)
     numbers = [session.SCENARIOS[name].number for name in names]
-    assert numbers == [*range(1, 5), 14, 19, *range(21, 27)]
+    assert numbers == [*range(1, 9), 14, 19, *range(21, 27)]
 
 
 def test_the_full_set_is_all() -> None:

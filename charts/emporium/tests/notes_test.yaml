@@ -102,16 +102,9 @@ tests:
           pattern: 'WARNING: networkPolicy.enabled'
       - matchRegexRaw:
           pattern: 'WARNING: faults'
-  - it: the scenario job needs a store that sells what the scenarios buy
+  - it: the scenario job needs no prepared items
     set:
       client.job.enabled: true
-    asserts:
-      - matchRegexRaw:
-          pattern: 'WARNING: `items`'
-  - it: with items given there is nothing to say about them
-    set:
-      client.job.enabled: true
-      items: init,101,1000000,7,load,Load book 101
     asserts:
       - notMatchRegexRaw:
           pattern: WARNING

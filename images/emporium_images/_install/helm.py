@@ -73,7 +73,7 @@ def plan(target: Target, registry: str, tag: str, options: Sequence[str], *, kin
         command.append("--create-namespace")
     command += ["-f", f"{charts}/install.yaml"]
     command += ["--set", ",".join(f"image.{key}={value}" for key, value in image.items())]
-    release = _dry_run(target, command, options)
+    release = dry_run(target, command, options)
     values, is_new = release["config"], release["version"] == 1
     _check_images(values["image"], image, loaded=registry == REGISTRY)
     if kind and is_new and "enabled" not in (values.get("networkPolicy") or {}):
@@ -94,7 +94,8 @@ def plan(target: Target, registry: str, tag: str, options: Sequence[str], *, kin
     )
 
 
-def _dry_run(target: Target, command: Sequence[str], options: Sequence[str]) -> Object:
+def dry_run(target: Target, command: Sequence[str], options: Sequence[str]) -> Object:
+    """The release that a command would produce. Raises ToolError."""
     try:
         output = run([*command, "--dry-run=server", "--output=json", *options], QUERY_S)
         return dict(json.loads(output))

@@ -25,26 +25,12 @@ MINIKUBE_PROVISIONER: Final = "k8s.io/minikube-hostpath"
 
 def check(target: Target, manifest: str, nodes: Sequence[Object]) -> None:
     """Raise ToolError with every reason why the manifest's pods cannot start."""
-    workloads = list(_workloads(target, manifest))
+    documents = re.split(r"(?m)^---$", manifest)
+    kinds = r"(?m)^kind: (StatefulSet|Deployment|Pod)$"
+    workloads = target.parse([each for each in documents if re.search(kinds, each)])
     found = (_storage_problem(target, workloads, nodes), _quota_problem(target, workloads))
     if problems := [str(problem) for problem in found if problem]:
         raise ToolError("\n".join(problems))
-
-
-def _workloads(target: Target, manifest: str) -> Iterator[Object]:
-    """kubectl parses the YAML, because the installer has only the standard library."""
-    documents = [
-        document
-        for document in re.split(r"(?m)^---$", manifest)
-        if re.search(r"(?m)^kind: (StatefulSet|Deployment|Pod)$", document)
-    ]
-    options = ("--dry-run=client", "--validate=false", "--output=json", "--filename=-")
-    stdin = "\n---\n".join(documents).encode()
-    text = run(target.kubectl("create", *options), QUERY_S, stdin=stdin).decode()
-    while text := text.lstrip():
-        workload, end = json.JSONDecoder().raw_decode(text)
-        yield workload
-        text = text[end:]
 
 
 def _storage_problem(

@@ -65,6 +65,18 @@ class Target:
         found = json.loads(output)
         return list(found.get("items", [found]))
 
+    def parse(self, documents: Sequence[str]) -> list[Object]:
+        """kubectl parses the YAML, because the installer has only the standard library."""
+        options = ("--dry-run=client", "--validate=false", "--output=json", "--filename=-")
+        stdin = "\n---\n".join(documents).encode()
+        text = run(self.kubectl("create", *options), QUERY_S, stdin=stdin).decode()
+        objects = []
+        while text := text.lstrip():
+            parsed, end = json.JSONDecoder().raw_decode(text)
+            objects.append(parsed)
+            text = text[end:]
+        return objects
+
 
 def current_context() -> str:
     """kubectl's current context. Raises ToolError."""

@@ -3,6 +3,7 @@
 import re
 import tomllib
 
+from emporium.lab.cluster.port import CUT, KILL, SLOW_DISK
 from emporium.lab.scenarios import job, runner
 from tests.support.repository import ROOT
 
@@ -11,8 +12,13 @@ ROW = re.compile(r"(?m)^\| (\d+) \| `([\w-]+)` \|.*\| (\w+) \| `?([\w-]+)`? \|$"
 
 def test_every_scenario_is_listed_with_where_it_runs() -> None:
     """A row has the number, the name, whether it runs locally, and its Kubernetes target."""
-    full_only = tomllib.loads((ROOT / "k8s-tests" / "not_run.toml").read_text("utf-8"))["ci"]
+    skipped = tomllib.loads((ROOT / "k8s-tests" / "not_run.toml").read_text("utf-8"))["ci"]
+    full_only = [name for name, why in skipped.items() if why.startswith("e2e-full")]
     targets = {each: "e2e-full" if each.name in full_only else "e2e" for each in job.KNOWN}
+    faults = {KILL, CUT, SLOW_DISK}  # those that need no fault agent and keep the replica counts
+    for each in job.KNOWN:
+        if faults.issuperset(each.needs.faults) and each.name not in full_only:
+            targets[each] = "test-job"
     expected = [
         (
             str(each.number),
