@@ -20,6 +20,7 @@ from emporium.lab.bench import systems_under_test
 from emporium.lab.bench.measuring import mean_by_tier
 from emporium.lab.bench.systems_under_test import LOOKUP, Sample, SystemUnderTest
 from emporium.lab.cluster.local import LocalCluster
+from emporium.local._failback import wait_for_preferred_leaders
 from emporium.ops.terminal import plural
 
 Progress = Callable[[str], None]
@@ -114,6 +115,8 @@ def evaluate(
     progress(f"Starting a bare endpoint and {plural(len(stores), 'store')}")
     with systems_under_test.all_of(systems_under_test.bare_endpoint(), *stores.values()) as started:
         bare, clusters = started[0], dict(zip(stores, started[1:], strict=True))
+        for cluster in clusters.values():
+            wait_for_preferred_leaders(cluster.launcher, (), progress)
         bare_ms: dict[int, float] = {}
         cells: list[Cell] = []
         for count in clients:

@@ -30,6 +30,7 @@ from emporium.lab.faults.runner import FaultRunner
 from emporium.lab.report.customers import CustomerReport
 from emporium.lab.workload import customers
 from emporium.lab.workload.customers import CustomerSettings
+from emporium.local._failback import wait_for_preferred_leaders
 from emporium.local.modes import DEFAULT_MODE
 
 Progress = Callable[[str], None]
@@ -66,6 +67,7 @@ class ParameterSweep:
     store_delay_ms: int = 0  # simulated storage latency, added to each response from a replica
     counts: Mapping[str, int] = field(default_factory=COUNTS.copy)  # processes by role
     settings: tuple[tuple[str, str], ...] = ()  # further settings of the fresh stores
+    fail_store: str = ""  # a simulated database failure, such as order-2@order=5
 
     @property
     def group_modes(self) -> dict[str, str]:
@@ -125,6 +127,8 @@ def measure(asked: ParameterSweep, progress: Progress) -> ParameterSweepResult:
         for cache in () if asked.frontends else asked.caches:
             progress(f"Starting a store, edition {asked.edition}, cache mode {cache}")
             clusters[cache] = stack.enter_context(_fresh(asked, cache))
+        for cluster in clusters.values():
+            wait_for_preferred_leaders(cluster.launcher, (), progress)
         frontends = {cache: cluster.frontends() for cache, cluster in clusters.items()}
         for p in asked.probabilities:
             points = _measure_in_turns(asked, p, frontends or {RUNNING: list(asked.frontends)})
@@ -132,6 +136,9 @@ def measure(asked: ParameterSweep, progress: Progress) -> ParameterSweepResult:
                 lines = "; ".join(point.report.lines()[:3])
                 progress(f"  p = {p:.0%}, cache {point.cache}: {lines}")
             result.points += points
+        if asked.fail_store:
+            for cluster in clusters.values():
+                _restart_failed(cluster, asked.fail_store)
         if asked.kill != NONE:
             _measure_kills(asked, next(iter(clusters.values())), result, progress)
         for cache, cluster in clusters.items():
@@ -163,15 +170,23 @@ def _fresh(asked: ParameterSweep, cache: str) -> AbstractContextManager[LocalClu
     # had to queue for a thread would time out.
     if asked.store_delay_ms:
         sizes["THREADS"] = min(asked.visits.clients + SPARE_THREADS, MAX_THREADS)
-    sized = [(name, str(size)) for name, size in sizes.items() if size]
+    given = {**sizes, "FAIL_STORE": asked.fail_store}
+    own = [(name, str(value)) for name, value in given.items() if value]
     return LocalCluster.fresh(
         dict(asked.counts),
         items=asked.items,
         edition=asked.edition,
         cache_mode=cache,
         faults=False,
-        settings=(*asked.modes, *asked.settings, *sized),
+        settings=(*asked.modes, *asked.settings, *own),
     )
+
+
+def _restart_failed(cluster: LocalCluster, fail_store: str) -> None:
+    """Restart the replica whose database failed. Raises DeadlinePassedError if it still runs,
+    because then the failure did not happen."""
+    failover.bring_back(cluster, fail_store.partition("@")[0])
+    failover.wait_healthy(cluster)
 
 
 def _measure_kills(

@@ -46,7 +46,8 @@ def _method(result: ParameterSweepResult) -> Paragraph:
     asked = result.asked
     text = f"""Each setting runs {plural(asked.visits.clients, "client")} with
         {plural(asked.visits.iterations, "lookup")} per client. A trade follows a lookup with
-        probability p, and each client reads its orders back at the end to verify them."""
+        probability p, and each client reads its orders back at the end to verify them. The clients
+        are threads of one process, and their own work is part of each latency."""
     if asked.cache_items and not asked.frontends:
         items = plural(len(asked.items.splitlines()), "item")
         text += f" The store has {items}, and the cache has room for {asked.cache_items}."

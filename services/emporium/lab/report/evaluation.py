@@ -206,7 +206,8 @@ def _invalidation(found: Evaluation) -> list[Block]:
         Paragraph(f"""With the cache server, a purchase and its invalidation take
             {_difference(server.buy_ms, uncached.buy_ms)} than a purchase without a cache. The
             following miss takes {_difference(server.after_ms, server.before_ms)} than a hit, and
-            {_difference(server.after_ms, uncached.after_ms)} than a lookup without a cache."""),
+            {_difference(server.after_ms, uncached.after_ms)} than a lookup without a cache.
+            Small differences may be noise."""),
     ]
 
 

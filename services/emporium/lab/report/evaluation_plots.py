@@ -69,7 +69,7 @@ def _tiers(pyplot: Any, found: Evaluation) -> Any:
     figure, axis = pyplot.subplots(figsize=(9, 1.2 + 0.3 * len(bars)), layout="constrained")
     _stack(axis, names, parts)
     axis.invert_yaxis()
-    axis.set_xlabel(f"mean {UNIT}, {plural(count, 'client')}")
+    axis.set_xlabel(f"mean {UNIT} with {plural(count, 'client')}, by each tier's own share")
     legend_above(figure, axis)
     return figure
 

@@ -18,7 +18,14 @@ from typing import Any
 from emporium.lab.bench.parameter_sweep import NONE, ParameterSweep, ParameterSweepResult
 from emporium.lab.report import writer
 from emporium.lab.report._sweep_results import measurements
-from emporium.lab.report.customers import KINDS, LATENCY_HEAD, LOOKUP, CustomerReport, latency_rows
+from emporium.lab.report.customers import (
+    KINDS,
+    LATENCY_HEAD,
+    LOOKUP,
+    ORDER,
+    CustomerReport,
+    latency_rows,
+)
 from emporium.lab.report.document import Block, Document, Paragraph, Section, Span
 from emporium.lab.report.plots import legend_above, save
 from emporium.ops.terminal import plural
@@ -28,6 +35,7 @@ IMAGES = "images"
 FORMATS = ("svg", "png")
 COLOURS = ("#3cb44b", "#9a6324", "#4363d8")
 KIND_COLOURS = dict(zip(KINDS, ("#3cb44b", "#f58231", "#4363d8"), strict=True))
+_TITLES = {ORDER: "order query"}
 FASTER, SLOWER = "Caching helps", "Caching adds latency"
 NEGLIGIBLE, INCONCLUSIVE = "The effect is negligible", "The sample is too small"
 HARDLY = 0.05
@@ -224,7 +232,7 @@ def draw(result: ParameterSweepResult, folder: Path) -> list[Path]:
 
 
 def _over_p(pyplot: Any, result: ParameterSweepResult) -> Any:
-    figure, axes = pyplot.subplots(1, len(KINDS), figsize=(9, 3), layout="constrained")
+    figure, axes = pyplot.subplots(1, len(KINDS), sharex=True, figsize=(9, 3), layout="constrained")
     caches = dict.fromkeys(point.cache for point in result.points)
     for axis, kind in zip(axes, KINDS, strict=True):
         for cache, colour in zip(caches, COLOURS, strict=False):
@@ -232,7 +240,7 @@ def _over_p(pyplot: Any, result: ParameterSweepResult) -> Any:
             values = [mean_ms(point.report, kind) for point in points]
             shares = [100 * point.p for point in points]
             axis.plot(shares, values, marker="o", color=colour, label=f"cache {cache}")
-        axis.set_title(kind)
+        axis.set_title(_TITLES.get(kind, kind))
         axis.set_xlabel("trade probability (%)")
         axis.set_ylim(0, 1.1 * axis.get_ylim()[1])  # so that the top markers are not clipped
     axes[0].set_ylabel("mean latency (ms)")
@@ -250,14 +258,16 @@ def _over_time(pyplot: Any, result: ParameterSweepResult) -> Any:
                 window = int(request.began_s / WINDOW_S)
                 slowest[window] = max(slowest.get(window, 0.0), request.latency_ms)
         times = [window * WINDOW_S for window in slowest]
-        axis.plot(times, slowest.values(), ".", markersize=3, color=colour, label=kind)
+        label = _TITLES.get(kind, kind)
+        axis.plot(times, slowest.values(), ".", markersize=4, color=colour, label=label)
     for number, kill in enumerate(result.kills):
         labels = ("killed", "recovered") if number == 0 else (None, None)
         axis.axvline(kill.killed_s, color="#e6194b", label=labels[0], zorder=0)
         axis.axvline(kill.healthy_s, color="#808080", ls="--", label=labels[1], zorder=0)
-        name = f" {kill.name}{' (leader)' if kill.led else ''}"
-        axis.annotate(name, (kill.killed_s, 1), xycoords=("data", "axes fraction"), va="top")
-    axis.set_yscale("log")
+        name = f"{kill.name}{' (leader)' if kill.led else ''}"
+        top = {"xy": (kill.killed_s, 1), "xycoords": ("data", "axes fraction")}
+        axis.annotate(name, xytext=(3, 0), textcoords="offset points", va="top", **top)
+    axis.set_ylim(0, 1.15 * axis.get_ylim()[1])  # leaves room for the replicas' names
     axis.set_xlabel("time (s)")
     axis.set_ylabel(f"max latency per {WINDOW_S:g} s (ms)")
     legend_above(figure, axis)

@@ -15,11 +15,14 @@ STYLE: Final = """
 body { margin: 0 auto; max-width: 62rem; padding: 1rem; background: var(--paper); color: var(--ink);
   font: 15px/1.45 system-ui, "Segoe UI", Roboto, sans-serif; font-variant-numeric: tabular-nums; }
 h1 { font-size: 1.4rem; margin: .25rem 0; } h2 { font-size: 1.1rem; margin: 0 0 .25rem; }
+h3, h4 { font-size: 1rem; margin: 0 0 .25rem; } h4 { color: var(--soft); }
+img { max-width: 100%; } p, li { overflow-wrap: anywhere; }
 p { margin: .25rem 0; } .soft { color: var(--soft); }
 .passed { color: var(--good); } .failed { color: var(--bad); }
 body > p > strong { font-size: 1.15rem; }
 section, table { background: var(--card); border: 1px solid var(--line); border-radius: .5rem; }
 section { padding: .75rem 1rem; margin: .75rem 0; }
+section section { border-width: 1px 0 0; border-radius: 0; padding: .75rem 0 0; }
 table { width: 100%; border-spacing: 0; margin: .75rem 0; }
 th, td { text-align: left; padding: .25rem .75rem; } th { font-weight: 500; color: var(--soft); }
 tr + tr td { border-top: 1px solid var(--line); } td.n, th.n { text-align: right; }
