@@ -43,7 +43,7 @@ GOOD_ENOUGH := import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 11))
 
 ##@ Start here
 
-COMMON_TARGETS := demo up shop site scenarios bench check test e2e kind-up images-load install help-all
+COMMON_TARGETS := demo up designs shop site scenarios bench check test e2e kind-up images-load install help-all
 
 .PHONY: help
 help: ## List the common targets
@@ -64,6 +64,10 @@ demo: $(LOCAL_READY) ## Kill the leader of a store under load, and verify the or
 .PHONY: up
 up: $(LOCAL_READY) ## Run a local store in the foreground (LIKE=toy-store ARGS="--port 7100")
 	@$(RUN) -m emporium up $(if $(LIKE),--like "$(LIKE)" --data "data/$(LIKE)" --faults) $(ARGS)
+
+.PHONY: designs
+designs: $(READY) ## Repeat the five designs' tests and experiments in one report (LIKE=toy-store: only one)
+	@$(RUN) -m emporium.cli._designs $(if $(LIKE),--like $(LIKE)) $(ARGS)
 
 .PHONY: shop
 shop: $(LOCAL_READY) ## Run the example ticket shop with fake payments (ARGS="--port 5050")

@@ -1,0 +1,197 @@
+"""`make designs`: its verdict and report, with invented steps and measurements."""
+
+from __future__ import annotations
+
+import io
+import signal
+from collections import Counter
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from emporium.admin._inspect.findings import Finding
+from emporium.cli._commands.lab import scenarios
+from emporium.cli._designs import steps
+from emporium.cli._designs.__main__ import main, run
+from emporium.cli._designs.plan import DESIGNS, Design
+from emporium.cli._designs.steps import Outcome, Step
+from emporium.cli._shared.console import Console
+from emporium.cli._shared.design_layout import DesignLayout
+from emporium.cli._up.arguments import requested_store
+from emporium.cli.main import build_parser
+from emporium.editions._design_names import NUMBERS
+from emporium.lab.bench.cost_by_tier import Cell, CopyLifetime, Evaluation
+from emporium.lab.bench.parameter_sweep import (
+    MeasuredPoint,
+    ParameterSweep,
+    ParameterSweepResult,
+    ReplicaKill,
+)
+from emporium.lab.report.customers import LOOKUP, CustomerReport, CustomerRequest
+from emporium.lab.report.document import Paragraph
+from emporium.lab.report.results import Report, ScenarioResult
+from emporium.lab.workload.customers import CustomerSettings
+from emporium.local.folder import StoreFolder
+
+GOOD, BAD = Finding("good", passed=True, detail=""), Finding("bad", passed=False, detail="broken")
+
+
+def passes(design: str, output: Path, _console: Console) -> Outcome:
+    """A step that writes a file and passes."""
+    (output / design).mkdir(exist_ok=True)
+    (output / design / "plot.svg").touch()
+    return Outcome([GOOD], [Paragraph(f"results of {design}")])
+
+
+def crashes(*_: object) -> Outcome:
+    """A step with a bug."""
+    raise KeyError("<broken>")
+
+
+def interrupted(*_: object) -> Outcome:
+    """A step during which the run is told to stop."""
+    signal.raise_signal(signal.SIGTERM)
+    return Outcome([GOOD])
+
+
+def run_with(first, output: Path) -> tuple[int, str, str]:
+    """Run the step `first`, and then a design that passes. Returns the exit code, the console's
+    text and the Markdown report."""
+    designs = [
+        Design("bookstore", [Step("First", first)], ["several machines"]),
+        Design("toy-store", [Step("Second", passes)], []),
+    ]
+    stream = io.StringIO()
+    code = run(designs, output, Console(stream))
+    return code, stream.getvalue(), (output / "report.md").read_text("utf-8")
+
+
+def test_one_report_has_every_design(tmp_path: Path) -> None:
+    """It lists what was not run, and the console counts the steps."""
+    code, shown, report = run_with(passes, tmp_path)
+    assert code == 0 and "Verdict: passed" in report
+    assert "1 of 2" in shown and "2 of 2" in shown
+    for text in (report, (tmp_path / "report.html").read_text("utf-8")):
+        assert "results of bookstore" in text and "results of toy-store" in text
+        assert "several machines" in text
+
+
+@pytest.mark.parametrize(
+    ("step", "reason"),
+    [
+        (lambda *_: Outcome([GOOD, BAD]), "broken"),
+        (crashes, "broken"),
+        (lambda *_: Outcome([]), ""),
+    ],
+    ids=["failed check", "crash", "no check"],
+)
+def test_a_bad_step_fails_the_run_but_not_the_others(step, reason: str, tmp_path: Path) -> None:
+    """Nothing remains of that step's earlier, good result."""
+    run_with(passes, tmp_path)
+    code, shown, report = run_with(step, tmp_path)
+    assert code == 1 and "Verdict: NOT passed" in report
+    assert reason in shown and reason in report
+    assert "results of toy-store" in report and "results of bookstore" not in report
+    assert not (tmp_path / "bookstore" / "plot.svg").exists()
+    assert "<broken>" not in (tmp_path / "report.html").read_text("utf-8")
+
+
+def test_an_interrupted_run_does_not_show_the_earlier_one(tmp_path: Path) -> None:
+    """The remaining steps do not run, and a user's file stays."""
+    run_with(passes, tmp_path)
+    (tmp_path / "notes.txt").touch()
+    code, _, report = run_with(interrupted, tmp_path)
+    assert code == 130 and "Verdict: NOT passed" in report
+    assert "results of" not in report
+    assert {each.name for each in tmp_path.iterdir()} == {"notes.txt", "report.html", "report.md"}
+
+
+def test_an_unknown_design_is_rejected_with_the_choices(tmp_path: Path, capsys) -> None:
+    """Every named design is a choice."""
+    with pytest.raises(SystemExit):
+        main(["--like", "toys", "--output", str(tmp_path)])
+    assert "raft-toy-store" in capsys.readouterr().err
+    assert not list(tmp_path.iterdir())
+    assert {design.name for design in DESIGNS} == set(NUMBERS)
+
+
+@pytest.mark.parametrize("design", NUMBERS)
+def test_a_design_is_measured_as_up_starts_it(design: str, tmp_path: Path) -> None:
+    """Its processes, cache, modes and settings are the same."""
+    arguments = build_parser("up").parse_args(["up", "--like", design])
+    plan, layout = requested_store(arguments, StoreFolder(tmp_path)).plan, DesignLayout.of(design)
+    assert Counter(each.role for each in plan.endpoints if each.role != "cache") == layout.counts
+    assert (plan.edition, plan.cache_mode) == (layout.edition.name, layout.cache_mode)
+    assert plan.modes() == {"catalog": "primary-backup"} | layout.modes
+    assert {each for each in plan.settings if not each[0].endswith("_MODE")} == {*layout.settings}
+
+
+@pytest.mark.parametrize(
+    ("changes", "left_out", "passed"),
+    [
+        ({}, {}, True),
+        ({"checks": [BAD]}, {}, False),
+        ({"evidence": [BAD]}, {}, False),
+        ({"error": "broken"}, {}, False),
+        ({}, {"race": "broken"}, False),
+    ],
+)
+def test_tests_pass_only_if_each_scenario_ran_and_passed(
+    changes: dict, left_out: dict, tmp_path: Path, monkeypatch, *, passed: bool
+) -> None:
+    """A failure comes with its reason."""
+    result = replace(ScenarioResult(3, "buy", "Buy a book.", [GOOD]), **changes)
+
+    def write_report(arguments, _console) -> None:
+        report = Report("", [result], left_out=left_out)
+        report.write(Path(arguments.output) / "scenarios", "scenarios")
+
+    monkeypatch.setattr(scenarios, "run_scenarios", write_report)
+    outcome = steps.scenarios("bookstore", tmp_path, Console(), ["3-4"])
+    assert outcome.passed == passed
+    assert all("broken" in check.detail for check in outcome.checks if not check.passed)
+
+
+@pytest.mark.parametrize(
+    ("failed", "changes", "passed"),
+    [
+        (0, {}, True),
+        (1, {}, False),
+        (0, {"failed": 1}, False),
+        (0, {"before_copies": 0.0}, False),
+        (0, {"after_copies": 0.01}, False),
+    ],
+)
+def test_response_times_need_responses_and_invalidation(
+    failed: int, changes: dict, *, passed: bool
+) -> None:
+    """A failed request, an unused cache and a stale hit each fail the step."""
+    cycle = replace(CopyLifetime("server", 1.0, 5.0, 2.0, 1.0, 0.0), **changes)
+    found = Evaluation({}, 8, (1,), {}, (Cell("buy", "server", 1, 5.0, {}, failed),), (cycle,))
+    assert Outcome(steps.evaluation_checks(found)).passed == passed
+
+
+HIT = CustomerRequest(0, LOOKUP, 0.0, 1.0, 200, (), cached=True)
+CLIENTS = CustomerReport([HIT], orders=2, verified=2)
+KILL = ReplicaKill("order-2", led=True, killed_s=1.0, healthy_s=2.0)
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"during_kills": replace(CLIENTS, requests=[replace(HIT, status=0, noticed=("503",))])},
+        {"during_kills": replace(CLIENTS, mismatches=["another order"])},
+        {"during_kills": replace(CLIENTS, verified=1)},
+        {"replicas": {"frontend": BAD}},
+        {"kills": [replace(KILL, led=False)]},
+        {"points": [MeasuredPoint("frontend", 0, CustomerReport([replace(HIT, cached=False)]))]},
+    ],
+)
+def test_each_fault_of_a_sweep_fails_one_check(changes: dict) -> None:
+    """Without the fault, all checks pass."""
+    asked = ParameterSweep("toys", "", CustomerSettings())
+    points = [MeasuredPoint("frontend", 0, CLIENTS)]
+    result = ParameterSweepResult(asked, {}, points, [KILL], CLIENTS, {"frontend": GOOD})
+    assert Outcome(steps.sweep_checks(result)).passed
+    assert sum(not each.passed for each in steps.sweep_checks(replace(result, **changes))) == 1
