@@ -12,7 +12,7 @@ from collections.abc import Callable, Container
 
 from emporium.contracts.roles import GROUPS
 from emporium.local.launcher import Launcher
-from emporium.local.layout import Endpoint
+from emporium.local.modes import DEFAULT_MODE
 from emporium.local.readiness import POLL_S, NotReady, first_not_ready, status_of
 from emporium.replication.policies import policy_of
 
@@ -30,7 +30,7 @@ def wait_for_preferred_leaders(
     `seconds`, or None."""
 
     def pending() -> NotReady | None:
-        found = (_pending_failback(launcher.plan.of(role), without) for role in GROUPS)
+        found = (_pending_failback(launcher, role, without) for role in GROUPS)
         return next(filter(None, found), None)
 
     deadline = time.monotonic() + seconds
@@ -42,13 +42,14 @@ def wait_for_preferred_leaders(
     return found
 
 
-def _pending_failback(group: tuple[Endpoint, ...], without: Container[str]) -> NotReady | None:
+def _pending_failback(launcher: Launcher, role: str, without: Container[str]) -> NotReady | None:
     """Name the replica that is to take over, if the mode prefers a healthy voter to the leader."""
+    group = launcher.plan.of(role)
     statuses = {each: status_of(each) or {} for each in group if each.name not in without}
     leader = next((each for each, status in statuses.items() if status.get("leading")), None)
     if leader is None:
         return NotReady(group[0].name, "has no leader in its group")
-    preference = policy_of(statuses[leader]["mode"]).preference
+    preference = policy_of(launcher.plan.modes().get(role, DEFAULT_MODE)).preference
     healthy = [
         each
         for each, status in statuses.items()

@@ -9,24 +9,28 @@ from emporium.local import _failback
 from emporium.local.layout import DEFAULT_COUNTS, Plan, default_endpoints
 from emporium.local.readiness import NotReady
 
-STORE = Mock(plan=Plan("toys", "off", default_endpoints(DEFAULT_COUNTS)))
+
+def store(mode):
+    """The launcher of a store whose groups both have this mode."""
+    settings = (("CATALOG_MODE", mode), ("ORDER_MODE", mode))
+    return Mock(plan=Plan("toys", "off", default_endpoints(DEFAULT_COUNTS), settings=settings))
 
 
 class Groups:
-    """Both groups have the same mode. Each pause of the wait moves on to the next leader."""
+    """Both groups have the same leader. Each pause of the wait moves on to the next leader."""
 
     def __init__(self):
-        self.mode, self.leaders, self.changed, self.pauses = "", [], {}, 0
+        self.leaders, self.changed, self.pauses = [], {}, 0
 
     def wait(self, mode, *leaders, without=(), seconds=60):
         """The reason that remains."""
-        self.mode, self.leaders = mode, leaders
-        return _failback.wait_for_preferred_leaders(STORE, without, lambda _: None, seconds)
+        self.leaders = leaders
+        return _failback.wait_for_preferred_leaders(store(mode), without, lambda _: None, seconds)
 
     def status_of(self, endpoint):
         """What a replica reports."""
         leading = endpoint.replica == self.leaders[self.pauses]
-        usual = {"mode": self.mode, "voter": True, "serving": True, "leading": leading}
+        usual = {"voter": True, "serving": True, "leading": leading}
         return self.changed.get(endpoint.replica, usual)
 
     def pause(self, _seconds):
@@ -96,7 +100,7 @@ def test_the_frontends_must_find_the_new_leader(groups, monkeypatch):
 
 def test_up_reports_ready_only_after_the_failback(groups, monkeypatch):
     """The store could already sell before."""
-    groups.mode, groups.leaders = "leader", (0, None, 2)
+    groups.leaders = (0, None, 2)
     monkeypatch.setattr(up, "wait_until_answers", Mock(return_value={}))
     monkeypatch.setattr(up, "lacks_orders", Mock(return_value=False))
     monkeypatch.setattr(up, "create_missing_table", Mock())
@@ -106,5 +110,5 @@ def test_up_reports_ready_only_after_the_failback(groups, monkeypatch):
             raise KeyboardInterrupt
 
     with pytest.raises(KeyboardInterrupt):
-        up._start(STORE, Mock(line=stop_when_ready), Mock())
+        up._start(store("leader"), Mock(line=stop_when_ready), Mock())
     assert groups.leaders[groups.pauses] == 2
