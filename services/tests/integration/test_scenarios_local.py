@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -79,6 +81,26 @@ def test_a_design_passes_the_scenarios_that_fit_it(
     assert status == 0, (tmp_path / "scenarios" / "scenarios.md").read_text("utf-8")
     assert [result["number"] for result in report["results"]] == expected
     assert len(report["left_out"]) == len(runner.ONE_MACHINE) - len(expected)
+
+
+@pytest.mark.slow
+def test_the_course_tests_pass_beside_an_open_web_ui(tmp_path: Path) -> None:
+    """The page keeps listing the items, which the activity logs show."""
+    closed = threading.Event()
+
+    def browse(frontends: list[str]) -> None:
+        with Client(frontends) as client:
+            while not closed.wait(0.05):
+                client.get("/v1/items?limit=20")
+
+    with LocalCluster.fresh(DEFAULT_COUNTS) as cluster, ThreadPoolExecutor() as pool:
+        browsing = pool.submit(browse, cluster.frontends())
+        try:
+            report = runner.run(cluster, ["1-8"], tmp_path, print, OPTIONS)
+        finally:
+            closed.set()
+        browsing.result()
+    assert report.passed, report.to_text()
 
 
 @pytest.mark.slow
