@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from urllib.parse import quote
 
 import pytest
 import uvloop
@@ -159,11 +160,11 @@ class DispatchedClient(FlaskClient):
 
     def run_wsgi_app(self, environ, buffered=False):  # noqa: FBT002 - Werkzeug's signature
         routes = self.application.extensions[LOOP_ROUTES]
-        if environ["REQUEST_METHOD"] != "POST" or not routes.line_for(dict(environ)):
+        if not routes.line_for(dict(environ)):
             return super().run_wsgi_app(environ, buffered)
-        target = f"{environ['RAW_URI'].partition('?')[0]}?{environ['QUERY_STRING']}"
+        target = f"{quote(environ['PATH_INFO'], encoding='latin-1')}?{environ['QUERY_STRING']}"
         fields = Headers(list(EnvironHeaders(environ)))  # Werkzeug 3.1.0 cannot format the latter
-        head = f"POST {target} HTTP/1.1\r\n{fields}".encode("latin-1")
+        head = f"{environ['REQUEST_METHOD']} {target} HTTP/1.1\r\n{fields}".encode("latin-1")
         with Server(self.application, routes.limits.max_body_bytes) as server:
             client = Client(server, environ["REMOTE_ADDR"])
             client.send(head + environ["wsgi.input"].read())

@@ -10,11 +10,11 @@ from flask import Response
 from emporium.contracts._messages.catalog_requests import BUY, ItemView
 from emporium.contracts._messages.order_requests import Purchase
 from emporium.contracts._rules.limits import ITEM_ID
+from emporium.editions.bookstore import _replies
 from emporium.editions.money import cents_as_text
-from emporium.http._web import documents, request_ids, web
-from emporium.http._web.web import KEY_HEADER
+from emporium.http._web import request_ids, web
 
-SUCCESS, FAILED, UNKNOWN = "Success", "Failed", "Unknown"
+SUCCESS, FAILED, UNKNOWN = "Success", "Failed", _replies.UNKNOWN
 _ITEM_RULE: Final = "must be a book's item number, such as 1"
 
 
@@ -49,6 +49,4 @@ def purchase_of(number: object, query: Mapping[str, str], limits: web.Limits) ->
 
 def unknown(request_id: str) -> Response:
     """The 503 response for a purchase whose outcome is unknown."""
-    later = documents.retry_after()
-    headers = {KEY_HEADER: request_id, "Retry-After": later, "Cache-Control": "no-store"}
-    return web.answer({"result": UNKNOWN, "request_id": request_id}, 503, headers)
+    return _replies.unknown(request_id).to_flask()

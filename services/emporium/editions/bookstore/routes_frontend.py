@@ -12,13 +12,16 @@ from flask import Blueprint, Response
 
 from emporium.contracts._messages.catalog_requests import ItemFound, ItemList
 from emporium.contracts._messages.order_requests import OrderRecorded, PurchaseConflict
+from emporium.editions.bookstore import _replies
 from emporium.editions.bookstore import routes_common as common
 from emporium.frontend.api._bodies import fields
 from emporium.frontend.api._bodies.read_responses import read_answer
-from emporium.frontend.api._bodies.response_headers import write_headers
+from emporium.frontend.api._routes import purchasing
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.http._web import documents, public_keys, web
-from emporium.http._web.web import KEY_HEADER
+from emporium.http._overload.request_queue import arrival_ms
+from emporium.http._web import documents, web
+from emporium.http._web.loop_routes import queued_route
+from emporium.http._web.replies import Reply, json_reply
 from emporium.ops import errors
 
 FORM = "bookstore"
@@ -73,32 +76,33 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
 
 def _add_buy(routes: Blueprint, dependencies: FrontendDependencies) -> None:
+    limits, queue = dependencies.limits, purchasing.purchase_queue(dependencies)
+
     @routes.get("/buy")
-    def buy_by_parameter() -> Response:
-        web.changes_something()
+    @queued_route(queue)
+    async def buy_by_parameter() -> Reply:
+        web.changes_something(limits)
         number, rest = _wanted("item_number", "item_number", "request_id")
-        return buy(number, rest)
+        return await buy(number, rest)
 
     @routes.get("/buy/<number>")
-    def buy_by_path(number: str) -> Response:
-        web.changes_something()
-        return buy(number, web.parameters("request_id"))
+    @queued_route(queue)
+    async def buy_by_path(number: str) -> Reply:
+        web.changes_something(limits)
+        return await buy(number, web.parameters("request_id"))
 
-    def buy(number: str, query: dict[str, str]) -> Response:
-        started = dependencies.clock.now_ms()
+    async def buy(number: str, query: dict[str, str]) -> Reply:
+        started = arrival_ms(dependencies.clock)
         web.no_body()
-        purchase = common.purchase_of(number, query, dependencies.limits)
+        wanted = common.purchase_of(number, query, limits)
         try:
-            outcome, timings = dependencies.writer.purchase(purchase, in_turn=True)
+            outcome, headers = await purchasing.submit(dependencies, wanted, started, in_turn=True)
         except errors.OutcomeUnknown:
-            return common.unknown(purchase.request_id)
-        public_keys.note_outcome(dependencies.limits, outcome)
+            return _replies.unknown(wanted.request_id)
         if isinstance(outcome, PurchaseConflict):
             raise errors.Conflict
-        headers = write_headers(timings, dependencies.clock.now_ms() - started)
-        headers[KEY_HEADER] = purchase.request_id
         bought = isinstance(outcome, OrderRecorded)
-        return web.answer({"result": common.SUCCESS if bought else common.FAILED}, 200, headers)
+        return json_reply({"result": common.SUCCESS if bought else common.FAILED}, 200, headers)
 
 
 def _wanted(name: str, *known: str) -> tuple[str, dict[str, str]]:

@@ -10,13 +10,17 @@ from flask import Blueprint, Response
 from emporium.contracts._messages.catalog_requests import ItemFound, ItemList
 from emporium.contracts._messages.order_requests import ReadOrder
 from emporium.contracts._rules.limits import LINEARIZABLE, TEXT_LIMIT
+from emporium.editions.market import _replies
 from emporium.editions.market import routes_requests as requests
 from emporium.editions.market.dialects import ITEM, Dialect
 from emporium.editions.market.routes_requests import reply
 from emporium.frontend.api._bodies.read_responses import read_answer
-from emporium.frontend.api._bodies.response_headers import write_headers
+from emporium.frontend.api._routes import purchasing
 from emporium.frontend.dependencies import FrontendDependencies
-from emporium.http._web import documents, public_keys, request_ids, web
+from emporium.http._overload.request_queue import arrival_ms
+from emporium.http._web import documents, request_ids, web
+from emporium.http._web.loop_routes import async_route, queued_route
+from emporium.http._web.replies import Reply
 from emporium.ops import errors
 
 FORM = "market"
@@ -70,32 +74,32 @@ def _add_purchases(routes: Blueprint, dependencies: FrontendDependencies, forms:
     @routes.post("/orders")
     @routes.post("/orders/")
     @routes.post("/orders/<number_or_name>")
-    def place_order(number_or_name: str | None = None) -> Response:
-        started = dependencies.clock.now_ms()
+    @queued_route(purchasing.purchase_queue(dependencies))
+    async def place_order(number_or_name: str | None = None) -> Reply:
+        started = arrival_ms(dependencies.clock)
         purchase = requests.purchase_of(forms, dependencies.limits, number_or_name)
-        outcome, timings = dependencies.writer.purchase(purchase)
-        public_keys.note_outcome(dependencies.limits, outcome)
-        headers = write_headers(
-            timings, dependencies.clock.now_ms() - started
-        ) | requests.key_header(purchase)
-        return requests.purchased(forms, purchase, outcome, headers)
+        outcome, headers = await purchasing.submit(dependencies, purchase, started)
+        return _replies.purchased(forms, purchase, outcome, headers)
 
 
 def _add_orders(routes: Blueprint, dependencies: FrontendDependencies, forms: Dialect) -> None:
     @routes.get("/orders")
     @routes.get("/orders/")
-    def get_order_by_parameter() -> Response:
+    @async_route
+    async def get_order_by_parameter() -> Reply:
         query = web.parameters(*requests.NUMBERS, "request_id")
-        return get_order(query, query)
+        return await get_order(query, query)
 
     @routes.get("/orders/<number_or_name>")
-    def get_order_by_path(number_or_name: str) -> Response:
-        return get_order({"order_number": number_or_name}, web.parameters("request_id"))
+    @async_route
+    async def get_order_by_path(number_or_name: str) -> Reply:
+        return await get_order({"order_number": number_or_name}, web.parameters("request_id"))
 
-    def get_order(given: dict[str, str], query: dict[str, str]) -> Response:
-        wanted, shown = requests.order_number(given), request_ids.given(query)
-        answer = dependencies.reader.ask(GROUP, ReadOrder(wanted, LINEARIZABLE), LINEARIZABLE)
-        return requests.order_found(forms, dependencies.limits, answer, shown)
+    async def get_order(given: dict[str, str], query: dict[str, str]) -> Reply:
+        wanted = ReadOrder(requests.order_number(given), LINEARIZABLE)
+        shown = request_ids.given(query)
+        answer = await dependencies.reader.ask_async(GROUP, wanted, LINEARIZABLE)
+        return _replies.order_found(forms, dependencies.limits, answer, shown)
 
 
 def _add_copies(routes: Blueprint, dependencies: FrontendDependencies, forms: Dialect) -> None:

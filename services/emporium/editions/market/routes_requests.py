@@ -6,20 +6,14 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from flask import Blueprint, Response, request
+from flask import Blueprint, Response
 
 from emporium.contracts._messages.catalog_requests import BUY
-from emporium.contracts._messages.order_requests import (
-    OrderFound,
-    OrderMissing,
-    OrderRecorded,
-    Purchase,
-    PurchaseConflict,
-    PurchaseRefused,
-)
+from emporium.contracts._messages.order_requests import Purchase
 from emporium.contracts._rules.limits import LAST_NUMBER, QUANTITY_LIMIT, TEXT_LIMIT
-from emporium.editions.market.dialects import ORDER, Dialect, Reply, with_lines
-from emporium.http._web import access, request_ids, web
+from emporium.editions.market import _replies
+from emporium.editions.market.dialects import Dialect, Reply
+from emporium.http._web import request_ids, web
 from emporium.http._web.nulls import without_nulls
 from emporium.http._web.web import JSON, KEY_HEADER
 from emporium.ops import errors
@@ -44,7 +38,7 @@ def body_fields(*known: str) -> Mapping[str, Any]:
     Content-Type or with a form's Content-Type, because some programs send it that way. Raises
     BadRequest, and the errors for HTTP 413 and 415."""
     content = web.body(JSON, FORM, "")
-    if request.mimetype == FORM and not content.lstrip().startswith(b"{"):
+    if not content.lstrip().startswith(b"{") and web.has_type(FORM):
         try:
             return web.form_fields(content, *known)
         except errors.BadRequest as error:
@@ -113,45 +107,25 @@ def purchase_of(forms: Dialect, limits: web.Limits, in_path: str | None = None) 
     return Purchase(item, quantity, side, request_ids.of_purchase(query, limits), forwarded=False)
 
 
-# --- responses ---
+# --- responses of Flask routes ---
 
 
 def reply(told: Reply, headers: Mapping[str, str] | None = None) -> Response:
     """Convert a dialect's `Reply` to an uncacheable JSON response."""
-    status, value = told
-    return web.answer(value, status, {"Cache-Control": "no-store", **(headers or {})})
+    return _replies.reply(told, headers).to_flask()
 
 
 def purchased(
     forms: Dialect, purchase: Purchase, outcome: object, headers: Mapping[str, str]
 ) -> Response:
     """The response to a purchase. Raises Conflict, OutcomeUnknown."""
-    match outcome:
-        case OrderRecorded(sale=sale):
-            placed = forms.placed(sale.number)
-            if isinstance(placed, str):
-                return Response(placed, 200, headers, content_type="text/html; charset=utf-8")
-            return reply((200, placed), headers)
-        case PurchaseRefused(reason=reason):
-            return reply(forms.rejection(reason), headers)
-        case PurchaseConflict():
-            raise errors.Conflict
-        case _:
-            raise errors.OutcomeUnknown(purchase.request_id)
+    return _replies.purchased(forms, purchase, outcome, headers).to_flask()
 
 
 def order_found(forms: Dialect, limits: web.Limits, answer: object, shown: str) -> Response:
     """The response to an order lookup. `shown` is the idempotency key that the caller presented.
     Raises NotServing, Unauthorized."""
-    if shown and limits.orders_private:
-        access.reject_invalid_token(limits)
-    match answer:
-        case OrderFound(sale=sale) if request_ids.may_read(limits, shown, sale.request_id):
-            return reply((200, with_lines(forms.order(sale), sale)))
-        case OrderFound() | OrderMissing():
-            return reply(forms.missing[ORDER])
-        case _:
-            raise errors.NotServing("unexpected response from the order replica")
+    return _replies.order_found(forms, limits, answer, shown).to_flask()
 
 
 def key_header(purchase: Purchase) -> dict[str, str]:

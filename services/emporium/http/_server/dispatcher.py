@@ -152,18 +152,21 @@ class Dispatcher:
     def submit(self, connection: ClientConnection, body_bytes: int) -> None:
         """Serve the connection's complete request."""
         request = (connection, self._clock.now_ms())
+        routes, environ = self._responder.routes, connection.environ
         if body_bytes > LARGE_BODY_BYTES:
             self._large.add(request, body_bytes // BYTES_PER_COST)
-        elif connection.environ["REQUEST_METHOD"] != "POST" or connection.status in _INVALID:
+        elif connection.status in _INVALID:
             self._others.add(request, 1)
-        elif (routes := self._responder.routes) and (line := routes.line_for(connection.environ)):
+        elif routes and (line := routes.line_for(environ)):
             if line not in self._admissions:
                 reject = partial(self._reject, routes)
                 self._admissions[line] = Admission(self.loop, line, self._start_admitted, reject)
             self.orders += 1
             self._admissions[line].add(request)
-        else:
+        elif environ["REQUEST_METHOD"] == "POST":
             self._writes.add(request, 1)
+        else:
+            self._others.add(request, 1)
 
     def _start_admitted(self, request: _Request, permit: QueuedRequest) -> None:
         self._start(request, 1, permit)

@@ -7,7 +7,6 @@ its coroutine directly. Under any other WSGI server, Flask runs the same corouti
 from __future__ import annotations
 
 import functools
-import json
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
@@ -15,7 +14,7 @@ from flask import Flask, Response
 from werkzeug.exceptions import HTTPException
 
 from emporium.http._overload.request_queue import Line, arrival_ms
-from emporium.http._web import documents, forwarded_prefix, private_store, problems, request_spans
+from emporium.http._web import forwarded_prefix, private_store, problems, request_spans
 from emporium.http._web.application import (
     TRACE_HEADER,
     TRACED,
@@ -24,10 +23,12 @@ from emporium.http._web.application import (
     may_skip_checks,
 )
 from emporium.http._web.current import LOOP_REQUEST, LoopRequest
+from emporium.http._web.edition_routes import IN_THREADS, reply_in_form
 from emporium.http._web.limits import Limits
 from emporium.http._web.replies import Reply, encoded_reply
 from emporium.http._web.request_spans import ROUTE
 from emporium.http._web.url_cache import cached_if_short
+from emporium.http._web.web import KEY_HEADER
 from emporium.ops.clock import SYSTEM
 from emporium.ops.coroutines import run_blocking
 from emporium.ops.errors import Overloaded
@@ -50,8 +51,8 @@ Respond = Callable[["WSGIEnvironment"], Awaitable[Reply | None]]
 
 
 class Queue(NamedTuple):
-    """The queue in which a route's POST requests wait under the concurrency limit, before the
-    route's handler runs."""
+    """The queue in which a route's requests wait under the concurrency limit, before the route's
+    handler runs."""
 
     line: Line
     admits: Callable[[WSGIEnvironment], bool]  # whether this caller may join the queue
@@ -132,8 +133,9 @@ class LoopRoutes:
             return reply
 
     def line_for(self, environ: WSGIEnvironment) -> Line | None:
-        """Route a POST request, and return the queue in which it must wait, if any."""
-        match = environ[_MATCH] = self._match(environ["PATH_INFO"], "POST")
+        """Route a request, and return the queue in which it must wait, if any."""
+        method = environ.get("REQUEST_METHOD", "POST")
+        match = environ[_MATCH] = self._match(environ["PATH_INFO"], method)
         queue = match.view.queue if match else None
         return queue.line if queue and queue.admits(environ) else None
 
@@ -142,10 +144,12 @@ class LoopRoutes:
     ) -> list[Reply]:
         """Build, count and log the rejections of queued requests, given with their arrival
         times."""
-        shared, replies = problems.problem_reply(error), []
+        problem, replies = problems.problem_reply(error), []
+        in_form = functools.cache(lambda path: reply_in_form(self._app, path, problem))
         for environ, arrived in requests:
             match: _Match = environ[_MATCH]
             environ[ROUTE], queue = match.rule, match.view.queue
+            shared = in_form(environ["PATH_INFO"])
             trace_id, context = self._traced.identify(environ)
             logs.bind_trace(context)
             self._traced.record(environ, shared.status, arrived)
@@ -162,7 +166,8 @@ class LoopRoutes:
         except HTTPException:
             return None
         view = self._app.view_functions[rule.endpoint]
-        if isinstance(view, _View) and method != "HEAD":
+        in_thread = method == "HEAD" or rule.endpoint in self._app.extensions.get(IN_THREADS, ())
+        if isinstance(view, _View) and not in_thread:
             return _Match(rule.rule, view, arguments)
         return None
 
@@ -188,24 +193,15 @@ class LoopRoutes:
         except Exception as error:  # noqa: BLE001 (becomes the response)
             if match is None:
                 self._enter(environ)
-                reply = self._in_edition_form(environ["PATH_INFO"], problems.reply_to(error))
-            else:
-                reply = problems.reply_to(error)
+            reply = reply_in_form(self._app, environ["PATH_INFO"], problems.reply_to(error))
         if "HTTP_X_FORWARDED_PREFIX" in environ and (prefix := forwarded_prefix.prefix_of(environ)):
             reply.headers = forwarded_prefix.with_prefix(reply.headers, prefix)
         if self.limits.private and private_store.NO_STORE not in reply.headers:
             reply.headers.append(private_store.NO_STORE)
         reply.headers.append((TRACE_HEADER, trace_id))
-        self._traced.record(environ, reply.status, started)
+        key = "" if match is None else dict(reply.headers).get(KEY_HEADER, "")
+        self._traced.record(environ, reply.status, started, key)
         return reply
 
     def _enter(self, environ: WSGIEnvironment) -> None:
         LOOP_REQUEST.set(LoopRequest(environ, self.limits.max_body_bytes))
-
-    def _in_edition_form(self, path: str, reply: Reply) -> Reply:
-        problem = json.loads(reply.body)
-        status, value = self._app.extensions[documents.ERROR_FORM](path, problem)
-        if value is problem:
-            return reply
-        headers = {name: text for name, text in reply.headers if name != "Content-Type"}
-        return encoded_reply(documents.encode(value), headers, status)

@@ -284,13 +284,14 @@ def refuse_foreign_pages() -> None:
         raise errors.Forbidden(f"cross-site writes are not allowed (see the {name} header)")
 
 
-def changes_something() -> None:
+def changes_something(limits: Limits | None = None) -> None:
     """Mark this request as a write. A GET route with side effects, as in the course designs, calls
-    this first. Raises MethodNotAllowed for HEAD, and Forbidden for a cross-site request."""
-    request.environ[CHANGES] = True
+    this first. A route on the event loop must pass the app's `limits`. Raises MethodNotAllowed for
+    HEAD, and Forbidden for a cross-site request."""
+    current_request().environ[CHANGES] = True
     refuse_head()
     refuse_foreign_pages()
-    if limits := current_app.extensions.get(audit.LIMITS):
+    if limits := limits or current_app.extensions.get(audit.LIMITS):
         audit.begin_write(limits)
 
 

@@ -4,7 +4,6 @@ an idempotency key."""
 from __future__ import annotations
 
 from contextlib import suppress
-from functools import partial
 from typing import Any, Literal
 
 from flask import Blueprint
@@ -42,6 +41,7 @@ from emporium.frontend.api._bodies.representations import order_of
 from emporium.frontend.api._bodies.response_headers import NO_STORE, write_headers
 from emporium.frontend.api._routes.order_access import Viewer
 from emporium.frontend.api._routes.order_lists import FILTERS, OrderLister
+from emporium.frontend.api._routes.purchasing import purchase_queue
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.routing import feature_level
 from emporium.frontend.routing.order_reader import OrderReader
@@ -52,7 +52,7 @@ from emporium.http._overload.passes import next_pass
 from emporium.http._overload.request_queue import arrival_ms
 from emporium.http._web import access, audit, documents, public_keys, request_ids, validation, web
 from emporium.http._web.current import header
-from emporium.http._web.loop_routes import Queue, async_route, queued_route
+from emporium.http._web.loop_routes import async_route, queued_route
 from emporium.http._web.replies import Reply, encoded_reply, json_reply
 from emporium.http._web.web import KEY_HEADER
 from emporium.ops import errors
@@ -109,10 +109,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     """Build the order and purchase routes."""
     routes = Blueprint("orders", __name__)
     limits, orders = dependencies.limits, OrderReader(dependencies.cluster, dependencies.reader)
-    line, meter = dependencies.writer.line, dependencies.observer.meter
-    may_order = partial(access.may_order, limits)
-    placements = Queue(line, may_order, meter.count_rejection) if line else None
-    changes = Queue(line, may_order) if line else None
+    placements = purchase_queue(dependencies)
+    changes = placements and placements._replace(count_rejection=None)
 
     @routes.post(ROUTE)
     @queued_route(placements)
