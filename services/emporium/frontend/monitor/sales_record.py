@@ -1,9 +1,9 @@
 """Sums the reports of all frontends into the store's sales statistics for the last ten minutes.
 
 A second is *closed* shortly after its end, when every frontend has had time to report it. Its
-figures are then final, as are the *gaps* that end in it. A gap is a period of write downtime:
-clients were waiting, and no frontend accepted or rejected a purchase. All frontends sum the same
-reports, so they show the same figures. This module does no I/O.
+figures are then final. A *gap* is a period of write downtime: clients were waiting, and no frontend
+accepted or rejected a purchase. It is found when the second of its end is closed, or the next one.
+All frontends sum the same reports, so they show the same figures. This module does no I/O.
 """
 
 from __future__ import annotations
@@ -25,6 +25,9 @@ SURE_GAP_MS: Final = 1_000
 LATENCIES_IN_GAP: Final = 3
 """A gap must also last this many median purchase latencies, so that a slow machine does not look
 like downtime. That threshold is capped at `SURE_GAP_MS`."""
+_OVERTAKEN_MS: Final = 200
+"""How long a purchase that waits through a gap may be overtaken by others, on either side of it. A
+purchase that is overtaken for longer was stuck while the store was selling."""
 RATE_SECONDS: Final = 3
 LATENCY_SECONDS: Final = 10
 MOST_GAPS: Final = 256
@@ -49,12 +52,13 @@ class SalesRecord:
         self.gaps: deque[Gap] = deque(maxlen=MOST_GAPS)
         self._open: dict[int, dict[int, SalesSecond]] = {}
         self._decided_at = 0
+        self._pauses: list[Gap] = []  # times without a decision that may yet prove to be gaps
 
     def begin(self, seconds: Iterable[SalesSecond]) -> None:
         """Replace the closed seconds with the closed seconds of another frontend."""
         self.seconds.clear()
         self.gaps.clear()
-        self._decided_at = 0
+        self._decided_at, self._pauses = 0, []
         for second in seconds:
             self._close(second)
 
@@ -66,7 +70,7 @@ class SalesRecord:
         while self.gaps and self.gaps[-1].end > now:
             self.gaps.pop()
         self._open.clear()
-        self._decided_at = 0
+        self._decided_at, self._pauses = 0, []
 
     def add(self, frontend: int, seconds: Iterable[SalesSecond]) -> None:
         """Record a frontend's statistics. Seconds that are already closed are ignored."""
@@ -76,7 +80,7 @@ class SalesRecord:
                 self._open.setdefault(second.at, {})[frontend] = second
 
     def close(self, now: int) -> tuple[list[SalesSecond], list[Gap]]:
-        """Close the seconds that are old enough. Returns them, and the gaps that end in them."""
+        """Close the seconds that are old enough. Returns them, and the gaps that they reveal."""
         last = (now - CLOSING_MS) // SECOND_MS * SECOND_MS - SECOND_MS
         first = self.seconds[-1].at + SECOND_MS if self.seconds else last
         first = max(first, last - WINDOW_MS)
@@ -94,11 +98,17 @@ class SalesRecord:
         usual = self._latency(0.5) or 0.0
         shortest = min(max(SHORTEST_GAP_MS, LATENCIES_IN_GAP * usual), SURE_GAP_MS)
         shortest += self._store_delay_ms()
-        for decided, waiting in second.decided:
-            start = max(self._decided_at, waiting)
-            if self._decided_at and decided - start >= shortest:
-                found.append(Gap(start, decided))
+        pauses, self._pauses = self._pauses, []
+        for decided, _ in second.decided:
+            if self._decided_at and decided - self._decided_at >= shortest:
+                pauses.append(Gap(self._decided_at, decided))
             self._decided_at = max(self._decided_at, decided)
+        for pause in pauses:
+            start = _first_wait(pause, second)
+            if pause.end - start >= shortest:
+                found.append(Gap(start, pause.end))
+            elif pause.end + _OVERTAKEN_MS >= second.at + SECOND_MS:
+                self._pauses.append(pause)
         self.gaps.extend(found)
         self.seconds.append(second)
         return found
@@ -116,6 +126,21 @@ class SalesRecord:
             "p50_ms": self._latency(0.5),
             "p99_ms": self._latency(0.99),
         }
+
+
+def _first_wait(pause: Gap, second: SalesSecond) -> int:
+    """When a purchase first waited during a pause, according to the decisions of one second.
+
+    A decision tells only of its own frontend's purchases. The pause may end with a new purchase at
+    frontend 0, while those that have waited at frontend 1 are decided just afterwards.
+    """
+    waits = [
+        waiting
+        for decided, waiting in second.decided
+        if decided == pause.end
+        or (0 < decided - pause.end <= _OVERTAKEN_MS and pause.start - waiting <= _OVERTAKEN_MS)
+    ]
+    return max(pause.start, min(waits, default=pause.end))
 
 
 def _mean(counts: list[int]) -> float:

@@ -124,6 +124,47 @@ def test_who_can_buy_at_another_frontend_ends_the_gap() -> None:
     assert list(store(stuck, sells).gaps) == []
 
 
+@pytest.mark.parametrize("before_ms", [100, 535])
+def test_a_new_purchase_that_ends_a_gap_does_not_hide_it(before_ms: int) -> None:
+    """It overtakes a purchase that waits at another frontend, perhaps into the next second."""
+    first, second = ManualClock(), ManualClock()
+    stuck, lucky = SalesMeter(first), SalesMeter(second)
+    buy(stuck, first, before_ms)
+    first.advance(20)
+    buy(stuck, first, 460)
+    second.advance(before_ms + 445)
+    buy(lucky, second, 5)
+    first.advance(1_000)
+    second.advance(1_100)
+    assert list(store(stuck, lucky).gaps) == [Gap(T + before_ms + 20, T + before_ms + 450)]
+
+
+def test_a_gap_begins_with_the_longest_wait_at_any_frontend() -> None:
+    """It is reported once, although both frontends have waited."""
+    first, second = ManualClock(), ManualClock()
+    early, late = SalesMeter(first), SalesMeter(second)
+    buy(early, first, 100)
+    buy(early, first, 460)
+    second.advance(300)
+    buy(late, second, 250)
+    first.advance(1_000)
+    second.advance(1_000)
+    assert list(store(early, late).gaps) == [Gap(T + 100, T + 550)]
+
+
+def test_a_stuck_purchase_does_not_turn_idle_times_into_gaps() -> None:
+    """The other frontend sells to each of its few customers at once."""
+    first, second = ManualClock(), ManualClock()
+    stuck, sells = SalesMeter(first), SalesMeter(second)
+    buy(stuck, first, 2_120)
+    for _ in range(8):
+        second.advance(295)
+        buy(sells, second, 5)
+    first.advance(1_000)
+    second.advance(1_000)
+    assert list(store(stuck, sells).gaps) == []
+
+
 def test_failed_purchases_belong_to_the_gap_that_they_suffer() -> None:
     """The customer has tried since the first of them."""
     clock = ManualClock()
