@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from emporium.frontend.monitor.sales_record import SHORTEST_GAP_MS
 from tests.browser import browsing
 from tests.browser.browsing import (
     BUY,
@@ -25,6 +26,7 @@ from tests.support.waiting import eventually
 
 VIEWERS = 40
 CHARTS = ("#chart-sales .curve", "#chart-latency .curve")
+MORE_OUTAGES = "before => document.querySelector('#longest').dataset.outages > before"
 
 
 def number_in(page: Any, selector: str) -> float:
@@ -117,7 +119,8 @@ def test_a_purchase_by_keyboard_alone(browser: Browser, store: RunningStore) -> 
 
 @pytest.mark.acceptance
 def test_the_leader_is_killed_from_the_page(browser: Browser, store: RunningStore) -> None:
-    """By keyboard: another one leads, the map strikes the old one out, the timeline marks it."""
+    """By keyboard: another one leads, the map strikes the old one out, the timeline marks it.
+    The timeline and the latency chart show the pause."""
     eventually(store.whole, "a whole store", timeout_s=60)
     old = store.leader("catalog")
     with browser.visit(store.address) as page:
@@ -127,12 +130,16 @@ def test_the_leader_is_killed_from_the_page(browser: Browser, store: RunningStor
         page.keyboard.press("Enter")
         assert is_focused(page, "#break .kill")
         browsing.picture(page, "break-it")
+        outages = int(page.locator("#longest[data-outages]").get_attribute("data-outages"))
         page.keyboard.press("Enter")
         page.wait_for_selector(f'.dead[data-name="{old}"]')
         assert is_focused(page, f'[data-name="{old}"]')
         eventually(lambda: store.leader("catalog") not in {old, ""}, "a new leader")
         says(page, "#leader-catalog", store.leader("catalog"))
         page.wait_for_selector("#lanes .mark.kill")
+        page.wait_for_function(MORE_OUTAGES, arg=outages, polling=100)
+        top = "#chart-latency .axis >> nth=2"
+        eventually(lambda: number_in(page, top) >= SHORTEST_GAP_MS, "the pause in the chart")
         browsing.picture(page, "leader-killed")
         page.keyboard.press("Enter")
         page.locator("#break .start").click()

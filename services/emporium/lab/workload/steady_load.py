@@ -9,8 +9,9 @@ from __future__ import annotations
 
 import contextlib
 import random
+import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
 from typing import Final
@@ -27,6 +28,8 @@ PURCHASE_S: Final = 30.0  # the deadline of one purchase, including its retries
 READ_S: Final = 5.0
 STOP_S: Final = 2.0
 """How long `stop` waits for requests in flight."""
+_LOOKUP_WAIT_S: Final = 0.05
+"""How long a customer waits for its lookup before it goes on."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +42,48 @@ class PaceSettings:
     p: float = 0.5
     restock_token: str = ""  # an operator token; if empty, items are not restocked
     seed: int = 1
+
+
+class _Customer:
+    """Looks up items, and buys after the share `p` of its lookups.
+
+    A frontend measures write downtime only while a purchase waits, so purchases must keep arriving
+    during a failover. Lookups hang then too. A customer therefore leaves a slow lookup running, and
+    buys the item that it saw last. It also spreads its purchases evenly, because independent draws
+    would sometimes skip a whole failover.
+    """
+
+    def __init__(
+        self,
+        look_up: Callable[[], str | None],
+        buy: Callable[[str], None],
+        p: float,
+        chance: random.Random,
+    ) -> None:
+        self._look_up, self._buy, self._p = look_up, buy, p
+        self._due = chance.random()  # the customer buys whenever this reaches 1
+        self._lookup: threading.Thread | None = None
+        self._item: str | None = None
+
+    def visit(self) -> None:
+        """Buy one unit if a purchase is due, and start a lookup unless one is still running."""
+        if (item := self._item) is not None:
+            self._due += self._p
+            if self._due >= 1:
+                self._due -= 1
+                self._buy(item)
+        if self._lookup is None or not self._lookup.is_alive():
+            self._lookup = threading.Thread(target=self._browse, name="lookup", daemon=True)
+            self._lookup.start()
+        self._lookup.join(_LOOKUP_WAIT_S)
+
+    def close(self) -> None:
+        """Wait for the last lookup."""
+        if self._lookup is not None:
+            self._lookup.join()
+
+    def _browse(self) -> None:
+        self._item = self._look_up()
 
 
 class SteadyLoad:
@@ -81,30 +126,36 @@ class SteadyLoad:
             Client(self._frontends, first=number, retry_s=READ_S) as reader,
             Client(self._frontends, first=number, retry_s=PURCHASE_S) as buyer,
         ):
-            yield partial(self._visit, reader, buyer, chance)
+            # Lookups run in another thread, so sharing `chance` would make the run unrepeatable.
+            look_up = partial(self._look_up, reader, random.Random(chance.random()))
+            customer = _Customer(look_up, partial(self._buy, buyer), self.settings.p, chance)
+            with contextlib.closing(customer):
+                yield customer.visit
 
-    def _visit(self, reader: Client, buyer: Client, chance: random.Random) -> None:
-        """Read a random item, restock it if needed, and buy one unit with probability `p`."""
+    def _look_up(self, reader: Client, chance: random.Random) -> str | None:
+        """Read a random item, and restock it if needed. Returns it, or None if the read failed."""
         item = chance.choice(self._items)
         try:
             stock = reader.lookup(item).stock
         except StoreError:
             self._engine.record(failed_reads=1)
-            return
+            return None
         self._engine.record(reads=1)
         if stock < LOW_STOCK and self.settings.restock_token:
             self._restock(item)
-        if chance.random() < self.settings.p:
-            began = time.monotonic()
-            try:
-                result = buyer.buy(item)
-            except StoreError:
-                # A TLS certificate has become invalid. Count the purchase as unknown, which fails
-                # the run.
-                result = None
-            bought, refused = isinstance(result, Recorded), isinstance(result, Refused)
-            outcome = "purchases" if bought else "refused" if refused else "unknown"
-            self._engine.record((time.monotonic() - began) * 1000, **{outcome: 1})
+        return item
+
+    def _buy(self, buyer: Client, item: str) -> None:
+        began = time.monotonic()
+        try:
+            result = buyer.buy(item)
+        except StoreError:
+            # A TLS certificate has become invalid. Count the purchase as unknown, which fails the
+            # run.
+            result = None
+        bought, refused = isinstance(result, Recorded), isinstance(result, Refused)
+        outcome = "purchases" if bought else "refused" if refused else "unknown"
+        self._engine.record((time.monotonic() - began) * 1000, **{outcome: 1})
 
     def _restock(self, item: str) -> None:
         """Restock an item. Several clients may do so at once, which harmlessly adds extra stock."""
