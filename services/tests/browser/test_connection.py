@@ -110,6 +110,25 @@ def test_what_comes_while_the_history_is_on_its_way_is_kept(
         assert past - set(page.evaluate(seconds)) == set()
 
 
+def test_an_outage_that_is_reported_between_two_streams_is_shown(
+    browser: Browser, fake: FakeFrontend, address: str
+) -> None:
+    """No change has come on the first stream, so the second has no event id to resume from."""
+    fake.stream_lasts_s = 0.3
+    with browser.visit(address) as page:
+        page.wait_for_selector('#longest[data-outages="1"]')
+
+        def report_a_gap(route: Any) -> None:
+            fake.stream_lasts_s = 600
+            last = fake.seconds[-1]["at"]
+            fake.gaps.append({"from": last - 600, "to": last})
+            fake.tell("gap", fake.gaps[-1])
+            route.continue_()
+
+        page.route("**/v1/cluster/events", report_a_gap, times=1)
+        page.wait_for_selector('#longest[data-outages="2"]')
+
+
 def test_a_viewer_that_comes_back_is_told_what_it_missed(
     browser: Browser, fake: FakeFrontend, address: str
 ) -> None:

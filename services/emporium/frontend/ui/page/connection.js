@@ -109,7 +109,8 @@ async function readStream() {
     }
     const isStream = answer.ok && answer.headers.get("Content-Type")?.startsWith("text/event-stream");
     if (!isStream) return false;
-    if (performance.now() - lastSecond > 2500) getHistory();
+    // Without an event id, the stream does not repeat what was published since the last one ended.
+    if (!headers["Last-Event-ID"] || performance.now() - lastSecond > 2500) getHistory();
     return await readEvents(answer.body, alive);
   } catch (error) {
     if (stream.signal.reason === "silent") return false;
