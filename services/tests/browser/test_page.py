@@ -124,8 +124,9 @@ def test_the_leader_is_killed_from_the_page(browser: Browser, store: RunningStor
     eventually(store.whole, "a whole store", timeout_s=60)
     old = store.leader("catalog")
     with browser.visit(store.address) as page:
+        before = store.orders()  # the status bar may still show an earlier test's sales
         browsing.start_customers(page)
-        eventually(lambda: number_in(page, "#sales dd") > 0, "purchases a second", timeout_s=30)
+        eventually(lambda: store.orders() > before + 10, "the customers buy")
         page.locator(f'[data-name="{old}"]').focus()
         page.keyboard.press("Enter")
         assert is_focused(page, "#break .kill")
