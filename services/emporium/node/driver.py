@@ -491,8 +491,10 @@ class Driver:
                 transport.broadcast(effects.heartbeat)
         for fact in effects.activity:
             self._on_activity(fact)
-        for call in effects.calls:
-            self._call(transport, call)
+        if effects.calls:
+            with gathered():  # the purchases that a follower forwards share one frame
+                for call in effects.calls:
+                    self._call(transport, call)
         for (role, replica), messages in effects.pushes.items():
             transport.push(role, replica, tuple(messages))
         if len(effects.replies) > 1:

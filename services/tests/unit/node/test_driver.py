@@ -9,6 +9,7 @@ import pytest
 from msgspec import structs
 
 from emporium.contracts._messages import failures
+from emporium.net import gathering
 from emporium.node import driver as driver_module
 from emporium.node.driver import DriverSettings
 from emporium.node.replica import Waiter
@@ -83,6 +84,22 @@ def test_effects_are_applied_in_the_order_of_their_fields() -> None:
         ("push", "order", 2, (QUERY, QUERY)),
     ]
     assert world.steps[1] == [Persisted()]
+
+
+def test_the_calls_of_a_step_share_a_frame() -> None:
+    """So the purchases that a follower forwards wake the leader once."""
+    world, frames = World(), []
+    world.call = lambda *_: gathering.gather(frames.append, b"call") or frames.append([b"call"])
+
+    def react(events: list[object], effects: Effects) -> None:
+        if any(isinstance(event, Request) for event in events):
+            effects.calls.extend(Call("order", 0, each, QUERY, math.inf) for each in range(3))
+
+    world.react = react
+    with driven(world) as driver:
+        driver.submit(request())
+        eventually(lambda: frames, "the calls")
+    assert frames == [[b"call"] * 3]
 
 
 @pytest.mark.parametrize("publishes", [True, False])
