@@ -111,7 +111,7 @@ def compare(route: Route, rounds: int, seconds: int) -> Iterator[tuple[str, bool
             line = (
                 f"{title}: {spread(own).text('{:.0f}')}/s;"
                 f" {BASELINE}: {spread(baseline).text('{:.0f}')}/s;"
-                f" ratio {ratio.text()}, {aim.verdict(ratio.median)}"
+                f" ratio {ratio.text('{:.3f}')}, {aim.verdict(ratio.median)}"
             )
             yield line, aim.met(ratio.median)
 
