@@ -7,21 +7,19 @@ running store, and leaves no process behind. The exit code is the verdict.
 from __future__ import annotations
 
 import argparse
-from collections import Counter
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from pathlib import Path
 
 from emporium.cli._shared.console import Console
-from emporium.contracts.roles import GROUPS
-from emporium.editions import DEFAULT, OURS, designs, find_edition
-from emporium.editions._design_names import number_of
+from emporium.cli._shared.design_layout import DesignLayout
+from emporium.editions import DEFAULT, OURS, find_edition
 from emporium.editions.files import items_as_lines
 from emporium.lab.cluster.local import LocalCluster
 from emporium.lab.report.results import PASSED, Report
 from emporium.lab.scenarios.items import scenario_items
 from emporium.local.folder import StoreFolder
-from emporium.local.layout import CACHE_MODES, DEFAULT_COUNTS, PAIR
+from emporium.local.layout import CACHE_MODES, DEFAULT_COUNTS
 from emporium.local.modes import add_mode, settings_of
 
 Prepare = Callable[[StoreFolder], None]
@@ -73,21 +71,13 @@ def design_store(
     arguments: argparse.Namespace, output: Path
 ) -> AbstractContextManager[LocalCluster]:
     """Like `fresh_store`, for the design `arguments.like` as `up` starts it, but on free ports."""
-    edition = find_edition(designs()[number_of(arguments.like)], arguments.like)
-    defaults = edition.defaults
-    counts = Counter(process.role for process in edition.processes)
-    voters = {role: counts[role] + (counts[role] == PAIR) for role in GROUPS}
-    usual_cache = defaults.cache_mode or ("server" if counts["cache"] else "off")
-    others = {"DIALECT": defaults.dialect, "CACHE_ITEMS": defaults.cache_items}
+    layout = DesignLayout.of(arguments.like)
     return LocalCluster.fresh(
-        {"frontend": counts["frontend"], **voters},
-        items=items_as_lines(edition.items),
-        edition=edition.name,
-        cache_mode=arguments.cache or usual_cache,
-        settings=(
-            *settings_of({"order": defaults.order_mode} | arguments.mode),
-            *((name, str(value)) for name, value in others.items() if value),
-        ),
+        layout.counts,
+        items=items_as_lines(layout.edition.items),
+        edition=layout.edition.name,
+        cache_mode=arguments.cache or layout.cache_mode,
+        settings=(*settings_of(layout.modes | arguments.mode), *layout.settings),
         keep_logs=output,
     )
 
