@@ -265,11 +265,11 @@ def run(
     """Run the named scenarios, or without names all that fit the store, and list the others as
     skipped. The load's items are created if the store lacks them.
 
-    A named scenario that cannot run gets the verdict "not shown". Unless `strict`, it is skipped
-    instead if it does not apply to the store's edition. With `again`, the store has run scenarios
-    1-8 before, so they are skipped. The report (`scenarios.html`, `.md` and `.json`), each
-    scenario's history and the activity logs go to `output_dir`. Raises ValueError for an unknown
-    name, and StoreError.
+    A selected scenario that cannot run gets the verdict "not shown". If it does not apply to the
+    store's edition, it is skipped instead, unless `strict` is set and `names` has its own name or
+    number. With `again`, the store has run scenarios 1-8 before, so they are skipped. The report
+    (`scenarios.html`, `.md` and `.json`), each scenario's history and the activity logs go to
+    `output_dir`. Raises ValueError for an unknown name, and StoreError.
     """
     chosen = choose(names, known)
     options = options or Options()
@@ -283,7 +283,7 @@ def run(
         why = foreign or _obstacle(scenario, store, options, named=bool(names))
         if again and scenario.fresh_store:
             report.left_out[scenario.name] = ONCE
-        elif why and (not names or (foreign and not strict)):
+        elif why and (not names or (foreign and not (strict and _is_named(scenario, names)))):
             report.left_out[scenario.name] = why
         else:
             runs.append(_impossible(scenario, why) if why else scenario)
@@ -305,6 +305,12 @@ def run(
         report.write(output_dir, "scenarios")
     keep_logs(cluster, output_dir / "operation_logs")
     return report
+
+
+def _is_named(scenario: Scenario, names: Sequence[str]) -> bool:
+    """Whether `names` selects the scenario by its name or number, rather than by a range."""
+    numbers = [int(name) for name in names if name.isdecimal()]
+    return scenario.name in names or scenario.number in numbers
 
 
 def _foreign(scenario: Scenario, store: StoreProfile, cluster: Cluster) -> str:

@@ -201,6 +201,16 @@ def test_a_named_scenario_that_cannot_run_fails(
     assert reason in lines[-1]
 
 
+def test_a_range_skips_the_scenarios_of_another_edition(tmp_path: Path) -> None:
+    """Released jobs pass such ranges to any store. A range that leaves nothing to run fails."""
+    with FakeCluster.open("", "stocks") as cluster:
+        report = runner.run(cluster, ["3-4", "4"], tmp_path, lambda _line: None, QUICK, strict=True)
+        empty = runner.run(cluster, ["3-4"], tmp_path, lambda _line: None, QUICK, strict=True)
+    assert list(report.left_out) == ["buy"]
+    assert [(result.name, result.verdict) for result in report.results] == [("race", NOT_SHOWN)]
+    assert not empty.passed
+
+
 def test_a_load_without_a_cached_read_is_not_shown(tmp_path: Path) -> None:
     """A scenario under load without a cached read is "not shown", which fails the run."""
     with FakeCluster.open(fake_replicas.UNCACHED) as cluster:
