@@ -117,6 +117,10 @@ bench: $(READY) ## Measure failover and throughput; plots go to output/
 bench-shop: $(READY) ## Send 1,000,000 visitors through the example shop's page (needs nginx)
 	@$(RUN) -m emporium.lab.bench._page_rush docs/ticket_sale $(ARGS)
 
+.PHONY: bench-routes
+bench-routes: $(READY) ## Compare the designs' purchase routes with /v1/orders (needs wrk)
+	@cd services && ../$(RUN) -m tests.benchmarks.edition_routes $(ARGS)
+
 .PHONY: bench-rivals
 bench-rivals: $(READY) build/rivals/installed ## Compare throughput with PostgreSQL (needs postgresql, redis-server, wrk)
 	@PYTHONPATH=build/rivals $(RUN) -m emporium bench rivals sale $(ARGS)

@@ -69,7 +69,7 @@ def _drop_copies(context: ScenarioContext, store: Store, book: str) -> bool:
 
 
 def search_twice(context: ScenarioContext) -> None:
-    """Search each topic twice; the cache serves the second search."""
+    """Search each topic twice; any cache serves the second search."""
     shelf = _shelf(context)
     marks = begin(context)
     store = context.store()
@@ -82,7 +82,7 @@ def search_twice(context: ScenarioContext) -> None:
 
 
 def lookup_twice(context: ScenarioContext) -> None:
-    """Look up each book twice; the cache serves the second lookup."""
+    """Look up each book twice; any cache serves the second lookup."""
     shelf = _shelf(context)
     marks = begin(context)
     store = context.store()
@@ -97,7 +97,7 @@ def lookup_twice(context: ScenarioContext) -> None:
 
 
 def buy_until_gone(context: ScenarioContext) -> None:
-    """Buy a book until it sells out; the replicas and the cache agree."""
+    """Buy a book until it sells out; the replicas and any cache agree."""
     marks = begin(context)
     store = context.store()
     results = [store.buy_book("1") for _ in range(4)]
