@@ -104,7 +104,10 @@ class Election:
     # --- connection-refused probe (PROTOCOL 2.3) ---
 
     def on_lost(self, event: fx.Lost) -> ev.Happened:
-        """Probe the peer whose connection was lost, if it is the leader."""
+        """Probe the peer whose connection was lost, if it is the leader. A failback to that peer
+        waits anew, because a transfer to a dead replica would stop the writes."""
+        if peer := self.replica.peers.get(event.replica):
+            peer.steady_since = math.inf
         if event.replica == self.replica.leader_id:
             self._probe(event.replica)
         return None

@@ -105,6 +105,15 @@ def test_a_silence_begins_the_wait_for_a_failback_anew() -> None:
     assert 950 <= until_it_leads(made, 0) <= 1_300
 
 
+def test_no_failback_goes_to_a_replica_that_has_just_died() -> None:
+    """The failback would be due before the failure timeout ends, and would stop the writes."""
+    made = group("steady_ms=1000")
+    made.play(["crash 0", "run 300", "start 0", "run 800"])
+    lines = made.play(["crash 0", "run 1500"])
+    assert not [line for line in lines if "transfer_started" in line]
+    assert leaders(made) == 1
+
+
 def test_a_transferred_leadership_does_not_count_as_lost() -> None:
     """However often that happens."""
     made = group("steady_ms=1000")
