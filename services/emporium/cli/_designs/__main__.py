@@ -6,7 +6,6 @@ The exit code is 0 if every step passed, 130 after an interrupt, and otherwise 1
 from __future__ import annotations
 
 import argparse
-import shutil
 import sys
 import time
 import traceback
@@ -16,8 +15,9 @@ from pathlib import Path
 from emporium.admin._inspect.findings import Finding
 from emporium.cli._designs.plan import DESIGNS, Design
 from emporium.cli._designs.report import HTML, MARKDOWN, DesignsReport
-from emporium.cli._designs.steps import Outcome, Step
+from emporium.cli._designs.steps import Outcome, Step, clear
 from emporium.cli._shared.console import Console
+from emporium.editions._design_names import PRESETS, number_of
 from emporium.lab.report import writer
 from emporium.lab.report._matplotlib import require_matplotlib
 from emporium.lab.scenarios.runner import TRACE_FRAMES
@@ -35,8 +35,7 @@ def run(designs: Sequence[Design], output: Path, console: Console) -> int:
             with shielded():
                 report.write(output)
             for design in designs:
-                if (output / design.name).exists():
-                    shutil.rmtree(output / design.name)
+                clear(design.name, output)
             _run_steps(report, output, console)
     except KeyboardInterrupt:
         interrupted = True
@@ -72,11 +71,11 @@ def _attempt(step: Step, design: Design, output: Path, console: Console) -> Outc
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Parse the command line, and run the chosen designs. Returns the exit code."""
-    by_name = {design.name: design for design in DESIGNS}
+    by_number = {number_of(design.name): design for design in DESIGNS}
     parser = argparse.ArgumentParser(
         prog="make designs", description="Repeat the designs' tests and experiments."
     )
-    parser.add_argument("--like", nargs="+", choices=by_name, help="designs to run (default: all)")
+    parser.add_argument("--like", nargs="+", choices=PRESETS, help="designs to run (default: all)")
     parser.add_argument(
         "--output",
         type=Path,
@@ -85,7 +84,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         help="directory for the report (default: %(default)s)",
     )
     arguments = parser.parse_args(argv)
-    chosen = [by_name[name] for name in dict.fromkeys(arguments.like or by_name)]
+    numbers = dict.fromkeys(map(number_of, arguments.like or by_number))
+    chosen = [by_number[number] for number in numbers]
     try:
         require_matplotlib()
         return run(chosen, arguments.output, Console())

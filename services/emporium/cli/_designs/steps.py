@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
@@ -31,6 +32,7 @@ from emporium.local.modes import settings_of
 CLIENTS: Final = (1, 3, 5, 9)
 CUSTOMERS: Final = 5
 IMAGES: Final = "images"
+EVALUATION, SWEEP = "evaluation.json", "sweep.json"
 FAILING_REPLICA, FAILING_ORDER = "order-2", 5
 
 
@@ -54,6 +56,15 @@ class Step:
 
     title: str
     run: Callable[[str, Path, Console], Outcome]
+
+
+def clear(design: str, output: Path) -> None:
+    """Delete what a design's steps write. Its directory may also have the user's files."""
+    for name in ("scenarios", IMAGES):
+        if (output / design / name).exists():
+            shutil.rmtree(output / design / name)
+    for name in (EVALUATION, SWEEP):
+        (output / design / name).unlink(missing_ok=True)
 
 
 # --- scenarios ---
@@ -110,7 +121,7 @@ def response_times(design: str, output: Path, console: Console, requests: int = 
         for cache_mode in dict.fromkeys((OFF, layout.cache_mode))
     }
     found = cost_by_tier.evaluate(CLIENTS, requests, console.line, stores, _operations(layout))
-    writer.write_json(output / design / "evaluation.json", asdict(found))
+    writer.write_json(output / design / EVALUATION, asdict(found))
     evaluation_plots.draw(found, output / design / IMAGES)
     sections = evaluation.in_milliseconds(found, f"{design}/{IMAGES}")
     return Outcome(evaluation_checks(found), sections)
@@ -152,7 +163,7 @@ def caching_and_failures(
     order replica once."""
     asked = replace(_sweep(design, iterations), store_delay_ms=store_delay_ms)
     result = parameter_sweep.measure(asked, console.line)
-    writer.write_json(output / design / "sweep.json", sweep_report.figures(result))
+    writer.write_json(output / design / SWEEP, sweep_report.figures(result))
     sweep_report.draw(result, output / design / IMAGES)
     blocks = [*measurements(result, f"{design}/{IMAGES}"), *sweep_report.conclusions(result)]
     return Outcome(sweep_checks(result), blocks)

@@ -39,8 +39,8 @@ GOOD, BAD = Finding("good", passed=True, detail=""), Finding("bad", passed=False
 
 def passes(design: str, output: Path, _console: Console) -> Outcome:
     """A step that writes a file and passes."""
-    (output / design).mkdir(exist_ok=True)
-    (output / design / "plot.svg").touch()
+    (output / design / "images").mkdir(parents=True, exist_ok=True)
+    (output / design / "images" / "plot.svg").touch()
     return Outcome([GOOD], [Paragraph(f"results of {design}")])
 
 
@@ -93,18 +93,29 @@ def test_a_bad_step_fails_the_run_but_not_the_others(step, reason: str, tmp_path
     assert code == 1 and "Verdict: NOT passed" in report
     assert reason in shown and reason in report
     assert "results of toy-store" in report and "results of bookstore" not in report
-    assert not (tmp_path / "bookstore" / "plot.svg").exists()
+    assert not (tmp_path / "bookstore" / "images" / "plot.svg").exists()
     assert "<broken>" not in (tmp_path / "report.html").read_text("utf-8")
 
 
 def test_an_interrupted_run_does_not_show_the_earlier_one(tmp_path: Path) -> None:
     """The remaining steps do not run, and a user's file stays."""
     run_with(passes, tmp_path)
-    (tmp_path / "notes.txt").touch()
+    (tmp_path / "bookstore" / "server.py").touch()
     code, _, report = run_with(interrupted, tmp_path)
     assert code == 130 and "Verdict: NOT passed" in report
     assert "results of" not in report
-    assert {each.name for each in tmp_path.iterdir()} == {"notes.txt", "report.html", "report.md"}
+    files = {each.name for each in tmp_path.rglob("*") if each.is_file()}
+    assert files == {"server.py", "report.html", "report.md"}
+
+
+def test_a_number_selects_its_design(tmp_path: Path, monkeypatch) -> None:
+    """As it does for `make up`."""
+    chosen = []
+    monkeypatch.setattr(
+        "emporium.cli._designs.__main__.run", lambda found, *_: chosen.extend(found)
+    )
+    main(["--like", "004", "toy-store", "000", f"--output={tmp_path}"])
+    assert [design.name for design in chosen] == ["toy-store", "replicated-bookstore"]
 
 
 def test_an_unknown_design_is_rejected_with_the_choices(tmp_path: Path, capsys) -> None:
