@@ -48,9 +48,9 @@ class _Customer:
     """Looks up items, and buys after the share `p` of its lookups.
 
     A frontend measures write downtime only while a purchase waits, so purchases must keep arriving
-    during a failover. Lookups hang then too. A customer therefore leaves a slow lookup running, and
-    buys the item that it saw last. It also spreads its purchases evenly, because independent draws
-    would sometimes skip a whole failover.
+    during a failover. Lookups hang then too. During a slow lookup, a customer therefore makes its
+    next purchase early, of the item that it saw last. It spreads its purchases evenly, because
+    independent draws would sometimes skip a whole failover.
     """
 
     def __init__(
@@ -61,26 +61,32 @@ class _Customer:
         chance: random.Random,
     ) -> None:
         self._look_up, self._buy, self._p = look_up, buy, p
-        self._due = chance.random()  # the customer buys whenever this reaches 1
+        self._due = chance.random()  # a purchase is due at 1; negative after an early purchase
         self._lookup: threading.Thread | None = None
         self._item: str | None = None
 
     def visit(self) -> None:
-        """Buy one unit if a purchase is due, and start a lookup unless one is still running."""
-        if (item := self._item) is not None:
-            self._due += self._p
-            if self._due >= 1:
-                self._due -= 1
-                self._buy(item)
+        """Buy one unit if a purchase is due, and start a lookup, unless one is still running."""
         if self._lookup is None or not self._lookup.is_alive():
+            if self._item is not None:
+                self._due += self._p
+            if self._due >= 1:
+                self._buy_last_item()
             self._lookup = threading.Thread(target=self._browse, name="lookup", daemon=True)
             self._lookup.start()
         self._lookup.join(_LOOKUP_WAIT_S)
+        if self._lookup.is_alive() and self._p and self._due >= 0:
+            self._buy_last_item()
 
     def close(self) -> None:
         """Wait for the last lookup."""
         if self._lookup is not None:
             self._lookup.join()
+
+    def _buy_last_item(self) -> None:
+        if (item := self._item) is not None:
+            self._due -= 1
+            self._buy(item)
 
     def _browse(self) -> None:
         self._item = self._look_up()

@@ -2,6 +2,7 @@
 
 import threading
 from contextlib import contextmanager, nullcontext
+from random import Random
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -9,7 +10,7 @@ import pytest
 
 from emporium.client.http_client import Recorded
 from emporium.lab.workload import steady_load
-from emporium.lab.workload.steady_load import PaceSettings, SteadyLoad
+from emporium.lab.workload.steady_load import PaceSettings, SteadyLoad, _Customer
 from tests.support.waiting import eventually
 
 
@@ -55,24 +56,31 @@ def running(store, p):
         load.stop()
 
 
-def test_purchases_continue_while_lookups_hang(store):
-    """Write downtime shows only if a purchase waits. The hanging lookups do not pile up."""
-    with running(store, p=0.5) as load:
-        store.reads.clear()
-        eventually(lambda: len(store.hanging) == 2, "both lookups hang")
-        before = load.figures()["purchases"]
-        eventually(lambda: load.figures()["purchases"] > before + 4, "further purchases", 10)
-        assert len(store.hanging) == 2
-        reads = load.figures()["reads"]
-        store.reads.set()
-        eventually(lambda: load.figures()["reads"] > reads + 2, "further lookups")
-
-
-@pytest.mark.parametrize("p", [0, 0.25, 1])
-def test_purchases_keep_their_share_of_the_lookups(store, p, monkeypatch):
-    """They are spread evenly, so that no pause of the store falls between two of them by chance."""
+def test_a_customer_buys_once_while_its_lookup_hangs(store, monkeypatch):
+    """Write downtime shows only if a purchase waits. Further visits add no purchase or lookup."""
+    purchases = []
+    customer = _Customer(lambda: store.lookup("book") and "book", purchases.append, 0.1, Random(1))
     monkeypatch.setattr(steady_load, "_LOOKUP_WAIT_S", None)
+    while not purchases:
+        customer.visit()
+    monkeypatch.setattr(steady_load, "_LOOKUP_WAIT_S", 0)
+    store.reads.clear()
+    try:
+        for _ in range(50):
+            customer.visit()
+        eventually(lambda: store.hanging, "the lookup hangs")
+        assert (len(purchases), len(store.hanging)) == (2, 1)
+    finally:
+        store.reads.set()
+        customer.close()
+
+
+@pytest.mark.parametrize("wait_s", [None, 0], ids=["fast lookups", "slow lookups"])
+@pytest.mark.parametrize("p", [0, 0.25, 1])
+def test_purchases_keep_their_share_of_the_lookups(store, p, wait_s, monkeypatch):
+    """They are spread evenly, so that no pause of the store falls between two of them by chance."""
+    monkeypatch.setattr(steady_load, "_LOOKUP_WAIT_S", wait_s)
     with running(store, p) as load:
         pass
     figures = load.figures()
-    assert figures["purchases"] == pytest.approx(p * figures["reads"], abs=3 if p else 0)
+    assert figures["purchases"] == pytest.approx(p * figures["reads"], abs=5 if p else 0)
