@@ -72,6 +72,6 @@ class Needs:
             self.volumes and not options.volumes and "requires persistent volumes",
             missing and f"requires a fault agent that supports {missing}",
             self.next_tag and not options.next_tag and "requires --next-tag",
-            self.unsold and store.used(self.unsold),
+            self.unsold and not options.new_store and store.used(self.unsold),
         )
         return next((reason for reason in reasons if isinstance(reason, str) and reason), "")

@@ -46,6 +46,7 @@ class Options:
     load: LoadSettings = field(default_factory=LoadSettings)
     hold_s: float = 4.0  # how long to watch for a failback that must not happen
     volumes: bool = True  # whether a killed replica keeps its data
+    new_store: bool = False  # nobody has changed its books, so wrong books are a failure
 
 
 class NotPossibleError(Exception):

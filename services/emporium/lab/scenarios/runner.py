@@ -58,6 +58,7 @@ TRACE_FRAMES = 3
 
 BOOKSTORE = "bookstore"
 _POSSIBLE = "the fault can be made"
+_UNUSABLE = "the store was not ready for an earlier scenario"
 RESTART_GAP_S = 60.0
 """The write downtime limit for scenarios that kill all processes of a role. Nothing sells until
 they restart. Restarting six pods took 8.4 s on a busy machine, and a busier machine can take much
@@ -289,19 +290,25 @@ def run(
             runs.append(_impossible(scenario, why) if why else scenario)
     for name, why in report.left_out.items():
         progress(f"{name} skipped: {why}")
+    report.write(output_dir, "scenarios")  # replaces that of an earlier run
     if runs:
         with Store(cluster.frontends(), token=cluster.operator_token()) as operator:
             options = dataclasses.replace(options, load=_own_items.provide(operator, options.load))
     audit, memory = StoreAudit(), dict[str, MemberStatus]()
-    for scenario in runs:
+    while runs:
+        scenario = runs.pop(0)
         progress(f"{scenario.number:2} {scenario.name}: {scenario.summary}")
         result = ScenarioResult(scenario.number, scenario.name, scenario.summary)
         own = scenario.options(options)
         context = ScenarioContext(cluster, own, result, output_dir, progress, memory)
-        play(context, scenario, audit, f"history-{scenario.number:02}.jsonl")
+        began = play(context, scenario, audit, f"history-{scenario.number:02}.jsonl")
         report.results.append(result)
         progress(_line(result))
         show_kinds(result, progress)
+        if not began and runs:
+            progress(f"the remaining scenarios are skipped: {_UNUSABLE}")
+            report.left_out |= {each.name: _UNUSABLE for each in runs}
+            runs.clear()
         report.write(output_dir, "scenarios")
     keep_logs(cluster, output_dir / "operation_logs")
     return report
@@ -324,7 +331,7 @@ def _obstacle(scenario: Scenario, store: StoreProfile, options: Options, *, name
     """Why a scenario cannot run, or an empty string. Scenarios 1-8 buy the store's own books, so
     they run on a used store only if they are named."""
     why = scenario.needs.unmet(store, options)
-    if scenario.fresh_store and not why:
+    if scenario.fresh_store and not why and not options.new_store:
         return store.used(() if named else _books.ALL)
     return why
 
@@ -372,8 +379,9 @@ def keep_logs(cluster: Cluster, folder: Path) -> None:
 
 def play(
     context: ScenarioContext, scenario: Scenario, audit: StoreAudit, history_file: str = ""
-) -> None:
-    """Run one scenario, and then check the store's state, even if the scenario raised an error."""
+) -> bool:
+    """Run one scenario, and then check the store's state, even if the scenario raised an error.
+    Returns False if the store was in no state to begin it."""
     began, result = time.monotonic(), context.result
     before: list[tuple[dict[str, int], int]] = []
     crash = scenario.follows_a_crash
@@ -396,6 +404,7 @@ def play(
     if history_file:
         history.write(context.output / history_file, operations)
         result.history = history_file
+    return bool(before)
 
 
 def _attempt(context: ScenarioContext, part: Callable[[], object]) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import json
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -209,6 +210,25 @@ def test_a_range_skips_the_scenarios_of_another_edition(tmp_path: Path) -> None:
     assert list(report.left_out) == ["buy"]
     assert [(result.name, result.verdict) for result in report.results] == [("race", NOT_SHOWN)]
     assert not empty.passed
+    assert json.loads((tmp_path / "scenarios.json").read_text("utf-8"))["results"] == []
+
+
+def test_wrong_books_fail_a_new_store(tmp_path: Path) -> None:
+    """Nobody can have bought them, so the course tests are not skipped."""
+    options = dataclasses.replace(QUICK, new_store=True)
+    with FakeCluster.open() as cluster:
+        cluster.store.buy("1", 1, "buy", "a-missing-copy")
+        report = runner.run(cluster, [], tmp_path, print, options, runner.choose(["lookup"]))
+    assert [result.verdict for result in report.results] == [FAILED]
+
+
+def test_a_run_stops_at_a_store_that_does_not_recover(tmp_path: Path, monkeypatch) -> None:
+    """Each later scenario would wait for it again."""
+    monkeypatch.setattr(ScenarioContext, "wait_healthy", Mock(side_effect=TimeoutError))
+    report = run("", ["9-11"], tmp_path)
+    assert [(result.number, result.verdict) for result in report.results] == [(9, FAILED)]
+    written = json.loads((tmp_path / "scenarios.json").read_text("utf-8"))
+    assert list(written["left_out"]) == ["cache-and-frontend", "all-at-once"]
 
 
 def test_a_load_without_a_cached_read_is_not_shown(tmp_path: Path) -> None:

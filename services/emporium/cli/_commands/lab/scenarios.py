@@ -17,6 +17,7 @@ from emporium.cli._shared.temporary_store import (
 from emporium.editions import DEFAULT, designs
 from emporium.editions._design_names import PRESETS, number_of
 from emporium.lab.scenarios import runner
+from emporium.lab.scenarios.context import Options
 from emporium.local.errors import CommandLineError
 from emporium.local.interrupts import stop_signals_interrupt
 from emporium.ops.terminal import plural
@@ -62,9 +63,10 @@ def run_scenarios(arguments: argparse.Namespace, console: Console) -> int:
     count = f" for {plural(len(chosen), 'scenario')}" if arguments.names else ""
     console.line(f"Starting a temporary store{count} …")
     start = design_store if arguments.like else fresh_store
+    options = Options(new_store=arguments.like != "001")  # whose stock does not fit its tests
     with stop_signals_interrupt(), start(arguments, output) as cluster:
         report = runner.run(
-            cluster, arguments.names, output, progress=console.line, strict=bool(arguments.like)
+            cluster, arguments.names, output, console.line, options, strict=bool(arguments.like)
         )
     return conclude(report, output / "scenarios.html", console)
 
