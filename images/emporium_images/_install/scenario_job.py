@@ -64,6 +64,8 @@ def run_job(target: Target, names: Sequence[str]) -> None:
     took = f"after {time.monotonic() - began:.0f} s"
     if failure:
         raise ToolError(f"the test Job failed {took}{failure}.{saved}")
+    if not report:
+        raise ToolError("the test Job ended without a report, so nothing is known to have passed")
     print(f"The test Job passed {took}.{saved}")
 
 

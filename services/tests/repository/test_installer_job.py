@@ -107,8 +107,14 @@ def test_a_lost_connection_repeats_no_line(store, capfd):
         "kubectl *logs --follow p",
         f"echo first; [ -e {marker} ] && echo second || printf sec; : >{marker}",
     )
-    assert install.main(["--test-job="]) == 0
-    assert capfd.readouterr().out.splitlines()[2:-1] == ["first", "second"]
+    install.main(["--test-job="])
+    assert capfd.readouterr().out.splitlines()[2:] == ["first", "second"]
+
+
+def test_a_job_without_a_report_has_not_passed(store):
+    """It also ends with 0 after `--list`, which tests nothing."""
+    store.answer("kubectl *logs --follow p", " 1 search\n")
+    assert install.main(["--test-job=--list"]) == 1
 
 
 def test_an_interrupt_stops_the_job(store, monkeypatch):
