@@ -135,6 +135,8 @@ class LoopRoutes:
     def line_for(self, environ: WSGIEnvironment) -> Line | None:
         """Route a request, and return the queue in which it must wait, if any."""
         method = environ.get("REQUEST_METHOD", "POST")
+        if method == "GET" and self._known.knows(environ):
+            return None  # a known read needs no route
         match = environ[_MATCH] = self._match(environ["PATH_INFO"], method)
         queue = match.view.queue if match else None
         return queue.line if queue and queue.admits(environ) else None
