@@ -41,7 +41,7 @@ def test_every_release(fixture, tmp_path, run):
     unpack(fixture.removesuffix(".tar.xz"), tmp_path)
     before = contents(tmp_path)
     run("verify", tmp_path / "backup")
-    run("verify", "--data", tmp_path / "placed")
+    assert str(tmp_path / "placed") in run("verify", "--data", tmp_path / "placed").out
     assert contents(tmp_path) == before
     for path in (tmp_path / "backup", tmp_path / "placed/replicas/catalog-0" / RESTORE):
         data = bytearray(path.read_bytes())

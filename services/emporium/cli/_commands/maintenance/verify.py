@@ -88,6 +88,7 @@ def verify_store(arguments: argparse.Namespace, console: Console) -> int:
     """Check the store, backup or archive, and print the findings. Exit code 1 if a check fails."""
     subject, findings = _check(arguments, console)
     console.line()
+    console.line(subject)
     show_findings(console, findings)
     if arguments.html:
         result = ScenarioResult(0, "verify", subject, findings)
