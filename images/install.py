@@ -188,7 +188,10 @@ def main(arguments: Sequence[str]) -> int:
         namespace = given.namespace or ("default" if context == "kind-emporium" else "shop")
         names = (context, namespace, given.release)
         where = f"context {context}, namespace {namespace}, release {given.release}"
-        lock = cache.only_one(f"install-{given.release}-{cache.key_of(*names)}")
+        lock = cache.only_one(
+            f"install-{given.release}-{cache.key_of(*names)}",
+            what=f"installing or testing the release {given.release}",
+        )
         if given.test_job is not None:
             command = "test-job"
             print(f"Testing {where}", flush=True)

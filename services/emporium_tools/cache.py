@@ -52,12 +52,12 @@ def provide(name: str, what: str, make: Callable[[Path], None], area: str = IMAG
 
 
 @contextmanager
-def only_one(name: str, area: str = IMAGES) -> Iterator[None]:
-    """Hold a lock, for which another build waits."""
+def only_one(name: str, area: str = IMAGES, what: str = "") -> Iterator[None]:
+    """Hold a lock, for which another build waits. `what` describes it to the user."""
     with (cache_folder(area) / f"{name}.lock").open("w") as lock:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            print(f"Waiting for another process to finish with {name} ...", file=sys.stderr)
+            print(f"Waiting for another process to finish with {what or name} ...", file=sys.stderr)
             fcntl.flock(lock, fcntl.LOCK_EX)
         yield

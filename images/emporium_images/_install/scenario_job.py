@@ -167,7 +167,8 @@ def _show(lines: Iterator[str]) -> list[str]:
     for line in lines:
         if line == REPORT_BEGIN:
             report += itertools.takewhile(REPORT_END.__ne__, lines)
-            print("".join(["\n", *[each for each in report if each][-1:]]), flush=True)
+            verdict = next(filter(None, reversed(report)), "")
+            print("\n" + verdict.replace("**", ""), flush=True)
         else:
             print(line, flush=True)
     return report

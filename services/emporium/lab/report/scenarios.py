@@ -59,7 +59,9 @@ def text(report: Mapping[str, Any]) -> str:
 
 def _overall(report: Mapping[str, Any]) -> Paragraph:
     passed = sum(each["verdict"] == "passed" for each in report["results"])
-    return verdict_line(f"{passed} of {len(report['results'])} scenarios", passed=report["passed"])
+    skipped = f"; {len(report['left_out'])} skipped" if report["left_out"] else ""
+    detail = f"{passed} of {len(report['results'])} scenarios{skipped}"
+    return verdict_line(detail, passed=report["passed"])
 
 
 def _skipped(report: Mapping[str, Any]) -> list[Section]:

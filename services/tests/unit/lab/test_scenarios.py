@@ -181,6 +181,7 @@ def test_without_names_only_what_fits_runs(tmp_path: Path) -> None:
         assert {sale.item for sale in cluster.store.sales[1:]} <= {*LOAD_ITEMS, SCARCE_ITEM}
     assert report.passed, explain(report)
     assert [result.number for result in report.results] == [13]
+    assert "9 skipped" in report.to_text().strip().splitlines()[-1]
     assert "cut" in report.left_out.pop("one-way-cut")
     assert [("book 7" in why) for why in report.left_out.values()] == [True] * 8
 
