@@ -1,4 +1,4 @@
-# Values of a new store on kind, for `make install` and the end-to-end tests.
+# For kind 0.24, and for kind on OrbStack, where NetworkPolicies can block the pods' DNS queries.
+# No command applies this file by itself.
 networkPolicy:
-  # kind's enforcement drops DNS on some hosts, such as OrbStack.
   enabled: false

@@ -25,7 +25,12 @@ import build  # noqa: E402 - checks the Python version and extends the import pa
 # isort: split
 from emporium_images._install import helm, loaders, preflight, scenario_job  # noqa: E402
 from emporium_images._install.rollout import Rollout, restore_log  # noqa: E402
-from emporium_images._install.target import Target, current_context, node_platforms  # noqa: E402
+from emporium_images._install.target import (  # noqa: E402
+    Target,
+    current_context,
+    node_platforms,
+    usual_namespace,
+)
 from emporium_images.source import REGISTRY, ROLES, Source, content_tag, read_source  # noqa: E402
 from emporium_tools import cache, signals  # noqa: E402
 from emporium_tools.errors import ToolError  # noqa: E402
@@ -51,8 +56,7 @@ def _install(
     source = read_source(content_tag(platforms))
 
     def checked_plan() -> helm.Plan:
-        kind = bool(loaders.kind_cluster(nodes))
-        plan = helm.plan(target, registry or REGISTRY, source.version, options, kind=kind)
+        plan = helm.plan(target, registry or REGISTRY, source.version, options)
         preflight.check(target, plan.manifest, nodes)
         return plan
 
@@ -184,8 +188,7 @@ def main(arguments: Sequence[str]) -> int:
     try:
         given = _read_arguments(arguments)
         context = given.context or current_context()
-        # `make kind-up` has always used the namespace `default`.
-        namespace = given.namespace or ("default" if context == "kind-emporium" else "shop")
+        namespace = given.namespace or usual_namespace(context, given.release)
         names = (context, namespace, given.release)
         where = f"context {context}, namespace {namespace}, release {given.release}"
         lock = cache.only_one(

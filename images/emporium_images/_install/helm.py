@@ -61,7 +61,7 @@ def check(options: Sequence[str]) -> None:
                 raise ToolError(f"ARGS cannot contain {option!r}", f"{alternative} instead")
 
 
-def plan(target: Target, registry: str, tag: str, options: Sequence[str], *, kind: bool) -> Plan:
+def plan(target: Target, registry: str, tag: str, options: Sequence[str]) -> Plan:
     """Validate the upgrade against the installed release. Raises ToolError."""
     host, _, repository = registry.rpartition("/")
     image = {"registry": host, "repository": repository, "tag": tag}
@@ -74,15 +74,12 @@ def plan(target: Target, registry: str, tag: str, options: Sequence[str], *, kin
     command += ["-f", f"{charts}/install.yaml"]
     command += ["--set", ",".join(f"image.{key}={value}" for key, value in image.items())]
     release = dry_run(target, command, options)
-    values, is_new = release["config"], release["version"] == 1
-    _check_images(values["image"], image, loaded=registry == REGISTRY)
-    if kind and is_new and "enabled" not in (values.get("networkPolicy") or {}):
-        options = ["-f", f"{charts}/kind-values.yaml", *options]
+    _check_images(release["config"]["image"], image, loaded=registry == REGISTRY)
     hooks = release.get("hooks", [])
     how_to_open = "".join(re.findall(r"Open the store:(?:\n.+)+", release["info"]["notes"]))
     return Plan(
         [*command, *options],
-        is_new=is_new,
+        is_new=release["version"] == 1,
         has_test=any("test" in hook["events"] for hook in hooks),
         how_to_open=how_to_open.replace(
             f"kubectl -n {target.namespace}", shlex.join(target.kubectl())

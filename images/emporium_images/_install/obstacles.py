@@ -7,7 +7,6 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from emporium_images._install.loaders import kind_cluster
 from emporium_images._install.rollout import Rollout
 from emporium_images._install.target import QUERY_S, Object, Target
 from emporium_images.source import REGISTRY
@@ -27,9 +26,6 @@ def class_advice(name: str) -> str:
 
 _LOWER_RESOURCES: Final = "adjust the values under ROLE.resources (docs/operating/sizing.md)"
 _ASK_FOR_QUOTA: Final = "ask for a larger quota"
-_KIND_ADVICE: Final = "if kind's NetworkPolicies block DNS on this host, " + setting_advice(
-    "networkPolicy.enabled=false"
-)
 _PULL_FAILED: Final = r"^(ErrImage|ImagePull)"
 ADVICE: Final = {
     f'{_PULL_FAILED}.*"{REGISTRY}/': "a node lacks the images; run `make images-load`",
@@ -64,17 +60,10 @@ def explain(target: Target, rollout: Rollout) -> list[str]:
         paragraph = f"{name}{others}: {message}"
         if advice := advice_for(message):
             paragraph += f"\n  {advice}"
-        if reason == "Unhealthy" and not rollout.has_ready_catalog() and _has_kind_policies(target):
-            paragraph += f"\n  {_KIND_ADVICE}"
         if reason in {"CrashLoopBackOff", "BackOff", "Unhealthy", "Restoring"}:
             paragraph += _log_of(target, name)
         paragraphs.append(paragraph)
     return paragraphs
-
-
-def _has_kind_policies(target: Target) -> bool:
-    is_kind = kind_cluster(target.get("nodes") or [])
-    return bool(is_kind and target.get("networkpolicies", target.selector))
 
 
 def _messages(target: Target, rollout: Rollout) -> Iterator[tuple[str, str]]:

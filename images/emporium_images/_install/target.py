@@ -89,6 +89,21 @@ def current_context() -> str:
         ) from None
 
 
+def usual_namespace(context: str, release: str) -> str:
+    """`shop`, unless `make kind-up` of release 0.6 or older has put the store into `default`.
+    Raises ToolError."""
+    if context != "kind-emporium":
+        return "shop"
+    old, new = (Target(context, namespace, release) for namespace in ("default", "shop"))
+    # An installed store holds the node port, and an uninstalled one leaves its data in claims.
+    installed = [each for each in (old, new) if each.get("services", each.selector)]
+    with_data = [each for each in (new, old) if each.get("pvc", each.selector)]
+    chosen, *others = dict.fromkeys(each.namespace for each in installed + with_data or [new])
+    for other in others:
+        print(f"The namespace {other} has a store too. NAMESPACE={other} selects it.", flush=True)
+    return chosen
+
+
 def node_platforms(nodes: Sequence[Object]) -> list[str]:
     """The supported platforms of the nodes; empty if no node is visible. Raises ToolError."""
     found = {"{operatingSystem}/{architecture}".format_map(n["status"]["nodeInfo"]) for n in nodes}

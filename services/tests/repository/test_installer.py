@@ -87,6 +87,12 @@ class Tools:
     def objects(self, kinds: str, *items: object) -> None:
         self.answer(f"kubectl *get {kinds} *", {"items": items})
 
+    def store(self, namespace: str, state: str) -> None:
+        """The namespace has a `release`, only the `claims` of an uninstalled one, or nothing."""
+        kinds = {"release": ["services", "pvc"], "claims": ["pvc"], "": []}[state]
+        for kind in kinds:
+            self.answer(f"kubectl *-n {namespace} get {kind} *instance=shop *", {"items": [{}]})
+
     def rendered(self, **claim: str) -> None:
         """The chart's workloads, which kubectl converts to consecutive JSON documents."""
         pod = {"containers": [{"name": "order", "image": "i", "resources": {}}]}
@@ -236,7 +242,7 @@ def test_the_nodes_get_the_tag_of_a_plain_helm_install(tools, arguments):
 def test_loading_reports_what_would_stop_helm(tools, capfd):
     """It still loads, because the user's Helm command may have other values."""
     assert install.main(["--load-only"]) == 0
-    assert "kind-values.yaml" in capfd.readouterr().out.splitlines()[-1]
+    assert capfd.readouterr().out.endswith("charts/emporium --create-namespace --wait\n")
     tools.objects("storageclasses", storage_class("gp2"))
     assert install.main(["--load-only"]) == 0 and len(tools.builds) == 2
     assert "storageClass=gp2" in capfd.readouterr().err
@@ -396,31 +402,24 @@ def test_a_failed_install_names_its_cause(tools, capfd, state, image, named, omi
 
 
 @pytest.mark.parametrize(
-    ("kind", "reason", "message", "advised"),
+    ("reason", "message", "advised"),
     [
-        ("dev", "Unhealthy", "probe", ["networkPolicy"]),
-        ("", "Unhealthy", "probe", []),
-        ("dev", "FailedCreate", "exceeded quota: q, requested: requests.storage=1Gi", ["size"]),
-        ("dev", "FailedCreate", "exceeded quota: q, requested: limits.memory=1Gi", ["resources"]),
-        ("dev", "FailedCreate", "exceeded quota: q, requested: pods=1", []),
-        ("dev", "ProvisioningFailed", 'storageclass.storage.k8s.io "typo" not found', ["Class="]),
-        ("dev", "ProvisioningFailed", "the disk is full", []),
+        ("Unhealthy", "probe", []),
+        ("FailedCreate", "exceeded quota: q, requested: requests.storage=1Gi", ["size"]),
+        ("FailedCreate", "exceeded quota: q, requested: limits.memory=1Gi", ["resources"]),
+        ("FailedCreate", "exceeded quota: q, requested: pods=1", []),
+        ("ProvisioningFailed", 'storageclass.storage.k8s.io "typo" not found', ["Class="]),
+        ("ProvisioningFailed", "the disk is full", []),
     ],
 )
-def test_the_advice_names_only_values_that_can_help(tools, kind, reason, message, advised):
-    """Only kind's NetworkPolicies are known to block DNS."""
-    tools.cluster("any", node(kind=kind))
+def test_the_advice_names_only_values_that_can_help(tools, reason, message, advised):
+    """A failed probe has too many causes for any advice."""
     tools.objects("networkpolicies", {"kind": "NetworkPolicy"})
     tools.pods("PodInitializing")
     tools.objects("events", event("s-catalog-0", reason, message))
     (text,) = obstacles.explain(TARGET, Rollout(TARGET))
     values = ("networkPolicy", "size", "resources", "Class=")
     assert [each for each in values if each in text] == advised
-    tools.pods("PodInitializing", "ready")
-    assert "networkPolicy" not in obstacles.explain(TARGET, Rollout(TARGET))[0]
-    tools.pods("PodInitializing")
-    tools.objects("networkpolicies")
-    assert "networkPolicy" not in obstacles.explain(TARGET, Rollout(TARGET))[0]
 
 
 def test_a_registry_gets_the_supported_platforms_of_the_nodes(tools):
@@ -441,11 +440,38 @@ def test_a_retry_survives_a_registry_with_immutable_tags(tools, monkeypatch):
     assert install.main([REGISTRY]) == 0
 
 
-def test_install_finds_the_store_of_kind_up(tools):
-    """It does not add a second store in the namespace `shop`."""
+@pytest.mark.parametrize(
+    ("in_default", "in_shop", "chosen"),
+    [
+        ("", "", "shop"),
+        ("", "release", "shop"),
+        ("release", "", "default"),
+        ("claims", "", "default"),
+        ("release", "release", "default"),
+        ("release", "claims", "default"),
+        ("claims", "release", "shop"),
+        ("claims", "claims", "shop"),
+    ],
+)
+def test_the_cluster_of_kind_up_keeps_its_store(tools, capfd, in_default, in_shop, chosen):
+    """A release outranks the claims of an uninstalled store, and the other store is named."""
     tools.cluster("kind-emporium", node(kind="emporium"))
+    tools.store("default", in_default)
+    tools.store("shop", in_shop)
     assert install.main([]) == 0
-    assert " -n default " in tools.upgrades()[0]
+    assert f" -n {chosen} " in tools.upgrades()[0]
+    other = "default" if chosen == "shop" else "shop"
+    assert (f"NAMESPACE={other}" in capfd.readouterr().out) == bool(in_default and in_shop)
+
+
+@pytest.mark.parametrize(
+    ("context", "arguments"), [("kind-dev", []), ("kind-emporium", ["--namespace=shop"])]
+)
+def test_a_store_in_default_is_otherwise_left_alone(tools, context, arguments):
+    """Only `make kind-up` ever chose that namespace."""
+    tools.cluster(context, node(kind="emporium"))
+    tools.store("default", "release")
+    assert install.main(arguments) == 0 and " -n shop " in tools.upgrades()[0]
 
 
 def test_permissions_in_the_namespace_are_enough(tools):
@@ -503,15 +529,9 @@ def test_bad_arguments_are_rejected(tools, capfd, arguments):
     assert repr(arguments.split()[-1]) in capfd.readouterr().err and not tools.builds
 
 
-@pytest.mark.parametrize(
-    ("release", "disabled"),
-    [({}, True), ({"version": 2}, False), ({"networkPolicy": {"enabled": True}}, False)],
-)
-def test_kind_starts_without_network_policies(tools, release, disabled):
-    """An installed release and an explicit value keep them."""
-    tools.release(**release)
-    assert install.main([]) == 0
-    assert bool(tools.calls("kind-values.yaml")) == disabled
+def test_kind_gets_the_same_values_as_any_cluster(tools):
+    """A new store has its NetworkPolicies."""
+    assert install.main([]) == 0 and tools.upgrades()[0].endswith(f"image.tag={TAG}")
 
 
 @pytest.mark.parametrize(
@@ -604,6 +624,7 @@ def test_the_tag_follows_the_content_of_the_images(tmp_path, monkeypatch):
 
 def test_kind_up_upgrades_the_release_of_earlier_versions(tools):
     """That release is in the namespace `default`, whatever the current context is."""
+    tools.store("default", "release")
     tools.answer(DRY_RUN, "stop before the build", 1)
     command = ["make", "kind-up", f"PYTHON={sys.executable}", "ARGS=--set 'a=b c'"]
     subprocess.run(command, cwd=source.ROOT, check=False)
