@@ -9,7 +9,7 @@ e2e: $(READY) ## Test install, pod faults and upgrade on Kubernetes (NAMES="21 n
 	@$(E2E_ENV) $(E2E_PYTEST) k8s-tests/tests $(if $(QUICK_TESTS),$(QUICK_TESTS) --quick) $(ARGS)
 
 .PHONY: e2e-full
-e2e-full: $(READY) ## Run every Kubernetes test, repeating each timed fault twice (TESTS=PATH E2E_HELM=4)
+e2e-full: $(READY) ## Run every Kubernetes test, repeating each timed fault twice (TESTS=PATH E2E_HELM=3)
 	@E2E_FULL=1 $(E2E_ENV) $(E2E_PYTEST) $(or $(TESTS),k8s-tests/tests) $(ARGS)
 
 .PHONY: e2e-check

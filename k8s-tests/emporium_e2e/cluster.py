@@ -21,8 +21,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-import yaml  # type: ignore[import-untyped]
-
 from emporium.contracts.roles import ROLES
 from emporium.lab.cluster import fault_injection
 from emporium_e2e.client import Kubectl, wait_until
@@ -55,6 +53,18 @@ NODES: Final = 3
 ZONE: Final = "topology.kubernetes.io/zone"
 CONTEXT, KIND, OWN = "context", "kind", "own"
 BUILD_S, UP_S, LOAD_S, FAULT_S, ASK_S = 3600.0, 600.0, 600.0, 300.0, 60.0
+
+_DEFAULT_HELM: Final = "4"
+"""The major version of the pinned Helm, unless the settings select another."""
+
+_LOCATE_TOOLS: Final = "locate kubectl and helm"
+_CONNECT: Final = "connect to the cluster"
+_INSTALL_PACKAGES: Final = "install Debian packages"
+_INSTALL_TOOLS: Final = "install Kubernetes and Helm"
+_START: Final = f"start a cluster of {NODES} nodes"
+_FINISH_LAYERS: Final = "finish building the images' shared layers"
+_LOAD: Final = f"run `{LOAD_IMAGES}`"
+_LOAD_NEXT: Final = "build and import the images of the next message version"
 
 BY_API: Final = frozenset(
     {
@@ -123,6 +133,7 @@ class Cluster:
 
     kind = CONTEXT
     verbs = BY_API
+    _steps: tuple[str, ...] = (_LOCATE_TOOLS, _CONNECT)
 
     def __init__(self, settings: Settings, why: str) -> None:
         """`why` is the reason of the choice."""
@@ -135,12 +146,16 @@ class Cluster:
         """Whether `prepare` created the cluster, so that `down` removes everything in it."""
         return not self._was_up
 
+    def planned_steps(self, *, next_images: bool) -> list[str]:
+        """The names of the steps that `prepare` will take."""
+        return [*self._steps, *([_LOAD_NEXT] if next_images and _LOAD in self._steps else [])]
+
     def prepare(self, steps: Steps, *, next_images: bool) -> None:
         """Start the cluster and load the images. Raises ToolError."""
         del next_images
-        with steps.step("locate kubectl and helm"):
-            self._tools = _tools(prefer_own=False)
-        with steps.step(f"connect to context {self.settings.context}"):
+        with steps.step(_LOCATE_TOOLS):
+            self._tools = _tools(self.settings, prefer_own=False)
+        with steps.step(_CONNECT):
             self.kubectl("default").text("get", "nodes", "--output=name")
 
     @contextlib.contextmanager
@@ -155,10 +170,10 @@ class Cluster:
             yield env | {"PATH": f"{tools}{os.pathsep}{env['PATH']}", "PYTHON": python}
 
     def _load_images(self, steps: Steps, *, next_images: bool) -> None:
-        with steps.step(f"run `{LOAD_IMAGES}`"), self.user_environment() as env:
+        with steps.step(_LOAD), self.user_environment() as env:
             run(LOAD_IMAGES.split(), BUILD_S, cwd=ROOT, env=env, show_all=True)
         if next_images:
-            with steps.step("build and import the images of the next message version"):
+            with steps.step(_LOAD_NEXT):
                 self.import_images(_build_next_images())
 
     def import_images(self, *archives: Path) -> None:
@@ -230,21 +245,22 @@ class OwnCluster(Cluster):
 
     kind = OWN
     verbs = frozenset(fault_injection.VERBS)
+    _steps = (_INSTALL_PACKAGES, _INSTALL_TOOLS, _START, _FINISH_LAYERS, _LOAD)
 
     def prepare(self, steps: Steps, *, next_images: bool) -> None:
         """Install packages, then build Kubernetes and the images once; they stay in the user's
         cache."""
         _run_cluster_py("able")  # raises ToolError before anything is built
-        with steps.step("install Debian packages"):
+        with steps.step(_INSTALL_PACKAGES):
             _run_cluster_py("packages", deadline_s=BUILD_S, show=True)
         with _building_shared_layers() as wait_for_layers:
-            with steps.step("install Kubernetes and Helm"):
+            with steps.step(_INSTALL_TOOLS):
                 _run_cluster_py("build", deadline_s=BUILD_S, show=True)
-                self._tools = _tools(prefer_own=True)
+                self._tools = _tools(self.settings, prefer_own=True)
             self._was_up = _is_up()
-            with steps.step(f"start a cluster of {NODES} nodes"):
+            with steps.step(_START):
                 _run_cluster_py("up", str(NODES), deadline_s=UP_S, show=True)
-            with steps.step("finish building the images' shared layers"):
+            with steps.step(_FINISH_LAYERS):
                 wait_for_layers()
         self._kubeconfig = Path(_run_cluster_py("kubeconfig").strip())
         self._load_images(steps, next_images=next_images)
@@ -306,24 +322,20 @@ class KindCluster(Cluster):
         *(fault_injection.KILL_PROCESS, fault_injection.FREEZE, fault_injection.THAW),
         *(fault_injection.CUT_NODE, fault_injection.HEAL_NODE, fault_injection.API_OUTAGE),
     }
+    _steps = (_LOCATE_TOOLS, _START, _LOAD)
     MANIFEST: Final = "/etc/kubernetes/manifests/kube-apiserver.yaml"
     ASIDE: Final = "/etc/kubernetes/kube-apiserver.yaml"
     CHAINS: Final = (("INPUT", "-i"), ("OUTPUT", "-o"), ("FORWARD", "-i"), ("FORWARD", "-o"))
 
     def prepare(self, steps: Steps, *, next_images: bool) -> None:
         """Make one node for the control plane and three for pods."""
-        with steps.step("locate kubectl and helm"):
-            self._tools = _tools(prefer_own=False)
+        with steps.step(_LOCATE_TOOLS):
+            self._tools = _tools(self.settings, prefer_own=False)
         self._kubeconfig = OUTPUT / "kind-kubeconfig"
         self._was_up = self.name in run(["kind", "get", "clusters"], ASK_S).decode().split()
-        with steps.step(f"start a kind cluster of {NODES} nodes"):
+        with steps.step(_START):
             self._up()
         self._load_images(steps, next_images=next_images)
-
-    def values(self) -> dict[str, Any]:
-        """Also the values that `make install` gives a new store on kind."""
-        values = yaml.safe_load((ROOT / "charts/kind-values.yaml").read_bytes())
-        return super().values() | dict(values)
 
     def import_images(self, *archives: Path) -> None:
         """Import image archives into every node. Raises ToolError."""
@@ -463,7 +475,7 @@ def pinned_helm(major: str) -> Path:
     return built_tool(HELM_TOOLS[major], BUILD_S, show=True)
 
 
-def _tools(*, prefer_own: bool) -> dict[str, Path]:
+def _tools(settings: Settings, *, prefer_own: bool) -> dict[str, Path]:
     """kubectl and helm: those in PATH, or those that the project builds."""
     found = {name: shutil.which(name) for name in ("kubectl", "helm")}
     if all(found.values()) and not prefer_own:
@@ -471,7 +483,8 @@ def _tools(*, prefer_own: bool) -> dict[str, Path]:
         if b"--reset-then-reuse-values" not in run([tools["helm"], "upgrade", "--help"], ASK_S):
             raise ToolError(f"{tools['helm']} is too old", "install Helm 3.14 or newer")
         return tools
-    printed = _run_cluster_py("tool", "kubectl", "helm", deadline_s=BUILD_S, show=True)
+    helm = HELM_TOOLS[settings.helm or _DEFAULT_HELM]
+    printed = _run_cluster_py("tool", "kubectl", helm, deadline_s=BUILD_S, show=True)
     return dict(zip(("kubectl", "helm"), map(Path, printed.split()), strict=True))
 
 

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from datetime import date
 from pathlib import Path
 
 import pytest
 
 from emporium.lab.cluster import fault_injection
-from emporium_e2e import cluster, session, settings
+from emporium_e2e import client, cluster, session, settings
 from emporium_e2e.cluster import CONTEXT, KIND, OWN, Machine
 from emporium_e2e.settings import Settings
 from emporium_e2e.steps import Steps
@@ -66,6 +67,45 @@ def test_an_old_helm_is_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
     with pytest.raises(ToolError, match=r"helm.*\n.*3\.14"):
         cluster.Cluster(Settings(context="mine"), "").prepare(Steps(), next_images=False)
+
+
+@pytest.fixture
+def commands(monkeypatch: pytest.MonkeyPatch) -> list[tuple[object, ...]]:
+    """No program runs. Returns the arguments of those that were asked for."""
+    asked: list[tuple[object, ...]] = []
+
+    def answer(command: list[object], *_: object, **__: object) -> bytes:
+        asked.append(tuple(command))
+        return " ".join(map(str, command[3:])).encode() if "tool" in command else b""
+
+    monkeypatch.setattr(cluster, "run", answer)
+    monkeypatch.setattr(client, "run", answer)
+    monkeypatch.setattr(cluster.shutil, "which", lambda _name: None)
+    monkeypatch.setattr(cluster, "pinned_helm", lambda major: Path(settings.HELM_TOOLS[major]))
+    monkeypatch.setattr(cluster, "_building_shared_layers", lambda: nullcontext(lambda: None))
+    return asked
+
+
+@pytest.mark.parametrize(("chosen", "tool"), [("", "helm4"), ("3", "helm"), ("4", "helm4")])
+def test_the_own_cluster_installs_one_helm(
+    commands: list[tuple[object, ...]], chosen: str, tool: str
+) -> None:
+    """It is Helm 4 unless the settings select Helm 3."""
+    made = cluster.OwnCluster(Settings(helm=chosen), "")
+    made.prepare(Steps(), next_images=False)
+    assert made.helm == Path(tool)
+    assert {word for words in commands for word in words} & {"helm", "helm4"} == {tool}
+
+
+@pytest.mark.usefixtures("commands")
+@pytest.mark.parametrize("next_images", [False, True])
+@pytest.mark.parametrize("kind", cluster.KINDS)
+def test_a_cluster_takes_the_steps_that_it_has_planned(kind: str, *, next_images: bool) -> None:
+    """The run's total of steps depends on the plan."""
+    made, steps = cluster.KINDS[kind](Settings(), ""), Steps()
+    planned = made.planned_steps(next_images=next_images)
+    made.prepare(steps, next_images=next_images)
+    assert [name for name, _ in steps.done] == planned
 
 
 def test_the_faults_of_each_kind() -> None:
