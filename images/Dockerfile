@@ -11,6 +11,8 @@ ARG NATIVE_PLATFORM=${BUILDPLATFORM:-linux}
 
 # All RUN steps use the builder's own platform, so no target needs emulation.
 FROM --platform=${NATIVE_PLATFORM} ${BUILD_IMAGE} AS build
+COPY images/compile-stdlib.py /tmp/
+RUN PYTHONHASHSEED=0 python3 -B /tmp/compile-stdlib.py
 COPY images/install-packages.sh /tmp/
 
 # --- the locked packages of a service ---
@@ -33,6 +35,7 @@ RUN sh /tmp/install-packages.sh \
 
 # --- what every role runs in ---
 FROM ${BASE_IMAGE} AS runtime
+COPY --from=build /bytecode/ /
 ENV PYTHONPATH=/opt/emporium/services:/opt/emporium/packages \
     PYTHONSAFEPATH=1 \
     PYTHONDONTWRITEBYTECODE=1 \

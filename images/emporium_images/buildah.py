@@ -31,8 +31,6 @@ PATH: Final = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 LOCK: Final = "buildah"
 REPLACE_PYTHON: Final = (
     f"dpkg --purge {PYTHON_PACKAGES} && rm -rf /usr/lib/python3* /var/cache/* /var/log/*"
-    " && PYTHONHASHSEED=0 python3 -B -m compileall -q -f --invalidation-mode unchecked-hash"
-    f" {PREFIX}/lib/python{VERSION}"
 )
 
 

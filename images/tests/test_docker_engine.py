@@ -35,6 +35,9 @@ BUILDX = """#!/bin/sh
 [ "$2" != bake ] || set -- "$@" --file "$DOCKER_CONFIG/offline.hcl"
 exec docker-buildx "$@"
 """
+PRINT_COMPILED = """import sys
+sys.addaudithook(lambda event, details: event == "compile" and print(details[1]))
+"""
 pytestmark = [
     pytest.mark.timeout(0),
     pytest.mark.skipif(
@@ -125,10 +128,22 @@ def registry() -> Iterator[str]:
 
 
 def assert_runs(image: str, role: str) -> None:
-    """The image's user can import the role's program."""
+    """The image's user can import the role's program, and Python compiles no file for that."""
     module = "lab.scenarios.job" if role == "client" else f"http.serve, emporium.{role}"
+    compiled = python_in(image, f"{PRINT_COMPILED}import emporium.{module}").split()
+    assert [name for name in compiled if name.endswith(".py")] == []
+
+
+def python_in(image: str, program: str) -> str:
+    """The output of a program in a read-only container."""
     options = ("--rm", "--read-only", "--network=none", "--entrypoint=python3")
-    cli("run", *options, image, "-c", f"import emporium.{module}")
+    return cli("run", *options, image, "-c", program)
+
+
+def derive(name: str, parent: str, command: str) -> None:
+    """Build an image with one more step."""
+    steps = f"FROM {parent}\nUSER 0\nRUN {command}\n".encode()
+    run(["docker", "buildx", "build", "--network=none", "--tag", name, "-"], COMMAND_S, stdin=steps)
 
 
 def test_an_archive_has_working_images(tmp_path):
@@ -139,6 +154,25 @@ def test_an_archive_has_working_images(tmp_path):
     for role in ROLES:
         for tag in ("saved", "plain"):
             assert_runs(f"localhost/emporium/{role}:{tag}", role)
+
+
+def test_bytecode_is_used_only_with_its_own_source(tmp_path):
+    """The standard library of a cross-build's base, or of a derived image, may differ."""
+    build.build(["cache"], read_source("parent"), tmp_path / "images.tar")
+    change = "echo 'CHANGED = 1' >>$(python3 -c 'import shlex; print(shlex.__file__)')"
+    derive("derived", "localhost/emporium/cache:parent", change)
+    assert python_in("derived", "import shlex; print(shlex.CHANGED)") == "1\n"
+
+
+def test_a_base_image_may_have_debians_python(tmp_path, monkeypatch):
+    """It is in /usr, and has bytecode for some files."""
+    derive("debian-python", os.environ["BASE_IMAGE"], "rm -r /usr/local/*")
+    shutil.copytree(wheels.wheels(base.DEBIAN_PYTHON), tmp_path / "wheels")
+    (tmp_path / "Dockerfile").write_text("FROM debian-python\nCOPY wheels /wheels\n")
+    cli("buildx", "build", "--tag", "debian-base", tmp_path)
+    monkeypatch.setenv("BASE_IMAGE", "debian-base")
+    build.build(["cache"], read_source("debian-python"), tmp_path / "images.tar")
+    assert_runs("localhost/emporium/cache:debian-python", "cache")
 
 
 def test_a_pushed_image_can_be_pulled(registry):

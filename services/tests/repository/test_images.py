@@ -110,7 +110,7 @@ def test_an_image_is_made_of_its_own_rooms(role: str) -> None:
     """And of the packages that are locked for it; the services have theirs in common."""
     packages = "client-packages" if role == "client" else "packages"
     found = re.findall(r"(?m)^COPY --from=(\S+)", target(role))
-    assert found == [packages, f"{role}-rooms"]
+    assert found == ["build", packages, f"{role}-rooms"]
     lock = source.requirements(role).relative_to(ROOT)
     assert f"\nCOPY {lock} /tmp/requirements.txt\n" in target(packages)
 

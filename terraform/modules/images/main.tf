@@ -4,7 +4,8 @@ locals {
 
   # Everything the Dockerfile copies, without the files that .dockerignore excludes.
   inputs = sort(concat(
-    ["images/Dockerfile", "images/docker-bake.hcl", "images/install-packages.sh"],
+    ["images/Dockerfile", "images/docker-bake.hcl"],
+    ["images/compile-stdlib.py", "images/install-packages.sh"],
     ["requirements/runtime.txt", "requirements/client.txt"],
     [
       for name in fileset("${local.root}/services/emporium", "**") : "services/emporium/${name}"
