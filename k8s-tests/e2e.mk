@@ -1,6 +1,6 @@
 # The store on a real Kubernetes: k8s-tests/README.md. Included by the Makefile at the top.
 
-E2E_PYTEST = $(RUN) -m pytest -s -v -o console_output_style=classic
+E2E_PYTEST = $(RUN) -m pytest -s -q
 
 ##@ End-to-end tests on Kubernetes
 

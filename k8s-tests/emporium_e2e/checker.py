@@ -290,8 +290,11 @@ def page(
     circumstances: Mapping[str, str],
     steps: Sequence[tuple[str, float]],
     problems: Sequence[str] = (),
+    *,
+    tests: Sequence[tuple[str, ...]] = (),
 ) -> str:
-    """The whole run as Markdown. `problems` outside of the scenarios fail it, too."""
+    """The whole run as Markdown. `problems` outside of the scenarios fail it, too. `tests` has the
+    name, the verdict and the reason of each other test."""
     count = {word: sum(v.word == word for v in verdicts) for word in (PASSED, FAILED, NOT_RUN)}
     counts = ", ".join(f"{number} {word}" for word, number in count.items() if number)
     wrong = [f"{word} {sum(word in v.wrong for v in verdicts)}" for word in NEEDED.values()]
@@ -309,14 +312,19 @@ def page(
         " fail the run, because the result depends on the speed of the machine."
     )
     durations = DataTable(("Step", "Seconds"), [(name, f"{took:.1f}") for name, took in steps])
+    words = {*(v.word for v in verdicts), *(test[1] for test in tests)}
     blocks: list[Block] = [
-        verdict_line(counts, passed=count[PASSED] > 0 and not count[FAILED] and not problems),
+        verdict_line(counts, passed=PASSED in words and FAILED not in words and not problems),
         Bullets([f"{name}: {value}" for name, value in circumstances.items()]),
-        *([Section("Other failures", [Bullets(problems)])] if problems else []),
-        Section("Scenarios", [scenarios, violations]),
-        Section("Thresholds", [note, targets]),
-        Section("Step durations", [durations]),
     ]
+    if problems:
+        blocks.append(Section("Other failures", [Bullets(problems)]))
+    if verdicts:
+        blocks.append(Section("Scenarios", [scenarios, violations]))
+        blocks.append(Section("Thresholds", [note, targets]))
+    if tests:
+        blocks.append(Section("Tests", [DataTable(("Test", "Verdict", "Reason"), list(tests))]))
+    blocks.append(Section("Step durations", [durations]))
     return markdown(Document("Emporium on Kubernetes", blocks))
 
 

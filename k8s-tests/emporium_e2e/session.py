@@ -8,6 +8,7 @@ import os
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import partial
 from typing import Final
 
 from emporium.lab.scenarios import job as job_program
@@ -18,7 +19,7 @@ from emporium_e2e.cluster import OUTPUT, ROOT, Cluster
 from emporium_e2e.settings import CI_REPEATS, FULL_REPEATS, Settings
 from emporium_e2e.settings import read as read_settings
 from emporium_e2e.steps import Steps, report
-from emporium_e2e.workload import JobOutcome, JobSettings, Shop
+from emporium_e2e.workload import JobOutcome, JobSettings, Shop, print_job_line
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
 
@@ -34,6 +35,7 @@ REPEAT_S: Final = 120.0
 """Added for each further fault of every kind; 60 s were measured on two processors."""
 NOT_FINISHED: Final = "the run has not finished"
 GIT_S: Final = 30.0
+_JOB_STEP: Final = "run the scenario job"
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,13 +47,21 @@ class RunResult:
     rows: list[ThresholdRow]
     circumstances: dict[str, str]
     steps: Steps
+    tests: Sequence[tuple[str, ...]] = ()  # see `checker.page`
+
+    def troubles(self) -> list[str]:
+        """The reason why the job has ended early, if it has."""
+        return [f"scenario job: {self.outcome.trouble}"] if self.outcome.trouble else []
 
     def page(self, problems: Sequence[str]) -> str:
         """The whole run as Markdown, with `problems` outside of the job."""
-        failure = [f"scenario job: {self.outcome.trouble}"] if self.outcome.trouble else []
-        verdicts = list(self.verdicts.values())
         return checker.page(
-            verdicts, self.rows, self.circumstances, self.steps.done, [*failure, *problems]
+            list(self.verdicts.values()),
+            self.rows,
+            self.circumstances,
+            self.steps.done,
+            [*self.troubles(), *problems],
+            tests=self.tests,
         )
 
 
@@ -141,6 +151,26 @@ def choose_cluster(settings: Settings) -> Cluster:
     return cluster.KINDS[kind](settings, why)
 
 
+def scenario_steps(names: Sequence[str], rounds: int) -> list[str]:
+    """The steps of `run_scenarios`: the job, and each scenario in each round."""
+    chosen = [SCENARIOS[name] for name in names]
+    again = [each for each in chosen if not each.fresh_store] * (rounds - 1)
+    return [_JOB_STEP, *(f"scenario {each.number} {each.name}" for each in (*chosen, *again))]
+
+
+def _show_job_line(steps: Steps, line: str) -> None:
+    """Print a line of the job's log. A scenario's first and last line become those of a step."""
+    name, _, text = f"scenario {line.lstrip()}".partition(": ")
+    if name not in steps.plan:
+        print_job_line(line)
+    elif text == SCENARIOS[name.rpartition(" ")[2]].summary:
+        steps.reach(name)
+        steps.report(f"{name} ...")
+        print_job_line(f"   {text}")
+    else:
+        steps.report(f"{name}: {text}")
+
+
 def run_scenarios(shop: Shop, settings: Settings, steps: Steps) -> RunResult:
     """Run the job, judge its report and write the page. Raises ToolError."""
     kind = shop.cluster.kind
@@ -157,8 +187,8 @@ def run_scenarios(shop: Shop, settings: Settings, steps: Steps) -> RunResult:
         next_tag=cluster.NEXT_TAG if NEXT in names else "",
         extra_args=settings.job_args,
     )
-    with steps.step(f"run {len(names)} scenarios"):
-        outcome = shop.run_job(job)
+    with steps.step(_JOB_STEP):
+        outcome = shop.run_job(job, partial(_show_job_line, steps))
     reports = checker.read_reports(outcome.folders)
     known = [(scenario.number, name) for name, scenario in SCENARIOS.items()]
     verdicts = checker.judge(known, reports, excused_scenarios(settings, kind), outcome.trouble)
@@ -174,29 +204,29 @@ def run_scenarios(shop: Shop, settings: Settings, steps: Steps) -> RunResult:
 
 
 def print_result(found: RunResult) -> None:
-    """Print the verdicts and the thresholds."""
+    """Print the failures and the thresholds. The job has printed its own verdicts."""
     for verdict in found.verdicts.values():
-        why = f": {verdict.why}" if verdict.why else ""
-        report(f"{verdict.number:2} {verdict.name}: {verdict.word}{why}")
+        if verdict.word == checker.FAILED:
+            report(f"scenario {verdict.number} {verdict.name}: {verdict.word}: {verdict.why}")
     if measured := checker.comparison(found.rows):
         report(f"thresholds:\n{measured}")
 
 
 def write_page(found: RunResult, problems: Sequence[str]) -> None:
     """Write the page."""
-    path = OUTPUT / PAGE
-    path.write_text(found.page(problems), encoding="utf-8")
-    report(f"wrote {path.relative_to(ROOT)}")
+    (OUTPUT / PAGE).write_text(found.page(problems), encoding="utf-8")
 
 
-def finish(found: RunResult, failed: Sequence[str], exit_code: int) -> None:
-    """Write the page once more at the end of the session, with the `failed` tests (without those
-    that only show a scenario's verdict), and with the exit code where nothing else explains it."""
-    problems = [f"failed: {name}" for name in failed]
-    explained = problems or any(v.word == checker.FAILED for v in found.verdicts.values())
-    if exit_code and not explained:
+def finish(found: RunResult, failed: Sequence[str], exit_code: int) -> list[str]:
+    """Write the page once more at the end of the session, with the reasons why the run has `failed`
+    besides its verdicts, and with the exit code where nothing else explains it. Returns all
+    failures that are no verdict."""
+    problems = list(failed)
+    words = [*(v.word for v in found.verdicts.values()), *(test[1] for test in found.tests)]
+    if exit_code and not (problems or found.troubles() or checker.FAILED in words):
         problems.append(f"pytest exited with status {exit_code}")
     write_page(found, problems)
+    return [*found.troubles(), *problems]
 
 
 def circumstances(shop: Shop, settings: Settings) -> dict[str, str]:

@@ -19,7 +19,7 @@ import sys
 import tarfile
 import threading
 import time
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final, NamedTuple, Self
@@ -91,6 +91,11 @@ class JobOutcome:
     trouble: str = ""
     folders: list[Path] = field(default_factory=list)
     lines: list[str] = field(default_factory=list)
+
+
+def print_job_line(line: str) -> None:
+    """Print one line of a job's log at once."""
+    print(f"job| {line}", flush=True)
 
 
 class Shop:
@@ -244,8 +249,9 @@ class Shop:
 
     # --- the job ---
 
-    def run_job(self, job: JobSettings) -> JobOutcome:
-        """Start the scenario job, be its fault agent until it ends, and fetch its report."""
+    def run_job(self, job: JobSettings, show: Callable[[str], None] = print_job_line) -> JobOutcome:
+        """Start the scenario job, be its fault agent until it ends, and fetch its report. `show`
+        gets each line of its log."""
         node = self.job_node()
         report(f"the scenario job runs on {node.name}")
         agent = FaultAgent(self.cluster, self.kubectl, self.helm, STORE, node.name)
@@ -255,7 +261,7 @@ class Shop:
         with agent, self.evidence_of_failure():
             self.helm.upgrade(f"--values={values}", wait_s=INSTALL_S)
             agent.job_started()
-            return self._serve(self._job_pod(), agent, job.deadline_s)
+            return self._serve(self._job_pod(), agent, job.deadline_s, show)
 
     def job_node(self) -> JobNode:
         """A ready node without a primary. Raises ToolError when there is none."""
@@ -290,10 +296,16 @@ class Shop:
         wait_until("the scenario job's pod is running", START_S, runs, state)
         return str(found[0]["metadata"]["name"])
 
-    def _serve(self, pod: str, agent: FaultAgent, deadline_s: float) -> JobOutcome:
+    def _serve(
+        self,
+        pod: str,
+        agent: FaultAgent,
+        deadline_s: float,
+        show: Callable[[str], None] = print_job_line,
+    ) -> JobOutcome:
         """Answer the job's requests until its pod has ended. Returns what is known of its end."""
         outcome = JobOutcome()
-        with Follower(self.kubectl, pod) as follower:
+        with Follower(self.kubectl, pod, show) as follower:
             try:
                 self._serve_until_its_end(pod, agent, deadline_s, outcome)
                 what = "the job's log and exit status are available"
@@ -464,10 +476,13 @@ class Follower:
     """Prints the job's log as it grows, without the report, which is fetched as files. After a lost
     connection it continues with the next line."""
 
-    def __init__(self, kubectl: Kubectl, pod: str) -> None:
+    def __init__(
+        self, kubectl: Kubectl, pod: str, show: Callable[[str], None] = print_job_line
+    ) -> None:
         """Prepare to follow the log of `pod`."""
         self._kubectl = kubectl
         self._pod = pod
+        self._show = show
         self._stopped = threading.Event()
         self._thread = threading.Thread(target=self._follow, name="follower", daemon=True)
         self._child: subprocess.Popen[bytes] | None = None
@@ -511,5 +526,5 @@ class Follower:
     def _print(self, line: str) -> None:
         self._in_report = self._in_report or line == job_report.BEGIN
         if not self._in_report:
-            print(f"job| {line}", flush=True)
+            self._show(line)
         self._in_report = self._in_report and line != job_report.END

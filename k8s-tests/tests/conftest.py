@@ -1,17 +1,17 @@
-"""One store for the whole session: a cluster, a namespace, an installed chart, one scenario job.
+"""One cluster for the session, and one shared store, on which the scenario job runs.
 
-Files run in alphabetical order. Those before test_install.py use stores of their own.
+The tests of the shared store come first, so that the scenarios' verdicts come early. The store is
+then removed, and the other tests install their own. Within each group, files run in alphabetical
+order.
 """
 
 from __future__ import annotations
 
 import contextlib
-import os
 import shutil
 import sys
-from collections.abc import Generator, Iterator
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -20,19 +20,17 @@ sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
 from emporium_e2e import session as e2e
 from emporium_e2e._controllers.process import Fabric, fabric_of
+from emporium_e2e._plugin import CLEAN_UP, INSTALL, REMOVE, Run, uses
 from emporium_e2e._s3 import Bucket, bucket_beside
 from emporium_e2e.cluster import CONTEXT, OUTPUT, OWN, Cluster, build_release_images
 from emporium_e2e.session import RunResult
 from emporium_e2e.settings import Settings
 from emporium_e2e.steps import Steps, report
 from emporium_e2e.workload import Shop
-from emporium_tools import signals
-from emporium_tools.errors import ToolError
 from emporium_tools.signals import uninterrupted
 from tests.support.s3_server import DEFAULT, available
 
-FOUND = pytest.StashKey[RunResult]()
-FAILED = pytest.StashKey[list[str]]()
+RUN = pytest.StashKey[Run]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -43,112 +41,84 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Start without failed tests."""
-    config.stash[FAILED] = []
-
-
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport(
-    item: pytest.Item,
-) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Record failed tests, without those of a scenario's verdict, which the page has anyway."""
-    report = yield
-    if report.failed and not (report.when == "call" and item.name.startswith("test_scenario[")):
-        when = "" if report.when == "call" else f" ({report.when})"
-        item.config.stash[FAILED].append(f"{item.name}{when}")
-    return report
-
-
-@pytest.hookimpl(trylast=True)
-def pytest_sessionfinish(session: pytest.Session, exitstatus: int) -> None:
-    """Write the page once more after the clean-up, with the result of the whole run."""
-    judged = session.config.stash.get(FOUND, None)
-    if judged is not None:
-        e2e.finish(judged, session.config.stash[FAILED], int(exitstatus))
-
-
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Remove pytest's time limit: every wait has its own deadline, and a limit would leave faults
-    in place."""
-    for item in items:
-        item.add_marker(pytest.mark.timeout(0))
-
-
-@contextlib.contextmanager
-def exit_on_error() -> Iterator[None]:
-    """End the session with the reason: without a store no test can run."""
-    try:
-        yield
-    except ToolError as error:
-        pytest.exit(f"e2e: {error}", returncode=1)
+    """Add the plugin."""
+    config.stash[RUN] = Run()
+    config.pluginmanager.register(config.stash[RUN])
 
 
 @pytest.fixture(scope="session")
-def settings() -> Iterator[Settings]:
-    """The settings from the environment, for the only run."""
-    signals.unwind()
-    with contextlib.ExitStack() as stack:
-        with exit_on_error():
-            found = e2e.read(os.environ)
-            stack.enter_context(e2e.only_run())
-        yield found
+def e2e_run(pytestconfig: pytest.Config) -> Run:
+    """The plugin."""
+    return pytestconfig.stash[RUN]
 
 
 @pytest.fixture(scope="session")
-def steps() -> Steps:
+def settings(e2e_run: Run) -> Settings:
+    """The settings from the environment."""
+    return e2e_run.settings
+
+
+@pytest.fixture(scope="session")
+def steps(e2e_run: Run) -> Steps:
     """The steps with their durations."""
-    return Steps()
-
-
-def selected(request: pytest.FixtureRequest, test: str) -> tuple[str, ...]:
-    """The parameters with which this session runs a test."""
-    return tuple(item.callspec.id for item in request.session.items if item.originalname == test)
+    return e2e_run.steps
 
 
 @pytest.fixture(scope="session")
 def releases(request: pytest.FixtureRequest) -> tuple[str, ...]:
     """The releases whose rolling upgrades this session tests."""
-    return selected(request, "test_rolling_upgrade_and_rollback")
+    test = "test_rolling_upgrade_and_rollback"
+    return tuple(item.callspec.id for item in request.session.items if item.originalname == test)
 
 
 @pytest.fixture(scope="session")
-def cluster(
-    settings: Settings, steps: Steps, releases: tuple[str, ...], request: pytest.FixtureRequest
-) -> Iterator[Cluster]:
+def cluster(e2e_run: Run, steps: Steps, request: pytest.FixtureRequest) -> Iterator[Cluster]:
     """A cluster that is up and has the images."""
-    runs_scenarios = any("found" in item.fixturenames for item in request.session.items)
-    with exit_on_error():
-        chosen = e2e.choose_cluster(settings)
+    chosen = e2e_run.cluster
     try:
-        with exit_on_error():
-            next_images = e2e.NEXT in e2e.scenarios_of(settings, chosen.kind) and runs_scenarios
-            chosen.prepare(steps, next_images=next_images)
-        with ThreadPoolExecutor(1) as pool:
-            if chosen.kind != CONTEXT and not settings.names:
-                # Fills the cache during the first tests. The upgrade test repeats a failed build.
-                for release in releases:
-                    pool.submit(build_release_images, release)
-            yield chosen
+        with e2e_run.ending_on_error(request.session):
+            chosen.prepare(steps, next_images=e2e_run.next_images)
+        yield chosen
     finally:
-        if settings.keep:
-            report("E2E_KEEP=1: keeping the cluster")
-        else:
-            with uninterrupted():
+        with uninterrupted():
+            with contextlib.suppress(OSError):  # the terminal may be gone
+                steps.reach(CLEAN_UP)
+                steps.report(f"{CLEAN_UP} ...")
+            if e2e_run.settings.keep:
+                report("E2E_KEEP=1: keeping the cluster")
+            else:
                 chosen.down()
 
 
+@pytest.fixture(autouse=True)
+def _numbered(e2e_run: Run, request: pytest.FixtureRequest) -> None:
+    """Begin the test's step, after those that the session's fixtures take."""
+    if not uses(request.node, "shop"):
+        request.getfixturevalue("_own_stores")
+    e2e_run.begin_test(request.node.nodeid)
+
+
+@pytest.fixture(scope="session")
+def _own_stores(cluster: Cluster, steps: Steps, releases: tuple[str, ...]) -> Iterator[None]:
+    """Free the CPU time of the shared store, and begin the builds that would have disturbed its
+    scenarios. They fill the cache during the next tests; the upgrade test repeats a failed one."""
+    if REMOVE in steps.plan:
+        with steps.step(REMOVE):
+            Shop(cluster, cluster.settings.namespace).remove_namespace(wait=not cluster.temporary)
+    with ThreadPoolExecutor(1) as pool:
+        for release in releases if cluster.kind != CONTEXT else ():
+            pool.submit(build_release_images, release)
+        yield
+
+
 @pytest.fixture
-def full(settings: Settings) -> None:
-    """Skip the test in `make e2e`, before it creates a namespace."""
-    if not settings.full:
-        pytest.skip("e2e-full only: requires further installations")
+def full() -> None:
+    """Marks a test that only `make e2e-full` runs."""
 
 
 @pytest.fixture
 def empty(cluster: Cluster, settings: Settings, request: pytest.FixtureRequest) -> Iterator[Shop]:
     """An empty namespace that is named after the test's file."""
-    if settings.names:
-        pytest.skip("NAMES selects scenarios only")
     name = request.path.stem.removeprefix("test_").replace("_", "-")
     with Shop(cluster, f"{settings.namespace}-{name}", name).temporary_namespace() as made:
         yield made
@@ -177,13 +147,14 @@ def fabric(cluster: Cluster, tmp_path: Path, request: pytest.FixtureRequest) -> 
 
 
 @pytest.fixture(scope="session")
-def shop(cluster: Cluster, settings: Settings, steps: Steps) -> Iterator[Shop]:
-    """The store, installed where `restricted` is enforced."""
+def shop(cluster: Cluster, e2e_run: Run, request: pytest.FixtureRequest) -> Iterator[Shop]:
+    """The shared store, installed where `restricted` is enforced."""
+    settings = e2e_run.settings
     made = Shop(cluster, settings.namespace)
-    with exit_on_error():
+    with e2e_run.ending_on_error(request.session):
         made.make_namespace()
     try:
-        with exit_on_error(), steps.step("install the chart"):
+        with e2e_run.ending_on_error(request.session), e2e_run.steps.step(INSTALL):
             made.install()
         yield made
     finally:
@@ -195,13 +166,8 @@ def shop(cluster: Cluster, settings: Settings, steps: Steps) -> Iterator[Shop]:
 
 
 @pytest.fixture(scope="session")
-def found(
-    shop: Shop, settings: Settings, steps: Steps, request: pytest.FixtureRequest
-) -> RunResult:
+def found(shop: Shop, e2e_run: Run, request: pytest.FixtureRequest) -> RunResult:
     """The result of the scenario job; the page is written."""
-    if request.config.getoption("--quick") and not settings.names:
-        settings = replace(settings, names=selected(request, "test_scenario"))
-    with exit_on_error():
-        judged = e2e.run_scenarios(shop, settings, steps)
-    request.config.stash[FOUND] = judged
-    return judged
+    with e2e_run.ending_on_error(request.session):
+        e2e_run.found = e2e.run_scenarios(shop, e2e_run.job_settings, e2e_run.steps)
+    return e2e_run.found

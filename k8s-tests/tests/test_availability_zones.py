@@ -28,8 +28,6 @@ VALUES = {
 @pytest.fixture
 def store(spread: str, cluster: Cluster, settings: Settings) -> Iterator[Shop]:
     """An empty namespace. The mock nodes and their pods are removed afterwards."""
-    if settings.names:
-        pytest.skip("NAMES selects scenarios only")
     if cluster.kind == CONTEXT:
         pytest.skip("the tests must not add nodes to an existing cluster")
     with Shop(

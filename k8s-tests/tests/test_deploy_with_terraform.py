@@ -74,8 +74,6 @@ DEFAULT_VALUES = {
 @pytest.fixture
 def store(cluster: Cluster, settings: Settings) -> Iterator[Shop]:
     """A store without a namespace yet. Its StorageClass has the namespace's name."""
-    if settings.names:
-        pytest.skip("NAMES selects scenarios only")
     if cluster.kind == CONTEXT:
         pytest.skip("an existing cluster would create a real load balancer")
     shop = Shop(cluster, f"{settings.namespace}-terraform", "terraform")

@@ -34,7 +34,6 @@ from emporium_e2e.cluster import (
 )
 from emporium_e2e.customers import checked_load
 from emporium_e2e.fault_agent import ROLL_S
-from emporium_e2e.settings import Settings
 from emporium_e2e.steps import Steps, report
 from emporium_e2e.workload import CHART, READY_S, RELEASE, STORE, STORE_SELECTOR, Shop
 from emporium_tools.errors import ToolError
@@ -46,10 +45,8 @@ HEALTH_PORTS = {"catalog": 10001, "order": 10011}
 FIRST_REPLACED = f"{STORE}-catalog-2"
 
 
-@pytest.fixture(scope="module", autouse=True)
-def _can_import_images(cluster: Cluster, settings: Settings, releases: tuple[str, ...]) -> None:
-    if settings.names:
-        pytest.skip("NAMES selects scenarios only")
+@pytest.fixture(autouse=True)
+def _can_import_images(cluster: Cluster, releases: tuple[str, ...]) -> None:
     if cluster.kind == CONTEXT:
         pytest.skip("the tests cannot import images into an existing cluster")
     for release in releases:  # waits for the background builds, which would slow an upgrade

@@ -102,8 +102,6 @@ def sell_through_deletions(store: Shop, edition: str, settings: Settings, steps:
 @pytest.mark.parametrize("edition", HELM)
 def test_lifecycle(edition: str, cluster: Cluster, steps: Steps) -> None:
     """Install, `helm test --logs`, an upgrade after `kubectl scale`, and a leader's deletion."""
-    if cluster.settings.names:
-        pytest.skip("NAMES selects scenarios only")
     store = Shop(cluster, f"{cluster.settings.namespace}-{edition}", edition)
     with store.temporary_namespace():
         with steps.step(f"install the {edition} edition"):

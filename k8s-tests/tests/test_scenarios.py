@@ -20,7 +20,7 @@ def test_scenario(found: RunResult, name: str) -> None:
     and no gap is long."""
     verdict = found.verdicts[name]
     if verdict.word == checker.NOT_RUN:
-        pytest.skip(f"not run: {verdict.why}")
+        pytest.skip(verdict.why)
     assert verdict.word == checker.PASSED, verdict.why
 
 

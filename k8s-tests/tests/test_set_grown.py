@@ -11,7 +11,6 @@ from emporium.client.addresses import direct_request
 from emporium_e2e.customers import buying
 from emporium_e2e.fault_agent import ROLL_S
 from emporium_e2e.session import RunResult
-from emporium_e2e.settings import Settings
 from emporium_e2e.workload import PODS, STORE, Shop
 
 MORE = 5
@@ -41,11 +40,10 @@ def grow(shop: Shop) -> None:
     assert budget["status"]["disruptionsAllowed"] == 1
 
 
-def test_a_set_of_five_rolls_out(shop: Shop, found: RunResult, settings: Settings) -> None:
+@pytest.mark.usefixtures("full")
+def test_a_set_of_five_rolls_out(shop: Shop, found: RunResult) -> None:
     """The catalog goes from three voters to five and back, and every request of the customers is
     answered."""
-    if not settings.full:
-        pytest.skip("e2e-full only: requires four rollouts")
     assert found.verdicts
     with shop.evidence_of_failure():
         # Helm recreates missing objects: the scenario job must not start again.

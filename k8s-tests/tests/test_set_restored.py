@@ -17,7 +17,6 @@ from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium_e2e.fault_agent import ROLL_S
 from emporium_e2e.rights import MATRIX, rights_of
 from emporium_e2e.session import RunResult
-from emporium_e2e.settings import Settings
 from emporium_e2e.workload import STORE, Shop
 
 BACKUP = f"{STORE}-backup"
@@ -30,16 +29,14 @@ def emporium(*words: object) -> None:
     assert cli.main([str(word) for word in words]) == 0
 
 
+@pytest.mark.usefixtures("full")
 def test_a_backup_of_the_cronjob_is_restored(
     shop: Shop,
     found: RunResult,
-    settings: Settings,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """The store has exactly the orders that it had, without the one after the backup, and sells."""
-    if not settings.full:
-        pytest.skip("e2e-full only: stops the store")
     assert found.verdicts
     kubectl = tmp_path / "kubectl"
     command = shlex.join(["env", f"KUBECONFIG={shop.kubectl.env.get('KUBECONFIG', '')}"])

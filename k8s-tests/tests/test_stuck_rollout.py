@@ -12,7 +12,6 @@ from emporium.lab.scenarios.items import LOAD_ITEMS
 from emporium_e2e.client import wait_until
 from emporium_e2e.fault_agent import ROLL_S
 from emporium_e2e.session import RunResult
-from emporium_e2e.settings import Settings
 from emporium_e2e.workload import STORE, Shop
 
 FIRST_REPLACED = f"{STORE}-catalog-2"
@@ -29,11 +28,10 @@ def waits_for_its_image(shop: Shop) -> bool:
     return has_new_image and "Image" in reason
 
 
-def test_a_stuck_roll_out_is_rolled_back(shop: Shop, found: RunResult, settings: Settings) -> None:
+@pytest.mark.usefixtures("full")
+def test_a_stuck_roll_out_is_rolled_back(shop: Shop, found: RunResult) -> None:
     """With a missing image the other two replicas go on selling, and after the rollback all pods
     are ready."""
-    if not settings.full:
-        pytest.skip("e2e-full only: requires two rollouts")
     assert found.verdicts
     with shop.evidence_of_failure():
         # Helm recreates missing objects: the scenario job must not start again.

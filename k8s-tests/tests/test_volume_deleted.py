@@ -20,7 +20,6 @@ from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
 from emporium.local.folder import StoreFolder
 from emporium_e2e.customers import buying
 from emporium_e2e.fault_agent import FaultAgent
-from emporium_e2e.settings import Settings
 from emporium_e2e.steps import report
 from emporium_e2e.workload import STORE, Shop
 
@@ -37,11 +36,10 @@ def kubectl_of(shop: Shop, path: Path) -> str:
     return str(path)
 
 
-def test_a_deleted_volume_is_filled_again(shop: Shop, settings: Settings, tmp_path: Path) -> None:
+@pytest.mark.usefixtures("full")
+def test_a_deleted_volume_is_filled_again(shop: Shop, tmp_path: Path) -> None:
     """A backup of each group loses its claim and its pod while customers buy. It fetches all sales
     and is a voter again, and every customer has the right orders."""
-    if not settings.full:
-        pytest.skip(f"e2e-full only: writes {SALES:,} sales into six volumes")
     folder = StoreFolder(tmp_path / "sold")
     write_sold_store(folder, SALES, report, parse_items(scenario_items()))
     own = pods.Pods(shop.namespace, STORE, kubectl_of(shop, tmp_path / "kubectl"))

@@ -52,7 +52,7 @@ def test_a_run_has_passed_only_at_its_end(folder: Path) -> None:
     ("trouble", "failed", "code", "why"),
     [
         ("the job's pod is out of reach", [], 1, "the job's pod is out of reach"),
-        ("", ["test_a_new_installation"], 1, "- failed: test_a_new_installation"),
+        ("", ["test_a_new_installation"], 1, "- test_a_new_installation"),
         ("", [], 2, "status 2"),
     ],
 )

@@ -17,7 +17,7 @@ from tests.support.repository import ROOT, refuse, texts
 SEPARATE = ("services/tests/browser", "services/tests/chart")
 # These programs run all tests of a directory.
 CHECKERS = {"charts/check.py": "services/tests/chart", "terraform/check.py": "terraform/tests"}
-OWN_STORE = re.compile(r"settings\.names|def \w+\([^)]*\b(empty|start)\b")
+OWN_STORE = re.compile(r"def \w+\([^)]*\b(cluster|empty|start)\b")
 
 
 @pytest.fixture(scope="module")
