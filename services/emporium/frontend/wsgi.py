@@ -38,7 +38,7 @@ from emporium.http._overload.request_queue import Line, RequestPermits
 from emporium.http._process.health import Health, HealthServer
 from emporium.http._web import audit, web
 from emporium.http._web.feeds import Feed
-from emporium.http._web.loop_routes import ON_LOOP_START
+from emporium.http._web.loop_routes import ENDS_DRAIN, ON_LOOP_START
 from emporium.leases.client import CacheClient
 from emporium.leases.holder import LeaseHolder
 from emporium.net import gathering, outgoing
@@ -141,6 +141,7 @@ def build(settings: FrontendSettings, edition: Edition) -> Flask:
     )
     app = create_app(dependencies)
     app.extensions[ON_LOOP_START] = lambda loop: gathering.gather_until(loop.call_soon)
+    app.extensions[ENDS_DRAIN] = lambda: cluster.closed
     readiness = Readiness(cluster, observer.peers)
     connections.on_heartbeat(lambda _: readiness.observe())
     _start(settings, metrics, status, readiness, Live(dependencies), connections)

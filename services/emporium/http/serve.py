@@ -17,6 +17,11 @@ import sys
 from collections.abc import Mapping
 from typing import Any, Final
 
+if __name__ == "__main__":
+    # The first process of a container receives only the signals that it handles. Without this
+    # handler, a pod that is deleted during the imports would run until it is killed.
+    signal.signal(signal.SIGTERM, lambda number, _frame: os._exit(128 + number))
+
 import emporium.http._process.gunicorn_environment  # noqa: F401 (must precede gunicorn)
 
 # isort: split

@@ -180,6 +180,41 @@ def test_a_frontend_stays_open_for_a_while_after_sigterm(tmp_path: Path) -> None
         assert frontend.wait() == 0
 
 
+@pytest.mark.acceptance
+def test_a_frontend_without_replicas_stops_at_once(tmp_path: Path) -> None:
+    """It answers a waiting request with 503, and waits for neither its deadline nor the drain."""
+    (tmp_path / "long_drain.py").write_text(
+        "import os, sys\n"
+        "from emporium.http import serve\n"
+        "serve.FrontendAsgiWorker.drain_ms = 600_000\n"
+        "serve.GRACE_S = 600\n"
+        "sys.exit(serve.main(sys.argv[1:], os.environ))\n"
+    )
+    unused = f"127.0.0.1:{ports.free_base('127.0.0.1', [0, 1_000])}"
+    settings = {"EMPORIUM_REQUEST_TIMEOUT_MS": "60000", "EMPORIUM_CACHE_MODE": "off"}
+    settings |= {"EMPORIUM_CATALOG": unused, "EMPORIUM_ORDER": unused}
+    with (
+        served(tmp_path, "frontend", module="long_drain", **settings) as frontend,
+        closing(frontend.connect()) as connection,
+    ):
+        eventually(lambda: frontend.get("/v1/openapi.json"), "an answer")
+        connection.request("GET", "/v1/items/1")
+        assert frontend.get("/v1/openapi.json")  # so the request above has been accepted
+        frontend.process.terminate()
+        assert connection.getresponse().status == 503
+        connection.close()
+        assert frontend.wait() == 0
+
+
+def test_sigterm_is_handled_during_the_imports(tmp_path: Path) -> None:
+    """The first process of a container does not receive a signal that has no handler."""
+    (tmp_path / "gunicorn.py").write_text("import signal\nprint('importing')\nsignal.pause()\n")
+    with served(tmp_path, "order", module=serve.__name__, PYTHONUNBUFFERED="1") as role:
+        eventually(lambda: role.logged("importing"), "the imports")
+        role.process.terminate()
+        assert role.wait() == 128 + signal.SIGTERM
+
+
 def test_a_kept_connection_is_answered_during_the_good_bye(tmp_path: Path) -> None:
     """Keep-alive holds until the end."""
     with served(tmp_path, "catalog") as replica, closing(replica.connect()) as connection:

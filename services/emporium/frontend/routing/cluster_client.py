@@ -21,6 +21,7 @@ from emporium.frontend.routing.view import ClusterChange, ClusterView, ObservedL
 from emporium.ops import errors
 from emporium.ops.clock import SYSTEM, Clock
 from emporium.ops.coroutines import Wakeup, on_loop, run_blocking
+from emporium.ops.lifecycle import PROCESS
 from emporium.ops.telemetry import logs
 from emporium.ops.ticker import Ticker
 from emporium.replication.messages import Heartbeat
@@ -269,8 +270,17 @@ class ClusterClient:
 
     @property
     def closed(self) -> bool:
-        """Whether the process is ending."""
-        return self._closed
+        """Whether requests should stop retrying, because the process is ending, or is shutting down
+        and has no stream to any replica. The whole store is then stopping, and waiting would only
+        delay this frontend's replacement. Heartbeats do not count here, because they also seem
+        to stop when this process stalls."""
+        if self._closed or not PROCESS.shutting_down:
+            return self._closed
+        return not any(
+            self.connected(role, replica)
+            for role, addresses in self._view.addresses.items()
+            for replica in range(len(addresses))
+        )
 
     @property
     def last_change(self) -> int:

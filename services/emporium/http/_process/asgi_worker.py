@@ -12,6 +12,7 @@ import os
 import signal
 import socket
 import threading
+from collections.abc import Callable
 from functools import cached_property, partial
 from types import SimpleNamespace
 from typing import Any, ClassVar, Final
@@ -27,7 +28,7 @@ from emporium.http._server.dispatcher import Dispatcher, Responder
 from emporium.http._server.https import HttpsConnection
 from emporium.http._server.listener import Listener
 from emporium.http._web import request_log
-from emporium.http._web.loop_routes import ON_LOOP_START
+from emporium.http._web.loop_routes import ENDS_DRAIN, ON_LOOP_START
 from emporium.ops import _certificate_files, coroutines
 from emporium.ops.clock import SYSTEM
 from emporium.ops.coroutines import Wakeup
@@ -36,7 +37,8 @@ from emporium.ops.lifecycle import PROCESS, leave_at_once
 from emporium.ops.telemetry import logs
 
 DRAIN_MS: Final = 3_000.0
-"""How long a frontend stays open after SIGTERM."""
+"""How long a frontend stays open after SIGTERM, unless it loses all replicas."""
+_DRAIN_POLL_MS: Final = 50.0
 TICK_S: Final = 0.25
 _IDLE_TICK_S: Final = 1.0  # without connections
 
@@ -99,6 +101,7 @@ class AsgiWorker(Worker):  # type: ignore[misc]
     quitting = False
     _leaving = _serving = False
     stopped: Wakeup | None = None
+    _ends_drain: Callable[[], bool] = staticmethod(lambda: False)
 
     @cached_property
     def config(self) -> Any:
@@ -143,6 +146,7 @@ class AsgiWorker(Worker):  # type: ignore[misc]
             responder = Responder(self.wsgi, self.cfg.threads, self.app.found.patience_ms)
         except RuntimeError as error:
             leave_at_once(f"cannot start {self.cfg.threads} threads: {error}", FatalError.exit_code)
+        self._ends_drain = getattr(self.wsgi, "extensions", {}).get(ENDS_DRAIN, self._ends_drain)
         self._serving = True
         try:
             uvloop.run(_serve(self, responder))
@@ -170,10 +174,11 @@ class AsgiWorker(Worker):  # type: ignore[misc]
             super().handle_quit(sig, frame)
 
     def _leave(self) -> None:
-        started = SYSTEM.now_ms()
+        until = SYSTEM.now_ms() + self.drain_ms
         _log.info("shutting down")
         PROCESS.leave()
-        SYSTEM.sleep_ms(self.drain_ms - (SYSTEM.now_ms() - started))
+        while SYSTEM.now_ms() < until and not self._ends_drain():
+            SYSTEM.sleep_ms(_DRAIN_POLL_MS)
         self._stop()
 
     def _stop(self) -> None:

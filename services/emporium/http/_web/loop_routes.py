@@ -42,6 +42,9 @@ LOOP_ROUTES: Final = "emporium.loop_routes"
 ON_LOOP_START: Final = "emporium.on_loop_start"
 """The key in `app.extensions` of an optional startup callback. The worker calls it with the event
 loop, in that loop's thread."""
+ENDS_DRAIN: Final = "emporium.ends_drain"
+"""The key in `app.extensions` of an optional predicate, which the worker polls during the drain
+period after SIGTERM. It returns True if the app can no longer serve requests."""
 REMEMBERED_PATHS: Final = 4_096
 # The WSGI environment key under which `line_for` caches the route that it has matched.
 _MATCH: Final = "emporium.match"
