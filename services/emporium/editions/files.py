@@ -2,6 +2,8 @@
 
 A config file has one `type,ip:port` line for each process. Blank lines, and spaces and tabs around
 a field, are ignored. A `FileError` names the file, the line and the field that is wrong.
+
+The reader of item files is imported on demand: it is large, and only a catalog replica uses it.
 """
 
 from __future__ import annotations
@@ -19,7 +21,7 @@ from emporium.contracts._rules.supply_rules import NO_OWN_LIMIT
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.csv_table import csv_lines
 from emporium.contracts.edition import ConfiguredProcess
-from emporium.editions.item_files import reader
+from emporium.editions.item_files._options import MAX_ITEMS
 from emporium.editions.item_files.drafts import ReadOptions
 from emporium.editions.item_files.init_lines import init_line
 from emporium.editions.money import cents_as_text
@@ -40,7 +42,7 @@ __all__ = [
     "read_items",
 ]
 
-MOST_ITEMS = reader.MAX_ITEMS
+MOST_ITEMS = MAX_ITEMS
 TABLE_HEADS = (["name", "price", "stock"], ["name", "price", "quantity"])
 ROLES = ("frontend", "cache", "catalog", "order")
 _HOST = re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9.-]{0,251}[A-Za-z0-9])?")
@@ -52,11 +54,15 @@ _LAST_PORT = 65_535
 
 def read_items(path: str | Path, topic: str = "items") -> tuple[InitialItem, ...]:
     """Read the items of a file. Items without a topic get `topic`. Raises FileError."""
+    from emporium.editions.item_files import reader  # noqa: PLC0415
+
     return reader.read(path, ReadOptions(topic)).items
 
 
 def parse_items(text: str, name: str = "items", topic: str = "items") -> tuple[InitialItem, ...]:
     """Parse the items in `text`. `name` is the file name in error messages. Raises FileError."""
+    from emporium.editions.item_files import reader  # noqa: PLC0415
+
     return reader.parse(text, name, ReadOptions(topic)).items
 
 

@@ -19,8 +19,6 @@ from flask import Flask
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.edition import Edition
 from emporium.editions import EditionError, find_edition
-from emporium.editions.item_files import reader
-from emporium.editions.item_files.columns import checked_choices
 from emporium.editions.item_files.drafts import ReadOptions
 from emporium.ops.config.settings import CatalogSettings, Settings
 from emporium.ops.errors import SettingsError
@@ -67,6 +65,8 @@ def _initial_items(
         except ValueError as error:
             raise ValueError(f"invalid item file: {error}") from None
 
+    if not settings.items_file and settings.items_stock < 0:
+        return lambda: edition.items
     with suppress(OSError):
         if settings.items_file and Path(settings.items_file).stat().st_size > LARGE_FILE_BYTES:
             return read
@@ -89,6 +89,9 @@ def _read_items(settings: CatalogSettings, edition: Edition) -> tuple[InitialIte
         return tuple(
             each if stock is None else replace(each, stock=stock) for each in edition.items
         )
+    from emporium.editions.item_files import reader  # noqa: PLC0415 (see `editions.files`)
+    from emporium.editions.item_files.columns import checked_choices  # noqa: PLC0415
+
     try:
         columns = checked_choices(msgspec.json.decode(settings.items_columns or "{}", type=dict))
     except (ValueError, msgspec.DecodeError) as error:

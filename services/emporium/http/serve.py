@@ -21,6 +21,7 @@ if __name__ == "__main__":
     # The first process of a container receives only the signals that it handles. Without this
     # handler, a pod that is deleted during the imports would run until it is killed.
     signal.signal(signal.SIGTERM, lambda number, _frame: os._exit(128 + number))
+    gc.disable()  # until `run`: collections would slow down the imports, and free little
 
 import emporium.http._process.gunicorn_environment  # noqa: F401 (must precede gunicorn)
 
@@ -144,6 +145,7 @@ class RoleServer(BaseApplication):  # type: ignore[misc]
         # Exclude the existing objects from garbage collection. A collection in the worker would
         # write to the pages that it shares with the master, and force the kernel to copy them.
         gc.freeze()
+        gc.enable()
         limit_fragmentation()
         OneWorkerArbiter(self).run()
 

@@ -215,6 +215,26 @@ def test_sigterm_is_handled_during_the_imports(tmp_path: Path) -> None:
         assert role.wait() == 128 + signal.SIGTERM
 
 
+@pytest.mark.acceptance
+def test_a_role_starts_with_garbage_collection_and_without_the_item_reader(tmp_path: Path) -> None:
+    """Collection is off only during the first imports, and the large reader is loaded on demand."""
+    edition = tmp_path / "garden"
+    edition.mkdir()
+    (edition / "openapi.yaml").write_text("paths: {}")
+    (edition / "__init__.py").write_text(
+        "import gc, os, sys\n"
+        "from emporium.editions import OURS, find_edition\n"
+        "import emporium.catalog.wsgi, emporium.order.wsgi, emporium.frontend.wsgi\n"
+        "list(map(find_edition, OURS))\n"
+        "reader = 'emporium.editions.item_files.reader' in sys.modules\n"
+        "print(f'gc={gc.isenabled()} {reader=}', flush=True)\n"
+        "os._exit(1)\n"
+    )
+    with served(tmp_path, "catalog", module=serve.__name__, EMPORIUM_EDITION="garden") as role:
+        role.wait()
+        assert role.logged("gc=True reader=False")
+
+
 def test_a_kept_connection_is_answered_during_the_good_bye(tmp_path: Path) -> None:
     """Keep-alive holds until the end."""
     with served(tmp_path, "catalog") as replica, closing(replica.connect()) as connection:

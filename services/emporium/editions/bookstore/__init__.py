@@ -13,9 +13,11 @@ preset `bookstore`). `config_001` has one process per role, on the ports 8000 to
 
 from __future__ import annotations
 
+from functools import cached_property
 from importlib import import_module, resources
 from typing import Any, Final
 
+from emporium.contracts.activity import InitialItem
 from emporium.contracts.edition import Edition
 from emporium.editions._design_names import number_of
 from emporium.editions.activity import line_of
@@ -35,8 +37,12 @@ class Bookstore(Edition):
             raise LookupError(design)
         books = "init_001_tests" if design == "bookstore" else f"init_{number or DESIGNS[0]}"
         self.items_file = _data(books)
-        self.items = read_items(self.items_file)
         self.processes = read_config(_data(f"config_{number}")) if design else ()
+
+    @cached_property
+    def items(self) -> tuple[InitialItem, ...]:  # type: ignore[override]
+        """The books of `items_file`, read on first use."""
+        return read_items(self.items_file)
 
     def routes(self, role: str, dependencies: Any) -> Any:
         """Build a role's routes. They are imported lazily, because each role's container image

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
-from typing import Literal
+from typing import Final, Literal
 
 from emporium.contracts.activity import InitialItem
+
+MAX_ITEMS: Final = 100_000
 
 
 @dataclass(frozen=True, slots=True)

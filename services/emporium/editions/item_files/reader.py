@@ -40,6 +40,7 @@ from emporium.editions.item_files import (
     woocommerce,
 )
 from emporium.editions.item_files._lost_rules import RoomNames, UnusedCells
+from emporium.editions.item_files._options import MAX_ITEMS as MAX_ITEMS  # noqa: PLC0414 (released)
 from emporium.editions.item_files._quantities import (
     DuplicateError,
     Stocks,
@@ -62,7 +63,6 @@ from emporium.editions.item_files.sheet import MAX_CELL_CHARACTERS, SEPARATORS, 
 from emporium.editions.text_files import FileError
 from emporium.ledger._item_export import RECORD_COLUMN
 
-MAX_ITEMS: Final = 100_000
 MAX_TITLE_ROWS: Final = 50
 NO_STOCK: Final = (
     "missing stock is read as 0; see --column stock=NAME, or --stock N if no row has a stock"

@@ -13,11 +13,13 @@ An edition's own package has its items, the processes of its designs, and its pa
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import cached_property
 from importlib import import_module, resources
 from typing import Any, Final
 
 import yaml  # type: ignore[import-untyped]
 
+from emporium.contracts.activity import InitialItem
 from emporium.contracts.edition import COURSE, Edition, StoreDefaults
 from emporium.editions._design_names import number_of
 from emporium.editions.activity import line_of
@@ -44,8 +46,12 @@ class Market(Edition):
         self.dialects = tuple(name for edition, name in DIALECTS if edition == self.name)
         ending = f"_{number}" if design else ""
         self.items_file = self._data(f"items{ending}.csv")
-        self.items = read_items(self.items_file, self.name)
         self.processes = read_config(self._data(f"config{ending}")) if design else ()
+
+    @cached_property
+    def items(self) -> tuple[InitialItem, ...]:  # type: ignore[override]
+        """The items of `items_file`, read on first use."""
+        return read_items(self.items_file, self.name)
 
     def _data(self, name: str) -> str:
         """The path of a data file."""

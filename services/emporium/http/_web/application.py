@@ -13,13 +13,13 @@ import re
 import secrets
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from functools import partial
+from functools import cache, partial
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, Final
 
 from flask import Flask, Response, current_app, request
 from werkzeug.exceptions import NotFound
-from werkzeug.routing import BaseConverter
+from werkzeug.routing import BaseConverter, Rule
 
 from emporium.contracts._messages.no_route import NO_ROUTE
 from emporium.http._overload.request_queue import Queued
@@ -68,6 +68,7 @@ def make_app(
     app.config["MAX_CONTENT_LENGTH"] = limits.max_body_bytes
     app.config["MAX_FORM_MEMORY_SIZE"] = limits.max_body_bytes
     app.config["PROVIDE_AUTOMATIC_OPTIONS"] = False  # only the documented methods are answered
+    app.url_rule_class = MatchingRule
     app.url_map.merge_slashes = False  # a topic in a path may start with "/" or contain "//"
     app.url_map.converters["rest"] = RestOfPath
     app.register_error_handler(Exception, _answer_error)
@@ -125,6 +126,15 @@ class RestOfPath(BaseConverter):
 
     part_isolating = False
     regex = r"[\s\S]+"
+
+
+class MatchingRule(Rule):
+    """A route that compiles its URL builders only if `url_for` needs them. No built-in route does,
+    and compiling them takes most of the time that Flask needs to register a route."""
+
+    def _compile_builder(self, append_unknown: bool = True) -> Callable[..., tuple[str, str]]:  # noqa: FBT001, FBT002
+        builder = cache(partial(super()._compile_builder, append_unknown))
+        return lambda rule, /, **values: builder()(rule, **values)
 
 
 class Traced:
