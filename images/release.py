@@ -7,7 +7,7 @@
     images/release.py push REGISTRY                     the chart, beside the images
 
 The address of the sources stands in pyproject.toml alone, under [project.urls]. Package, images and
-chart take it from there.
+chart take it from there, and so does the README's command that installs the published chart.
 """
 
 from __future__ import annotations
@@ -53,6 +53,11 @@ UNRELEASED: Final = "## Unreleased\n"
 TARGET: Final = ROOT / "output" / "release"
 CHARTS: Final = TARGET / "chart"
 LINK: Final = re.compile(r"\]\((?!https?:|#)([^)\s]+)\)")
+_GITHUB: Final = re.compile(r"(?i)https://(?:www\.)?github\.com/([^/]+/[^/]+?)(?:\.git)?/?")
+_LOCAL_INSTALL: Final = re.compile(
+    r"(?m)^(helm install shop charts/emporium .*\n(?:.*\n)*?```\n\n)(?:.*`helm install .*oci://.*\n\n)?"
+)
+"""The README's first installation to the end of its code block, and any published chart's line."""
 RUN_S: Final = 600
 TOOLS_S: Final = 3600  # Helm is built once
 
@@ -79,6 +84,8 @@ def set_version(version: str, url: str) -> None:
             _write(name, replaced((ROOT / name).read_text("utf-8"), pattern, version))
         if url:
             _write("pyproject.toml", with_url((ROOT / "pyproject.toml").read_text("utf-8"), url))
+        readme = (ROOT / "README.md").read_text("utf-8")
+        _write("README.md", _with_published_chart(readme, read_source()))
         heading = f"{UNRELEASED}\n## {version} - {time.strftime('%Y-%m-%d')}\n"
         _write(str(CHANGES), changes.replace(UNRELEASED, heading, 1))
         run([sys.executable, ROOT / "charts" / "check.py", "render"], TOOLS_S, show_all=True)
@@ -123,6 +130,22 @@ def with_url(project: str, url: str) -> str:
     section = "[project.urls]\n"
     rest = re.sub(r"(?s)\[project\.urls\]\n.*?\n\n", "", project)
     return rest.replace("[project.scripts]\n", f'{section}Source = "{url}"\n\n[project.scripts]\n')
+
+
+def _with_published_chart(readme: str, source: Source) -> str:
+    """The README with a command that installs this version from where the GitHub workflow publishes
+    it, or without one if the sources are not on GitHub. Raises ToolError."""
+    line = ""
+    if repository := _GITHUB.fullmatch(source.url):
+        line = (
+            "To skip the build, install the published release, which requests 3 GiB of memory:"
+            f" `helm install shop oci://ghcr.io/{repository[1].lower()}/emporium"
+            f" --version {source.version} -n shop --create-namespace --wait`.\n\n"
+        )
+    text, found = _LOCAL_INSTALL.subn(lambda match: match[1] + line, readme, count=1)
+    if line and not found:
+        raise ToolError("README.md has no code block with `helm install shop charts/emporium`")
+    return text
 
 
 def _write(name: str, text: str) -> None:

@@ -13,11 +13,14 @@ import release
 import yaml  # type: ignore[import-untyped]
 from emporium_images.source import Source, read_source
 
+from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
 from tests.support import chart
 from tests.support.repository import ROOT
 
 SOURCES = "https://shop.example/emporium"
+GITHUB = "https://github.com/Books/My.Shop"
+README = (ROOT / "README.md").read_text("utf-8")
 COMMAND_S = 250
 
 
@@ -71,6 +74,32 @@ def test_without_addresses_the_chart_is_that_of_the_checkout(tmp_path: Path) -> 
         assert (made / name).read_bytes() == (chart.CHART / name).read_bytes()
 
 
+@pytest.mark.parametrize("ending", ["", "/", ".git"])
+def test_the_readme_installs_the_chart_that_the_workflow_publishes(ending: str) -> None:
+    """The workflow's registry is the repository's name in lowercase."""
+    workflow = (ROOT / ".github/workflows/ci.yaml").read_text("utf-8")
+    assert "REGISTRY=ghcr.io/${GITHUB_REPOSITORY,,}" in workflow
+    text = release._with_published_chart(README, Source("1.2.3", url=GITHUB + ending))
+    assert "helm install shop oci://ghcr.io/books/my.shop/emporium --version 1.2.3 " in text
+
+
+def test_the_readme_names_only_the_newest_published_chart() -> None:
+    """Nothing publishes a repository that is not on GitHub."""
+    plain = release._with_published_chart(README, Source("1.0.0"))
+    first = release._with_published_chart(plain, Source("1.0.0", url=GITHUB))
+    second = release._with_published_chart(first, Source("2.0.0", url=GITHUB))
+    assert "oci://" not in plain and first.count("oci://") == 1
+    assert second == first.replace("--version 1.0.0", "--version 2.0.0")
+    assert release._with_published_chart(second, Source("2.0.0", url=GITHUB)) == second
+    assert release._with_published_chart(second, Source("3.0.0", url=SOURCES)) == plain
+
+
+def test_a_readme_without_a_place_for_the_chart_stops_the_release() -> None:
+    """Otherwise the line would be lost without notice."""
+    with pytest.raises(ToolError, match="README"):
+        release._with_published_chart("# Emporium\n", Source("1.0.0", url=GITHUB))
+
+
 @pytest.mark.parametrize("stale", release.PLACES)
 def test_a_tag_must_match_every_version(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], stale: str
@@ -106,7 +135,7 @@ def test_a_release_is_a_tagged_commit_and_its_files(tmp_path: Path) -> None:
     text = changes.read_text("utf-8").replace(heading, f"{heading}\nA change.\n", 1)
     changes.write_text(text, "utf-8")
     git("commit", "--all", "--message", "A change")
-    run([*program, "version", version, "--url", SOURCES], COMMAND_S)
+    run([*program, "version", version, "--url", GITHUB], COMMAND_S)
     run([*program, "files", "--registry", "registry.example/emporium"], COMMAND_S)
     assert git("describe") == f"v{version}"
     assert git("status", "--porcelain") == ""
@@ -115,4 +144,5 @@ def test_a_release_is_a_tagged_commit_and_its_files(tmp_path: Path) -> None:
     with tarfile.open(clone / f"output/release/chart/emporium-{version}.tgz") as files:
         about = yaml.safe_load(files.extractfile("emporium/Chart.yaml") or b"")
     assert (about["version"], about["appVersion"]) == (version, version)
-    assert about["sources"] == [SOURCES]
+    assert about["sources"] == [GITHUB]
+    assert f"/emporium --version {version} " in git("show", "HEAD:README.md")
