@@ -1,5 +1,6 @@
-# A store for a real sale. Also set archive.url=s3://BUCKET/PREFIX, and the bucket's region or
-# credentials if it needs them; see docs/operating/kubernetes.md#a-real-sale.
+# A store for a real sale. Install it as a new release, because a store cannot change its edition.
+# Also set archive.url=s3://BUCKET/PREFIX, and the bucket's region and credentials; see
+# docs/operating/kubernetes.md#a-real-sale.
 
 # Start without sample items or automatic restocking.
 edition: shop

@@ -14,12 +14,31 @@ under `helm template`. `size` is the group's configured size, which `kubectl sca
 {{- $_ := set $found "size" (len $addresses | default .spec.replicas) -}}
 {{- $_ = set $found "replicas" .spec.replicas -}}
 {{- $_ = set $found "pods" (max .spec.replicas (dig "status" "replicas" 0 .)) -}}
+{{- $_ = set $found "ready" (dig "status" "readyReplicas" 0 .) -}}
 {{- $_ = set $found "persistent" (not (empty .spec.volumeClaimTemplates)) -}}
 {{- range .spec.volumeClaimTemplates }}{{ $_ = set $found "storageClass" (include "emporium.classOfClaim" .) }}{{ end -}}
 {{- $_ = set $found "finalize" (dig "metadata" "annotations" "emporium/finalize" "" .) -}}
 {{- $_ = set $found "env" $env -}}
 {{- end -}}
 {{- toJson $found -}}
+{{- end }}
+
+{{/* Fails because the value at `path` is `new`, while the `installed` catalog has `old`. It prints
+no command that erases data, because a pasted command may reach another cluster. */}}
+{{- define "emporium.refuseChange" -}}
+{{- $reuse := ternary ", or upgrade with --reset-then-reuse-values to keep all of its values" "" (eq .new .default) -}}
+{{- $lines := list
+  (printf "%s is %v, but the installed store has %s %v, %s." .path .new .path .old .why)
+  (printf "To keep this store, set %s=%v%s." .path .old $reuse)
+  "For a new store beside it, install into another namespace (make install NAMESPACE=NAME)."
+  "To erase its items and orders and start over, uninstall it and delete its volume claims; see docs/operating/kubernetes.md#uninstalling." -}}
+{{- if .installed.env.EMPORIUM_ARCHIVE -}}
+{{- $lines = append $lines "A new store needs an archive.url of its own." -}}
+{{- end -}}
+{{- if not .installed.ready -}}
+{{- $lines = append $lines (printf "No catalog replica is ready. If their logs say that the volumes have %s %v, run `helm uninstall`, which keeps the volumes, and install again." .path .new) -}}
+{{- end -}}
+{{- fail (join "\n" $lines) -}}
 {{- end }}
 
 {{/* Release c35b047 shares no message version with later ones. It has the same chart version as

@@ -49,7 +49,7 @@
 {{- $installed := include "emporium.installed" (dict "root" . "role" "catalog") | fromJson }}
 {{- $edition := dig "env" "EMPORIUM_EDITION" $v.edition $installed }}
 {{- if and $installed.pods (ne (eq $edition "shop") (eq $v.edition "shop")) }}
-{{- fail (printf "edition is %s, but the installed store has edition %s, which cannot change. Set edition=%s, or upgrade with --reset-then-reuse-values" $v.edition $edition $edition) }}
+{{- include "emporium.refuseChange" (dict "path" "edition" "new" $v.edition "old" $edition "default" "bookstore" "why" "which cannot change" "installed" $installed) }}
 {{- end }}
 {{- if and (dig "env" "EMPORIUM_PRIVATE" "" $installed) (kindIs "invalid" $v.private) }}
 {{- fail "private is not set, but the installed store is private. Set private=true, or upgrade with --reset-then-reuse-values. To make the store public, set private=false" }}
@@ -59,7 +59,7 @@
 {{- end }}
 {{- $decimals := dig "env" "EMPORIUM_PRICE_DECIMALS" "2" $installed | int }}
 {{- if and $installed (ne $decimals (int $v.priceDecimals)) }}
-{{- fail (printf "priceDecimals is %d, but the installed store has %d, and a change would alter the value of every price. Set priceDecimals=%d, or upgrade with --reset-then-reuse-values" (int $v.priceDecimals) $decimals $decimals) }}
+{{- include "emporium.refuseChange" (dict "path" "priceDecimals" "new" (int $v.priceDecimals) "old" $decimals "default" 2 "why" "and a change would alter the value of every price" "installed" $installed) }}
 {{- end }}
 {{- include "emporium.checkTexts" . }}
 {{- include "emporium.checkArchive" . }}

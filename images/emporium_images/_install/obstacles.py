@@ -11,7 +11,7 @@ from emporium_images._install.rollout import Rollout
 from emporium_images._install.target import QUERY_S, Object, Target
 from emporium_images.source import REGISTRY
 from emporium_tools.errors import ToolError
-from emporium_tools.programs import run, tail
+from emporium_tools.programs import run
 
 
 def setting_advice(*values: str) -> str:
@@ -104,5 +104,7 @@ def _waits(resource: Object) -> bool:
 def _log_of(target: Target, pod: str) -> str:
     options = ("--all-containers", "--ignore-errors", "--tail=5")
     with contextlib.suppress(ToolError):
-        return tail(run(target.kubectl("logs", pod, *options), QUERY_S).decode(errors="replace"))
+        log = run(target.kubectl("logs", pod, *options), QUERY_S).decode(errors="replace")
+        # The lines are not shortened, because a replica's advice is at the end of a long line.
+        return "".join(f"\n    {line}" for line in log.splitlines() if line.strip())
     return ""

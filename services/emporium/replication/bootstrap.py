@@ -13,6 +13,7 @@ import hashlib
 import json
 
 from emporium.replication import messages as m
+from emporium.replication._new_store import NEW_STORE
 from emporium.replication.entry_kinds import check_entry
 from emporium.replication.log import chain_hash
 from emporium.replication.settings import CoreSettings
@@ -56,13 +57,18 @@ def other_group(bootstrap: m.Entry, settings: CoreSettings) -> str:
     Unsupported."""
     check_entry(bootstrap)
     formed = json.loads(bootstrap.command)
-    differ = [
+    names = [name for name in KEPT if formed[name] != getattr(settings, name)]
+    if not names:
+        return ""
+    differences = "; ".join(
         f"{name} {getattr(settings, name)!r} is set, but the group was formed with"
         f" {name} {formed[name]!r}"
-        for name in KEPT
-        if formed[name] != getattr(settings, name)
-    ]
-    return "; ".join(differ) + (f" ({OTHER_GROUP})" if differ else "")
+        for name in names
+    )
+    remedies = [f"to keep this store, set its {' and '.join(names)} again"]
+    if names == ["mode"]:  # no restore changes an edition
+        remedies.append(f"{OTHER_GROUP} as in docs/operating/groups.md")
+    return f"{differences} ({'; '.join([*remedies, NEW_STORE])})"
 
 
 def digest_of(data: str) -> str:

@@ -14,6 +14,7 @@ from emporium.contracts._rules.price_decimals import MAX_DECIMALS
 from emporium.ops._paths import exists
 from emporium.ops.errors import JournalError, SettingsError
 from emporium.ops.files import RESTORE, replace_file
+from emporium.replication._new_store import NEW_STORE
 
 DECIMALS_FILE: Final = "price-decimals"
 
@@ -55,5 +56,5 @@ def keep_decimals(directory: Path, decimals: int, *, has_group: bool) -> None:
         raise SettingsError(
             f"EMPORIUM_PRICE_DECIMALS is {decimals}, but the stored prices have {stored} decimal"
             f" places ({directory / DECIMALS_FILE}), and a change would alter every amount;"
-            f" set it to {stored} (--price-decimals, or priceDecimals in the chart)"
+            f" set it to {stored} (--price-decimals, or priceDecimals in the chart); {NEW_STORE}"
         )

@@ -87,14 +87,16 @@ def test_an_empty_replica_stays_out_of_a_group_with_another_mode_or_edition(
 def test_a_replica_refuses_to_start_on_a_log_with_another_mode_or_edition(
     name: str, value: str
 ) -> None:
-    """With both names in the text."""
+    """The error has both values, and offers a restore only for a mode."""
     entry = bootstrap_entry(own_settings(**{name: value}), VOTERS)
     assert json.loads(entry.command)[name] == value
     durable = Durable("i0", bootstrap=entry, entries=(entry,))
     own = getattr(own_settings(), name)
     text = f"{name} {own!r} is set, but the group was formed with {name} {value!r}"
-    with pytest.raises(OtherGroupError, match=text):
+    with pytest.raises(OtherGroupError, match=text) as raised:
         Core(own_settings(), Words(), durable, 0.0, LeaseManager)
+    assert "another namespace" in str(raised.value)
+    assert ("--mode" in str(raised.value)) == (name == "mode")
 
 
 def test_one_replica_of_another_edition_keeps_the_whole_group_from_forming() -> None:
