@@ -15,7 +15,6 @@ import yaml  # type: ignore[import-untyped]
 from emporium_e2e._s3 import Bucket
 from emporium_e2e.client import wait_until
 from emporium_e2e.cluster import BUILD_S, ROOT, Cluster
-from emporium_e2e.settings import Settings
 from emporium_e2e.steps import Steps
 from emporium_e2e.workload import READY_S, Shop
 from emporium_tools.programs import run
@@ -29,10 +28,8 @@ Shell = Callable[[str], str]
 
 
 @pytest.fixture
-def stores(cluster: Cluster, settings: Settings) -> Iterator[list[Shop]]:
+def stores(cluster: Cluster) -> Iterator[list[Shop]]:
     """The trial and the sale. Their namespaces are removed at the end."""
-    if settings.names:
-        pytest.skip("NAMES selects scenarios only")
     made = [Shop(cluster, namespace, f"guide-{namespace}") for namespace in NAMESPACES]
     for store in made:
         if existing := store.kubectl.find("namespace", store.namespace):
