@@ -27,16 +27,16 @@ under `helm template`. `size` is the group's configured size, which `kubectl sca
 no command that erases data, because a pasted command may reach another cluster. */}}
 {{- define "emporium.refuseChange" -}}
 {{- $reuse := ternary ", or upgrade with --reset-then-reuse-values to keep all of its values" "" (eq .new .default) -}}
-{{- $lines := list
-  (printf "%s is %v, but the installed store has %s %v, %s." .path .new .path .old .why)
+{{- $lines := list (printf "%s is %v, but the installed store has %s %v, %s." .path .new .path .old .why) -}}
+{{- if not .installed.ready -}}
+{{- $lines = append $lines (printf "No catalog replica is ready. If their logs say that the volumes have %s %v, run `helm uninstall`, which keeps the volumes, and install again. Otherwise:" .path .new) -}}
+{{- end -}}
+{{- $lines = concat $lines (list
   (printf "To keep this store, set %s=%v%s." .path .old $reuse)
   "For a new store beside it, install into another namespace (make install NAMESPACE=NAME)."
-  "To erase its items and orders and start over, uninstall it and delete its volume claims; see docs/operating/kubernetes.md#uninstalling." -}}
+  "To erase its items and orders and start over, uninstall it and delete its volume claims; see docs/operating/kubernetes.md#uninstalling.") -}}
 {{- if .installed.env.EMPORIUM_ARCHIVE -}}
 {{- $lines = append $lines "A new store needs an archive.url of its own." -}}
-{{- end -}}
-{{- if not .installed.ready -}}
-{{- $lines = append $lines (printf "No catalog replica is ready. If their logs say that the volumes have %s %v, run `helm uninstall`, which keeps the volumes, and install again." .path .new) -}}
 {{- end -}}
 {{- fail (join "\n" $lines) -}}
 {{- end }}

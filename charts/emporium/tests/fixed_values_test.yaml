@@ -62,7 +62,7 @@ tests:
   - it: a release that never started on the volumes of another edition can be undone
     release: {namespace: crashing}
     asserts:
-      - failedTemplate: {errorPattern: "volumes have edition bookstore.*helm uninstall"}
+      - failedTemplate: {errorPattern: "volumes have edition bookstore.*helm uninstall(?s:.*)erase"}
   - it: a release that never started on the volumes of other decimals can be undone
     release: {namespace: crashing}
     set: {edition: shop}

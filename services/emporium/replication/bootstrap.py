@@ -65,7 +65,8 @@ def other_group(bootstrap: m.Entry, settings: CoreSettings) -> str:
         f" {name} {formed[name]!r}"
         for name in names
     )
-    remedies = [f"to keep this store, set its {' and '.join(names)} again"]
+    original = " and ".join(f"{name} {formed[name]!r}" for name in names)
+    remedies = [f"to keep this store, set {original} again"]
     if names == ["mode"]:  # no restore changes an edition
         remedies.append(f"{OTHER_GROUP} as in docs/operating/groups.md")
     return f"{differences} ({'; '.join([*remedies, NEW_STORE])})"
