@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Callable
 
 from flask import Flask
@@ -13,8 +14,8 @@ from emporium.http._process.health import Health, HealthServer
 from emporium.http._web import audit, web
 from emporium.leases.client import CacheClient
 from emporium.leases.holder import LeaseHolder
-from emporium.net import outgoing
-from emporium.net.connection_manager import build_connections, credentials_from
+from emporium.net import _absences, outgoing
+from emporium.net.connection_manager import ConnectionManager, build_connections, credentials_from
 from emporium.net.faults import FaultTable
 from emporium.net.frames import Answered, Ask, Peer
 from emporium.net.internal_server import InternalServer
@@ -44,7 +45,7 @@ def build(settings: CacheSettings, edition: Edition) -> Flask:
     service = CacheService(cache_client, activity.write)
     server = _server(settings, service, faults)
     metrics = Metrics(settings.role, settings.replica, deprecated=settings.deprecated_metrics)
-    _serve_health(settings, cache_client, metrics)
+    _serve_health(settings, cache_client, metrics, _readiness(connections))
     PROCESS.on_leave(cache_client.close)
     for end in (activity.close, connections.close, server.close):
         PROCESS.on_stop(end)
@@ -97,7 +98,26 @@ def _ignore_change(stream: Stream, *, up: bool) -> None:
     del stream, up
 
 
-def _serve_health(settings: CacheSettings, cache_client: CacheClient, metrics: Metrics) -> None:
+def _readiness(connections: ConnectionManager) -> Callable[[], str]:
+    """Return a function that says why the cache is not ready. Like a frontend, a cache that has
+    once reached the catalog stays ready during an outage."""
+    reached = threading.Event()
+    connections.on_connect(lambda role, _: reached.set() if role == "catalog" else None)
+    catalog = {str(Peer("catalog", replica)) for replica in connections.addresses["catalog"]}
+
+    def unready() -> str:
+        if PROCESS.shutting_down:
+            return "shutting down"
+        if not reached.is_set() and catalog & _absences.current().keys():
+            return _absences.explained("waiting for the catalog")
+        return ""
+
+    return unready
+
+
+def _serve_health(
+    settings: CacheSettings, cache_client: CacheClient, metrics: Metrics, unready: Callable[[], str]
+) -> None:
     def status() -> dict[str, object]:
         found: dict[str, object] = {
             "role": settings.role,
@@ -107,9 +127,6 @@ def _serve_health(settings: CacheSettings, cache_client: CacheClient, metrics: M
             "unsendable_messages": outgoing.PROCESS.unsendable,
         }
         return {**found, **cache_client.status()}
-
-    def unready() -> str:
-        return "shutting down" if PROCESS.shutting_down else ""
 
     metrics.show(status)
     health = HealthServer(

@@ -23,6 +23,7 @@ from itertools import chain
 from typing import Any
 
 from emporium.contracts._health.commands import RECOVER_CATALOG
+from emporium.contracts._health.processes import STARTING
 from emporium.contracts._messages.bugs import CANNOT_APPLY
 from emporium.contracts._messages.replica_gauges import COPYING_LEDGER
 from emporium.contracts.roles import GROUPS
@@ -72,8 +73,10 @@ def status_of(endpoint: Endpoint) -> dict[str, Any] | None:
 
 
 def fetches(status: dict[str, Any] | None) -> str:
-    """Describe the progress of a replica that is starting or copying rows; otherwise empty."""
+    """Describe the progress of a replica that is migrating or copying rows; otherwise empty."""
     found = status or {}
+    if found.get("starting") == STARTING:
+        return ""  # this is no progress, and must not extend a deadline
     missing = found.get("missing_rows", 0)
     return str(found.get("starting") or (f"fetching {missing:,} more rows" if missing else ""))
 

@@ -18,8 +18,10 @@ import threading
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 
+from emporium.contracts._health.absence import Absence
 from emporium.contracts._messages.failures import LevelTooLow
 from emporium.contracts.edition import SHOP
+from emporium.net._absences import AbsenceWatch
 from emporium.net._decimals_proof import PricedCredentials
 from emporium.net.certificates import Certificates
 from emporium.net.connector import Connector
@@ -144,14 +146,19 @@ class ConnectionManager:
             for role, replicas in addresses.items()
             for replica, address in replicas.items()
         }
+        self._absences = AbsenceWatch(
+            {str(each.peer): each.attempts for each in self._connectors.values()}
+        )
 
     def start(self) -> None:
         """Start connecting. Register all callbacks first."""
         for connector in self._connectors.values():
             connector.start()
+        self._absences.start()
 
     def close(self) -> None:
         """End all streams; calls in flight end as Unreachable."""
+        self._absences.stop()
         for connector in self._connectors.values():
             connector.stop()
         for connector in self._connectors.values():
@@ -199,6 +206,11 @@ class ConnectionManager:
         """Whether there is a stream to the replica now."""
         return self._stream(role, replica) is not None
 
+    def refuses(self, role: str, replica: int) -> bool:
+        """Whether the replica's port refused the last attempt to connect."""
+        connector = self._connectors.get((role, replica))
+        return connector is not None and connector.attempts.failure is Absence.REFUSED
+
     def streams(self) -> tuple[Stream, ...]:
         """Return the outgoing streams that are currently connected."""
         return tuple(filter(None, [connector.stream for connector in self._connectors.values()]))
@@ -235,6 +247,7 @@ class ConnectionManager:
         return connector.stream if connector is not None else None
 
     def _up(self, stream: Stream) -> None:
+        self._absences.connected(str(stream.peer))
         for on_connect in self._on_connect:
             on_connect(stream.peer.role, stream.peer.replica)
 
@@ -254,6 +267,7 @@ class ConnectionManager:
 
     def _lost(self, stream: Stream) -> None:
         """Fail the calls of a stream that has ended, and run the disconnect callbacks."""
+        self._absences.lost()
         for call in list(self._calls.values()):
             if call.stream is stream:
                 call.end(Unreachable(f"The connection to {stream.peer} was lost.", sent=True))

@@ -12,6 +12,8 @@ import ssl
 import threading
 from collections.abc import Callable
 
+from emporium.contracts._health.absence import Absence
+from emporium.net._absences import Attempts
 from emporium.net.faults import FaultTable
 from emporium.net.frames import FrameError, Peer
 from emporium.net.handshake import Handshake
@@ -47,6 +49,7 @@ class Connector:
         ends."""
         self.peer = peer
         self.stream: Stream | None = None
+        self.attempts = Attempts(address)
         self._own = own
         self._address = address
         self._credentials = credentials
@@ -64,6 +67,7 @@ class Connector:
 
     def start(self) -> None:
         """Begin to connect."""
+        self.attempts.absent_since = SYSTEM.now_ms()
         self._thread.start()
 
     def reconnect_now(self) -> None:
@@ -79,7 +83,10 @@ class Connector:
             stream.close("closed locally")
 
     def join(self) -> None:
-        """Wait for the thread to end, for at most the handshake timeout plus one second."""
+        """Wait for the thread to end, for at most the handshake timeout plus one second. A
+        thread in a DNS lookup is not awaited: it may hang, and does not connect after `stop`."""
+        if self.attempts.lookup_since is not None:
+            return
         if threading.current_thread() is not self._thread and self._thread.ident:
             self._thread.join(timeout=1 + HANDSHAKE_TIMES * self._timeout_s)
 
@@ -115,6 +122,7 @@ class Connector:
             return False
         self._logged = ""
         self.stream = stream
+        self.attempts.absent_since = self.attempts.failure = None
         if self._closing:
             stream.close("closed locally")
         try:
@@ -123,6 +131,7 @@ class Connector:
         finally:
             stream.release()
             self.stream = None
+            self.attempts.absent_since = SYSTEM.now_ms()
             self._on_lost(stream)
         _log.debug("lost the connection to %s: %s", self.peer, stream.reason)
         return True
@@ -137,7 +146,7 @@ class Connector:
         leads to a plain connection.
         """
         fallback, self._fallback = self._fallback, False
-        connection: socket.socket = socket.create_connection(self._address, self._timeout_s)
+        connection = self.attempts.open(self._timeout_s, lambda: self._closing)
         until = SYSTEM.now_ms() + HANDSHAKE_TIMES * self._timeout_s * 1000
         try:
             tune(connection)
@@ -153,6 +162,8 @@ class Connector:
             connection = handshake.connection
             stream = handshake.finish(until)
         except BaseException as error:
+            timed_out = isinstance(error, TimeoutError)
+            self.attempts.failure = Absence.NO_RESPONSE if timed_out else Absence.REJECTED
             plain_peer = isinstance(error, ssl.SSLError) and error.reason in _PLAIN_RESPONSE
             self._fallback = not fallback and (
                 plain_peer or not isinstance(connection, ssl.SSLSocket)
@@ -168,7 +179,8 @@ class Connector:
         return stream
 
     def _report(self, error: Exception) -> None:
-        """Warn once about a rejected handshake. Log other failures at debug level."""
+        """Warn once about a rejected handshake. Other failures are normal for a while, and
+        `_absences` warns if they last."""
         # A TLS alert means that the peer has rejected this process's handshake.
         alert = isinstance(error, ssl.SSLError) and "_ALERT_" in str(error)
         rejected = alert or isinstance(error, FrameError | ssl.SSLCertVerificationError)

@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from emporium.contracts._health.commands import RECOVER_CATALOG
+from emporium.contracts._health.processes import STARTING
 from emporium.contracts._messages.replica_gauges import PERIOD_MS, REFRESH_MS
 from emporium.contracts.edition import Edition
 from emporium.http._overload.request_queue import RequestPermits
@@ -29,7 +30,7 @@ from emporium.http._web import web
 from emporium.leases.manager import LeaseManager
 from emporium.ledger.sales import keys_of_rows
 from emporium.migrations.replica_directory import Migration
-from emporium.net import outgoing
+from emporium.net import _absences, outgoing
 from emporium.net.connection_manager import build_connections
 from emporium.net.faults import FaultTable
 from emporium.net.frames import Peer
@@ -132,7 +133,7 @@ class ReplicaHandle:
         self._lifecycle = lifecycle
         self._running: Running | None = None
         self._halted: HaltedReplica | None = None
-        self.starting = ""  # describes the current startup phase, if any
+        self.starting = STARTING  # describes the current startup phase, if any
         self._changing = threading.Lock()
         self._waiters: set[Waiter] = set()
         self._disk_space: dict[str, int] = {}
@@ -159,7 +160,7 @@ class ReplicaHandle:
         """
         running = self._running
         if running is None:
-            raise errors.NotServing("This replica is shut down.")
+            raise errors.NotServing(f"This replica is {self.starting or 'shut down'}.")
         with self._permits as waited_ms:
             return self._ask(running, payload, timeout_ms - waited_ms, request_id)
 
@@ -218,7 +219,7 @@ class ReplicaHandle:
         NotServing."""
         running = self._running
         if running is None or not running.driver.submit(Nominated(replica, epoch)):
-            raise errors.NotServing("This replica is shut down or overloaded.")
+            raise errors.NotServing("This replica is not running, or is overloaded.")
 
     # --- status ---
 
@@ -226,7 +227,7 @@ class ReplicaHandle:
         """The status of the node and its process. A stopped replica reports fewer fields."""
         own = self.settings
         found: dict[str, Any] = {"role": own.role, "replica": own.replica, "up": False}
-        running = self._running
+        starting, running = self.starting, self._running  # a start ends in the opposite order
         if running is not None:
             seen = running.driver.status(may_block=may_block)
             found.update(seen)
@@ -239,8 +240,8 @@ class ReplicaHandle:
             found["message_version"] = running.transport.message_version()
         elif (halted := self._halted) is not None:
             found |= {"halted": halted.kind, "halted_reason": halted.reason}
-        elif self.starting:
-            found["starting"] = self.starting
+        elif starting := starting or self.starting:
+            found["starting"] = starting
         found["unsendable_messages"] = outgoing.PROCESS.unsendable
         found["lost_activity_lines"] = self._activity.dropped
         found["faults"] = faults = self.faults.describe()
@@ -279,10 +280,16 @@ class ReplicaHandle:
             return "shutting down"
         if (halted := self._halted) is not None:
             return str(halted)
+        reason = self._why_not_serving()
+        return reason and _absences.explained(reason)
+
+    def _why_not_serving(self) -> str:
         status = self.status()
         if not status["up"]:
-            stopped = self.starting or "shut down"
-            return stopped if self._running is None else "the driver is not responding"
+            runs = "waiting_events" in status
+            return "the driver is not responding" if runs else status.get("starting", "shut down")
+        if status.get("group") == "":
+            return "waiting to join its group, or for all replicas to agree on forming it"
         if not status.get("voter", True) and not status.get("outside", False):
             return "learner awaiting promotion to voter"
         if not status.get("serving"):
@@ -315,6 +322,7 @@ class ReplicaHandle:
 
     def _start(self) -> None:
         if self._running is None and self._halted is None:
+            self.starting = self.starting or STARTING
             try:
                 if isinstance(replica := self._assemble(), HaltedReplica):
                     self._halted = replica
@@ -351,6 +359,7 @@ class ReplicaHandle:
         self.copy_what_it_lacks()
 
     def _restart(self, *, anew: bool = False) -> None:
+        self.starting = self.starting or STARTING
         self._shutdown(anew=anew)
         self._start()
         # `http.serve` has exempted the startup objects from garbage collection. Undo that to free
@@ -394,9 +403,9 @@ class ReplicaHandle:
             raise errors.NotServing(f"The replica did not recover within {waited:.0f} ms.")
 
     def require_started(self) -> None:
-        """Raise NotServing during startup. Without this check, a fault hook would block for minutes
-        while rows are being copied, and then stop the replica just after it has started."""
-        if self.starting:
+        """Raise NotServing during a long startup phase. Otherwise a fault hook would block for
+        minutes while rows are copied, and then stop the replica just after it has started."""
+        if self.starting not in ("", STARTING):
             raise errors.NotServing(f"This replica is {self.starting}.")
 
     def leave(self, timeout_ms: float = LEAVE_MS) -> None:

@@ -30,7 +30,7 @@ from emporium.net.connection_manager import (
     ConnectionManager,
     credentials_from,
 )
-from emporium.net.connector import HANDSHAKE_TIMES, probe
+from emporium.net.connector import HANDSHAKE_TIMES
 from emporium.net.faults import FaultTable
 from emporium.net.frames import Peer
 from emporium.ops.clock import SYSTEM
@@ -79,9 +79,9 @@ def copy_rows(
     others = {
         replica: (address.host, address.port)
         for replica, address in enumerate(settings.internal(own.role))
-        if replica != own.replica and not probe((address.host, address.port), timeout_ms / 1000)
+        if replica != own.replica
     }
-    if not others:  # no peer is listening, as when the whole group is starting
+    if not others:
         return False
     # The preferred leader comes last, because it is the busiest replica.
     leads_last = sorted(others, reverse=settings.modes[own.role] != "leader")
@@ -110,8 +110,8 @@ def _find_sources(connections: ConnectionManager, replicas: list[int]) -> deque[
     patience_ms = HANDSHAKE_TIMES * connections.connect_timeout_ms
     late = SYSTEM.now_ms() + patience_ms
     for replica in replicas:
-        while not connections.connected(role, replica) and SYSTEM.now_ms() < late:
-            SYSTEM.sleep_ms(REST_MS)
+        if not _await_stream(connections, replica, late):
+            continue
         call = connections.call(role, replica, CopyRows(0, LAST_NUMBER, None), patience_ms)
         try:
             copied, _ = call.wait(patience_ms)
@@ -127,6 +127,17 @@ def _find_sources(connections: ConnectionManager, replicas: list[int]) -> deque[
     # queue. That queue holds at most `BACKLOG_KEYS` lookup keys, and each row has at least one key.
     # So a peer lags only if it is at least `BACKLOG_KEYS` rows behind.
     return deque(each for each in found if each.rows > newest - BACKLOG_KEYS)
+
+
+def _await_stream(connections: ConnectionManager, replica: int, late: float) -> bool:
+    """Wait for a stream to `replica` until the time `late`. A replica that is not listening, as
+    when the whole group is starting, is not awaited."""
+    role = connections.own.role
+    while not connections.connected(role, replica):
+        if connections.refuses(role, replica) or SYSTEM.now_ms() >= late:
+            return False
+        SYSTEM.sleep_ms(REST_MS)
+    return True
 
 
 class _Parts:

@@ -138,7 +138,8 @@ def _report(
     # Only a running replica reports `waiting_events`. If its `up` field is nevertheless false, its
     # event loop was too busy to answer the status query in time.
     busy = "waiting_events" in status
-    why = fetches(status) or ("busy" if busy else "shut down, not serving") * stopped
+    why = status.get("starting") or fetches(status)
+    why = why or ("busy" if busy else "shut down, not serving") * stopped
     if not why and status.get("reaches_majority") is False:
         why = "cannot reach a majority"
     why = divergence_note(status) or why

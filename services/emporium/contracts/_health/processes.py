@@ -11,6 +11,8 @@ from emporium.contracts._health.store_health import FrontendHealth
 
 FULL_BYTES: Final = 16 * 2**20
 """A disk counts as full below this free space, because a failed write gives some space back."""
+STARTING: Final = "starting"
+"""The value of the status field `starting` outside the long phases, which report their progress."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,9 +6,10 @@ force-new`) is advised only when starting a stopped replica cannot help.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final
 
+from emporium.contracts._health.absence import Absence
 from emporium.contracts._health.commands import FORCE_NEW
 from emporium.contracts._health.missing_changes import TWO_CAUSES, restore_note, two_ways
 from emporium.contracts._health.processes import Process, source_of_missing_orders
@@ -46,6 +47,9 @@ _MAKE_SPACE: Final = (
     "Free space or enlarge the volume, but delete nothing in the replicas' directories or in the"
     " archive."
 )
+_NEEDS_ALL: Final = (
+    "A new group forms only when all its replicas reach each other and have the same settings."
+)
 _FIXED: Final = {
     "failed_entry": f"Keep all data, and follow {_manual('An entry that cannot be applied')}.",
     "diverged": f"Stop any rollout, and rebuild the replica: see {_manual('Diverged replicas')}.",
@@ -72,9 +76,14 @@ class Remedies:
     `local` is true for a store of `emporium up`."""
 
     def __init__(
-        self, processes: Sequence[Process], problems: Sequence[HealthProblem], *, local: bool
+        self,
+        processes: Sequence[Process],
+        problems: Sequence[HealthProblem],
+        absent: Mapping[str, Absence],
+        *,
+        local: bool,
     ) -> None:
-        self._processes, self._local = processes, local
+        self._processes, self._absent, self._local = processes, absent, local
         self._source = source_of_missing_orders(processes)
         self._kinds = {each.kind for each in problems}
         self._groups = {role: [each for each in processes if each.role == role] for role in GROUPS}
@@ -180,6 +189,14 @@ class Remedies:
             return self._start()
         if heal := self._heal():
             return heal
+        if any(
+            _is_forming(each) and _has_lost_majority(each) for each in self._leaderless.values()
+        ):
+            # A frontend cannot tell these causes apart: a replica without a group reports no links.
+            return (
+                f"{_NEEDS_ALL} {self._repair_links()} The replicas' logs say what they wait for."
+                f" Continue only if the logs say that the journals are lost. {self._force_new()}"
+            )
         if any(map(_has_lost_majority, self._leaderless.values())):
             return self._force_new()
         if any(each.stalled for each in replicas):
@@ -211,16 +228,22 @@ class Remedies:
 
     def _start(self) -> str:
         stopped = [each for group in self._leaderless.values() for each in group if each.down]
-        if not all(each.disk_is_full for each in stopped):  # a full disk has lost nothing
-            return f"{self._start_all()} If too few can ever start again, see {_LOST_MAJORITY}."
-        return self._start_all()
+        advice = self._start_all()
+        if any(map(_is_forming, self._leaderless.values())):
+            advice = f"{_NEEDS_ALL} {advice}"
+        # Neither a full disk nor a DNS outage has lost anything.
+        if all(p.disk_is_full or self._absent.get(p.name) is Absence.NO_DNS for p in stopped):
+            return advice
+        return f"{advice} If too few can ever start again, see {_LOST_MAJORITY}."
 
     def _start_all(self) -> str:
         """Advise starting the stopped processes. One command names them all, because the command
         waits until the group has a majority, for which one process may not be enough."""
         down = [each for each in self._processes if each.down]
         if not self._local or not down:
-            return (
+            causes = {self._absent.get(each.name) for each in down}
+            known = [each.remedy for each in Absence if each in causes]
+            return " ".join(known) or (
                 "Start the missing processes or pods with their existing data."
                 " If they already run, check their logs and network links."
             )
@@ -266,6 +289,12 @@ class Remedies:
             return ""
         how = "`emporium heal`" if self._local else "the heal action of /v1/cluster/faults"
         return f"Remove the injected faults with {how}."
+
+
+def _is_forming(group: Sequence[Process]) -> bool:
+    """Whether some replicas run, and none of them belongs to a group."""
+    running = [each for each in group if not each.down]
+    return bool(running) and all(each.voter is False and not each.group for each in running)
 
 
 def _has_lost_majority(group: Sequence[Process]) -> bool:

@@ -6,10 +6,11 @@ web UI show the result of a frontend's call.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
+from emporium.contracts._health.absence import Absence
 from emporium.contracts._health.kinds import NOTICE, SEVERITY
 from emporium.contracts._health.processes import Process, source_of_missing_orders
 from emporium.contracts._health.remedies import Remedies
@@ -39,12 +40,14 @@ def diagnose(
     obstacle: str = "",
     *,
     local: bool = False,
+    absent: Mapping[str, Absence] | None = None,
 ) -> tuple[str, tuple[HealthProblem, ...]]:
     """Why the store cannot sell (empty if nothing prevents it), and its problems by urgency.
 
     `reported` are the problems that frontends have found, which keep their remedies. `obstacle` is
     the reason why the frontends cannot sell. `local` selects the remedies for a store of `emporium
-    up`."""
+    up`. `absent` says why the caller cannot connect to processes, by name."""
+    absent = {p.name: absent[p.name] for p in processes if absent and p.down and p.name in absent}
     reason = "; ".join(_outages(processes)) or obstacle or _leaders_obstacle(processes)
     found = [_problem("cannot_sell", f"the store cannot sell: {reason}")] if reason else []
     if source := source_of_missing_orders(processes):
@@ -60,7 +63,9 @@ def diagnose(
             # lagging behind it.
             led.discard(role)
     for process in processes:
-        found += _process_problems(process, has_leader=process.role in led)
+        found += _process_problems(
+            process, absent.get(process.name), has_leader=process.role in led
+        )
         if process.leading and process.role == "catalog":
             found += _catalog_problems(process)
     found += _disk_problems(processes)
@@ -69,7 +74,7 @@ def diagnose(
     running = {("voter_down", (each.name,)) for each in processes if each.halted or each.starting}
     merged = {(each.kind, each.processes): each for each in (*found, *reported)}
     found = [each for key, each in merged.items() if key not in running]
-    remedies = Remedies(processes, found, local=local)
+    remedies = Remedies(processes, found, absent, local=local)
     return reason, tuple(
         replace(
             each,
@@ -127,11 +132,15 @@ def _different_groups(processes: Sequence[Process], role: str) -> str:
     return " versus ".join(map(", ".join, members.values())) if len(members) > 1 else ""
 
 
-def _process_problems(process: Process, *, has_leader: bool) -> Iterator[HealthProblem]:
+def _process_problems(
+    process: Process, absence: Absence | None, *, has_leader: bool
+) -> Iterator[HealthProblem]:
     def named(kind: str, text: str) -> HealthProblem:
         return _problem(kind, f"{process.name} {text}", process.name)
 
-    if process.down:
+    if absence and process.state == "silent":
+        yield named("process_down", f"cannot be reached: {absence.text}")
+    elif process.down:
         disk = ", and its disk is full" if process.disk_is_full else ""
         yield named("process_down", _DOWN[process.state] + disk)
     elif process.halted:

@@ -13,6 +13,7 @@ from emporium.contracts._messages.frontend_reports import FrontendReport
 from emporium.contracts.roles import GROUPS
 from emporium.frontend.monitor.peers import Peers
 from emporium.frontend.routing.cluster_client import ClusterClient
+from emporium.net import _absences
 from emporium.ops.clock import SYSTEM
 from emporium.ops.lifecycle import PROCESS
 
@@ -54,7 +55,7 @@ class Readiness:
         if not reason or PROCESS.shutting_down:
             return reason
         suspicion = self._suspicion()
-        return f"{reason}, and {suspicion}" if suspicion else ""
+        return _absences.explained(f"{reason}, and {suspicion}") if suspicion else ""
 
     def _suspicion(self) -> str:
         """Explain why the lack of a known leader may be this frontend's own fault. Returns "" if

@@ -16,6 +16,7 @@ from emporium.frontend.monitor._rows import replica_rows
 from emporium.frontend.monitor.divergence import Divergence
 from emporium.frontend.monitor.fault_watch import FaultWatch
 from emporium.frontend.routing.cluster_client import ClusterClient
+from emporium.net import _absences
 from emporium.ops import _watched_files
 
 
@@ -48,7 +49,9 @@ def assess(
     rows = rows or replica_rows(cluster, divergence, faults)
     processes = [process_of(current_facts(row, seen)) for row in rows]
     local = faults is not None and faults.supervised
-    reason, problems = diagnose(processes, problems, reason, local=local)
+    reason, problems = diagnose(
+        processes, problems, reason, local=local, absent=_absences.current()
+    )
     if local:
         problems = tuple(map(_with_data_option, problems))
     return FrontendHealth(not reason, reason, problems, via)

@@ -96,9 +96,9 @@ class Replica(Protocol):
 
 
 def require_up(replica: Replica) -> None:
-    """Raises NotServing while the replica is shut down."""
+    """Raises NotServing while the replica is starting or shut down."""
     if not replica.up:
-        raise errors.NotServing("this replica is shut down")
+        raise errors.NotServing(f"this replica is {replica.status().get('starting', 'shut down')}")
 
 
 def blueprint(

@@ -16,6 +16,7 @@ from emporium.admin import smoke
 from emporium.cli import main as cli
 from emporium.cli._status import table
 from emporium.client.http_client import Client
+from emporium.contracts._health.absence import Absence
 from emporium.contracts._health.kinds import SEVERITY
 from emporium.contracts._messages.archive import ROLLED_BACK
 from emporium.contracts._messages.bugs import EntryFailed
@@ -23,6 +24,7 @@ from emporium.frontend.api._bodies import cluster_document
 from emporium.frontend.monitor.divergence import Divergence
 from emporium.frontend.routing.diagnosis import Problem
 from emporium.local.launcher import Launcher
+from emporium.net import _absences
 from emporium.net.frames import Peer
 from emporium.node import _gauges
 from emporium.ops import _watched_files
@@ -52,6 +54,7 @@ class Store:
         self.capsys = capsys
         monkeypatch.setattr(FakeConnections, "heartbeat_all", lambda _: None)
         monkeypatch.setattr(_watched_files, "problems", dict)
+        monkeypatch.setattr(_absences, "current", lambda: changes.get("absent", {}))
         self.shop = shop = make_frontend()
         self.statuses = {name: self.status_of(name, changes) for name in CATALOG + ORDER}
         for name in filter(self.statuses.get, self.statuses):
@@ -254,6 +257,19 @@ def test_status_measures_the_disk_of_dead_replicas(store, monkeypatch, free, is_
     first, *_, last = store.status()[1]
     assert last["kind"] == "low_disk" and ("full" in last["text"]) is is_full
     assert ("space" in first["remedy"], "majority" in first["remedy"]) == (is_full, not is_full)
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [dict.fromkeys(CATALOG, DEAD) | {"absent": dict.fromkeys(CATALOG, cause)} for cause in Absence],
+)
+def test_status_says_why_the_frontend_cannot_connect(store, changes):
+    """A DNS outage is no reason to consider the majority lost."""
+    cause = changes["absent"]["catalog-0"]
+    code, (outage, *problems) = store.status("--url", "http://127.0.0.1:8000")
+    assert code == 1 and [cause.text in each["text"] for each in problems] == [True] * 3
+    assert cause.remedy in outage["remedy"]
+    assert ("majority" in outage["remedy"]) is (cause is not Absence.NO_DNS)
 
 
 def catalog(*statuses):

@@ -125,6 +125,13 @@ def test_a_replica_that_dies_while_it_fetches_is_an_error(store: Store) -> None:
         readiness.wait_until_serves(store, "catalog-1", 0)
 
 
+def test_a_replica_that_is_merely_starting_makes_no_progress(store: Store) -> None:
+    """It neither counts as ready nor extends the deadline."""
+    store.statuses["catalog-1"] = {"up": False, "starting": "starting"}
+    with pytest.raises(LocalError, match="catalog-1"):
+        readiness.wait_until_answers(store, 0)
+
+
 def test_a_replica_is_waited_for_while_it_fetches(store: Store) -> None:
     """However long; afterwards it has the usual time to serve."""
     store.changes = {1: {"up": False, "starting": COPIES}, 2: LEARNS | {"missing_rows": 5}}

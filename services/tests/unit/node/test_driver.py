@@ -482,6 +482,25 @@ def test_waiting_threads_are_bounded() -> None:
 # --- fault hooks and the graceful shutdown ---
 
 
+def test_a_replica_that_starts_is_not_called_shut_down() -> None:
+    """Opening the journal or looking for peers may take long."""
+    with handled(World()) as handle:
+        assemble, seen = handle._assemble, list[object]()
+
+        def slowly() -> object:
+            seen.extend((handle.unready(), handle.status()["starting"]))
+            with pytest.raises(errors.NotServing, match="starting"):
+                handle.ask(QUERY, 1000)
+            handle.require_started()  # a fault hook waits for so short a phase
+            return assemble()
+
+        handle._assemble = slowly
+        handle.shutdown()
+        handle.start()
+        assert seen == ["starting", "starting"]
+        assert "starting" not in handle.status()
+
+
 def test_shutdown_ends_waiting_requests_and_refuses_new_ones_until_recover() -> None:
     """Who waited is told that the outcome isn't known; the port goes first."""
     world = World()

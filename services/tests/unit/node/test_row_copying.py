@@ -99,7 +99,6 @@ def group(table: Path, monkeypatch: pytest.MonkeyPatch) -> Group:
     """A group of five, with small parts."""
     found = Group(table)
     monkeypatch.setattr(row_copying, "ConnectionManager", lambda *_: found)
-    monkeypatch.setattr(row_copying, "probe", lambda *_: False)
     monkeypatch.setattr(row_copying, "FEWEST", 100)
     monkeypatch.setattr(row_copying, "BACKLOG_KEYS", 128)
     monkeypatch.setattr(row_copy, "PART_ROWS", 64)
