@@ -20,6 +20,9 @@ from emporium.ops.ticker import Ticker
 
 PATIENCE_MS: Final = 10_000.0
 """A shorter absence is normal while processes start, and is not reported."""
+WARN_MS: Final = 30_000.0
+"""The log waits this long, unless DNS may be broken: a pod that needs a volume often starts more
+than `PATIENCE_MS` after the others."""
 SLOW_LOOKUP_MS: Final = 2_000.0
 """A lookup that takes this long has lost a packet. The error code would not show that: a resolver
 that does not know a name may also report a temporary failure."""
@@ -71,10 +74,10 @@ class Attempts:
         finally:
             self.lookup_since = None
 
-    def lasting_absence(self, now: float) -> Absence | None:
-        """Why there has been no connection for `PATIENCE_MS`; None if there was one."""
+    def lasting_absence(self, now: float, lasting_ms: float) -> Absence | None:
+        """Why there has been no connection for `lasting_ms`; None if there was one."""
         absent_since, lookup_since = self.absent_since, self.lookup_since
-        if absent_since is None or now - absent_since < PATIENCE_MS:
+        if absent_since is None or now - absent_since < lasting_ms:
             return None
         hangs = lookup_since is not None and now - lookup_since >= SLOW_LOOKUP_MS
         return Absence.NO_DNS if hangs else self.failure
@@ -111,8 +114,10 @@ class AbsenceWatch:
 
     def _review(self) -> float:
         now, news = SYSTEM.now_ms(), dict[Absence, list[str]]()
+        causes = {each.lasting_absence(now, PATIENCE_MS) for each in self._required.values()}
+        lacks_dns = Absence.NO_DNS in causes or causes == {Absence.UNRESOLVED}
         for name, attempts in self._required.items():
-            cause = attempts.lasting_absence(now)
+            cause = attempts.lasting_absence(now, PATIENCE_MS if lacks_dns else WARN_MS)
             if cause and cause not in self._warned.get(name, ()):
                 self._warned.setdefault(name, set()).add(cause)
                 news.setdefault(cause, []).append(name)
@@ -127,7 +132,7 @@ def current() -> dict[str, Absence]:
     """The peers to which this process has long had no connection, by name."""
     now = SYSTEM.now_ms()
     peers = (peer for watch in tuple(_watches) for peer in watch.peers.items())
-    return {name: cause for name, attempts in peers if (cause := attempts.lasting_absence(now))}
+    return {name: why for name, each in peers if (why := each.lasting_absence(now, PATIENCE_MS))}
 
 
 def explained(reason: str) -> str:

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import sys
 
@@ -72,7 +73,8 @@ class Store:
         log = self.folder / f"{name}.log"
         eventually(lambda: cause.remedy in self.readyz(name), f"the reason of {name}")
         eventually(lambda: cause.remedy in log.read_text(), f"the warning of {name}")
-        assert log.read_text().count(cause.remedy) == 1
+        named = re.findall(r"([a-z]+-\d)[,:]", log.read_text())
+        assert len(named) == len({*named})
 
     def status(self):
         """The exit code and the output."""

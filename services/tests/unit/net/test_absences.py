@@ -49,6 +49,7 @@ def warnings(monkeypatch, caplog):
     """A function that lists the warnings about absences, which are due almost at once."""
     monkeypatch.setattr(_absences, "_watches", set())
     monkeypatch.setattr(_absences, "PATIENCE_MS", 50.0)
+    monkeypatch.setattr(_absences, "WARN_MS", 50.0)
     monkeypatch.setattr(_absences, "REVIEW_MS", 5.0)
     logger = logging.Logger("absences")  # noqa: LOG001 (independent of the logging configuration)
     logger.addHandler(caplog.handler)
@@ -126,6 +127,30 @@ def test_an_absent_frontend_is_no_reason(resolver, warnings):
         assert _absences.explained("unready") == "unready" and not warnings()
 
 
+@pytest.mark.parametrize(
+    ("causes", "early"),
+    [
+        ((Absence.UNRESOLVED, Absence.UNRESOLVED), True),
+        ((Absence.NO_DNS, None), True),
+        ((Absence.UNRESOLVED, None), False),
+        ((Absence.UNRESOLVED, Absence.REFUSED), False),
+    ],
+)
+def test_the_log_gives_late_pods_more_time_while_dns_works(warnings, monkeypatch, causes, early):
+    """A name that resolves shows that it works. None stands for a connected peer."""
+    monkeypatch.setattr(_absences, "SYSTEM", clock := ManualClock(_absences.PATIENCE_MS))
+    monkeypatch.setattr(_absences, "WARN_MS", 30_000.0)
+    peers = {f"catalog-{each}": _absences.Attempts((HOST, 1)) for each in range(2)}
+    for attempts, cause in zip(peers.values(), causes, strict=True):
+        attempts.failure, attempts.absent_since = cause, 0.0 if cause else None
+    watch = _absences.AbsenceWatch(peers)
+    watch._review()
+    assert bool(warnings()) is early
+    clock.advance(30_000)
+    watch._review()
+    assert len(warnings()) == len({*causes} - {None})
+
+
 def test_a_name_may_be_unknown_for_ten_seconds(resolver, monkeypatch):
     """A lookup that fails only after a long wait counts as a DNS outage."""
     monkeypatch.setattr(_absences, "SYSTEM", clock := ManualClock())
@@ -133,8 +158,9 @@ def test_a_name_may_be_unknown_for_ten_seconds(resolver, monkeypatch):
     attempts.absent_since = 0.0
     with pytest.raises(socket.gaierror):
         attempts.open(1.0, bool)
-    assert [attempts.lasting_absence(ms) for ms in (9_999, 10_000)] == [None, Absence.UNRESOLVED]
+    causes = [attempts.lasting_absence(ms, _absences.PATIENCE_MS) for ms in (9_999, 10_000)]
+    assert causes == [None, Absence.UNRESOLVED]
     monkeypatch.setattr(resolver.responds, "wait", lambda _: clock.advance(10_000))
     with pytest.raises(socket.gaierror):
         attempts.open(1.0, bool)
-    assert attempts.lasting_absence(clock.now_ms()) is Absence.NO_DNS
+    assert attempts.lasting_absence(clock.now_ms(), 0) is Absence.NO_DNS
