@@ -56,12 +56,17 @@ def can_build() -> bool:
 
 def base_root() -> Path:
     """The folder with the root file system as a tar."""
+    return _root(PACKAGES)
+
+
+def _root(packages: tuple[str, ...]) -> Path:
+    """The same with other packages."""
     if not can_build():
         raise ToolError(f"mmdebstrap is required to build the base image; {INSTALL}")
     sources = _sources()
     listed = sources.read_bytes() if sources else b""
-    key = key_of(SUITE, *PACKAGES, *LEFT_OUT, EMPTIED, os.uname().machine, listed)
-    return provide(f"base-{key}", "the base image", lambda folder: _make(folder, sources))
+    key = key_of(SUITE, *packages, *LEFT_OUT, EMPTIED, os.uname().machine, listed)
+    return provide(f"base-{key}", "the base image", lambda path: _make(path, packages, sources))
 
 
 def _sources() -> Path | None:
@@ -72,10 +77,10 @@ def _sources() -> Path | None:
     return None
 
 
-def _make(folder: Path, sources: Path | None) -> None:
+def _make(folder: Path, packages: tuple[str, ...], sources: Path | None) -> None:
     raw = folder / "raw.tar"
     command: list[str | Path] = ["nice", "-n", "19", "mmdebstrap", "--variant=essential"]
-    command += [f"--hook-dir={HOOKS}", f"--include={','.join(PACKAGES)}"]
+    command += [f"--hook-dir={HOOKS}", f"--include={','.join(packages)}"]
     command += [f"--dpkgopt={line}" for line in LEFT_OUT]
     command += ['--aptopt=APT::Install-Recommends "false"', f"--customize-hook={EMPTIED}"]
     # The hook deletes mmdebstrap's apt configuration, so a later apt would clean the host instead.

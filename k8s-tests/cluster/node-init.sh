@@ -13,7 +13,7 @@ mount -t proc proc /proc
 
 # /run and /var/lib are the node's own; only the cluster's folder stays in sight.
 mount -t tmpfs -o mode=755 tmpfs /run
-mkdir -p /run/netns /run/containerd /run/lock /run/state /run/settings
+mkdir -p /run/netns /run/containerd /run/lock /run/state
 mount --bind "$CLUSTER_STATE" /run/state
 mount -t tmpfs -o mode=755 tmpfs /var/lib
 mkdir -p "$CLUSTER_STATE" /var/lib/cni /var/lib/kubelet "$NODE_VOLUMES"
@@ -21,14 +21,7 @@ mount --move /run/state "$CLUSTER_STATE"
 mount --bind "$NODE_FOLDER/kubelet" /var/lib/kubelet
 mount --bind "$NODE_FOLDER/volumes" "$NODE_VOLUMES"
 mount --bind "$NODE_FOLDER/log" /var/log
-# kubelet insists on these settings of the kernel, which are the whole machine's: it may have them
-# in files of its own.
-for setting in vm/overcommit_memory vm/panic_on_oom kernel/panic kernel/panic_on_oops \
-    kernel/keys/root_maxkeys kernel/keys/root_maxbytes; do
-    own=/run/settings/${setting//\//.}
-    cat "/proc/sys/$setting" >"$own"
-    mount --bind "$own" "/proc/sys/$setting"
-done
+bash "$programs/private-settings.sh"
 mount --make-rshared /
 
 containerd --config "$NODE_FOLDER/containerd.toml" >>"$logs/$NODE-containerd.log" 2>&1 &

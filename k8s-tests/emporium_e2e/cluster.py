@@ -314,7 +314,7 @@ class OwnCluster(Cluster):
 
 
 class KindCluster(Cluster):
-    """A kind cluster: its nodes are Docker containers with containerd, crictl and iptables."""
+    """A kind cluster: its nodes are Docker containers with containerd and iptables."""
 
     kind = KIND
     name: Final = "emporium-e2e"
@@ -370,8 +370,10 @@ class KindCluster(Cluster):
     def kill_process(self, kubectl: Kubectl, pod: str) -> int:
         """Kill it on the pod's node."""
         node, container = self._container(kubectl, pod)
-        template = "--template={{.info.pid}}"
-        pid = self._on(node, "crictl", "inspect", "--output=go-template", template, container)
+        tasks = self._on(node, "ctr", "--namespace=k8s.io", "tasks", "list").splitlines()
+        pid = next((line.split()[1] for line in tasks if line.startswith(container)), "0")
+        if pid == "0":
+            raise ToolError(f"{pod} has no running container")
         self._on(node, "kill", "-9", pid)
         return int(pid)
 

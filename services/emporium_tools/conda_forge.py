@@ -51,6 +51,8 @@ PACKAGES: Final = {
             ("kube-apiserver", "kube-controller-manager", "kube-scheduler"),
         ),
         Package("kubernetes-node", KUBERNETES, ("kubelet", "kube-proxy")),
+        Package("kubernetes-node", KUBERNETES, ("kubeadm",)),
+        Package("kubernetes-kind", "0.31.0", ("kind",)),
         Package("kubernetes-client", KUBERNETES, ("kubectl",)),
         Package("kubernetes-helm", "3.19.0", ("helm",)),
         Package("kubernetes-helm", "4.2.0", ("helm",), suffix="4"),

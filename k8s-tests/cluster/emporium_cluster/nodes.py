@@ -160,7 +160,7 @@ def _write_settings(layout: Layout, node: Node) -> None:
         ),
         "utf-8",
     )
-    _write_json(folder / "cni" / "10-pods.conflist", _pod_network(node))
+    _write_json(folder / "cni" / "10-pods.conflist", _pod_network(node.pods))
     _write_json(folder / "kubelet.json", _kubelet(layout, node))
     _write_json(folder / "kube-proxy.json", _kube_proxy(layout, node))
 
@@ -171,12 +171,12 @@ def _snapshotter(state: Path) -> str:
     return "native" if kind == "overlayfs" else "overlayfs"
 
 
-def _pod_network(node: Node) -> dict[str, Any]:
+def _pod_network(subnet: str) -> dict[str, Any]:
     """Each pod has its own cable to the node, which routes. There is no bridge, so packets between
     pods of one node also pass the node's rules for Services."""
     addresses = {
         "type": "host-local",
-        "ranges": [[{"subnet": node.pods}]],
+        "ranges": [[{"subnet": subnet}]],
         "routes": [{"dst": "0.0.0.0/0"}],
         "dataDir": "/run/cni",  # a crash clears it, as it ends the pods
     }
@@ -260,4 +260,5 @@ def copy_programs(layout: Layout, built: dict[str, Path], names: tuple[str, ...]
             shutil.copy(place, copy)
     for name in set(names) - set(built):
         (layout.programs / name).symlink_to("kube")
-    shutil.copy(INIT, layout.programs / INIT.name)
+    for script in (INIT, INIT.with_name("private-settings.sh")):
+        shutil.copy(script, layout.programs)
