@@ -18,7 +18,6 @@ import pytest
 
 from emporium_e2e._default_job import DEFAULT_JOB_S, DEFAULT_SCENARIOS, passed_in
 from emporium_e2e.cluster import CONTEXT, LOAD_IMAGES, ROOT, Cluster
-from emporium_e2e.settings import Settings
 from emporium_e2e.steps import Steps, report
 from emporium_e2e.workload import INSTALL_S, Shop
 from emporium_tools.programs import end_group, started
@@ -31,10 +30,8 @@ SELLS_S: Final = 60.0
 
 
 @pytest.fixture
-def store(cluster: Cluster, settings: Settings) -> Iterator[Shop]:
+def store(cluster: Cluster) -> Iterator[Shop]:
     """The release that the commands install. Its namespace is removed at the end."""
-    if settings.names:
-        pytest.skip("NAMES selects scenarios only")
     if cluster.kind == CONTEXT:
         pytest.skip("the README's commands do not select a kubeconfig context")
     made = Shop(cluster, NAMESPACE, "readme")
