@@ -15,6 +15,7 @@ import msgspec
 from emporium.cli._selection import advice
 from emporium.cli._shared.console import Console
 from emporium.contracts._health.leaders import NO_REPLICA
+from emporium.contracts._health.processes import STARTING
 from emporium.contracts._health.store_health import FrontendHealth
 from emporium.contracts._messages.bugs import CANNOT_APPLY
 from emporium.contracts._messages.replica_gauges import (
@@ -148,7 +149,8 @@ def _report(
     gauges["gauges"] = catalog_fields(status) | condition_fields(status) | more
     report = replace(report, note=", ".join(filter(None, [endpoint.note, why])), **gauges)
     if stopped:
-        explained = busy or status.get("halted") or status.get("starting")
+        # A start that reports no progress may hang for ever.
+        explained = busy or status.get("halted") or status.get("starting", STARTING) != STARTING
         return report if explained else replace(report, state="silent")
     applied = _number(status, "applied")
     return replace(

@@ -128,6 +128,13 @@ def test_a_busy_replica_is_not_shut_down(statuses, run, driver, code):
     assert run()[0] == code
 
 
+@pytest.mark.parametrize(("phase", "code"), [("starting", 1), ("migrating its journal", 0)])
+def test_a_start_without_progress_is_a_problem(statuses, run, phase, code):
+    """The replica may hang on its disk for ever."""
+    statuses["order-1"] = {"up": False, "starting": phase}
+    assert run()[0] == code
+
+
 def test_a_store_without_frontends_does_not_sell(statuses, run):
     """A missing leader is reported as well."""
     del statuses["frontend-0"], statuses["frontend-1"]
