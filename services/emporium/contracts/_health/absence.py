@@ -23,10 +23,11 @@ class Absence(Enum):
     UNRESOLVED = (
         "the host name does not resolve",
         (
-            "Start the missing processes; a Pending pod has no DNS name, and `kubectl describe pod`"
-            " shows why it waits. If they run, check their addresses and the DNS server. On"
-            " Kubernetes, correct the chart's networkPolicy.dnsPorts or clusterDomain, and delete"
-            " the pods that stay unready."
+            "Start the missing processes with their existing data; a Pending pod has no DNS name,"
+            " and `kubectl describe pod` shows why it waits. If they run, check their addresses and"
+            " the DNS server. On Kubernetes, correct the chart's networkPolicy.dnsPorts or"
+            " clusterDomain. After a change of clusterDomain, delete the unready pods if they have"
+            " persistent volumes."
         ),
     )
     NO_RESPONSE = (
