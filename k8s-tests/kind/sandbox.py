@@ -82,6 +82,7 @@ def _install_commands(layout: Layout) -> None:
         PATH=f"{commands}:{docker}/bin:{docker}/sbin:{os.environ['PATH']}",
         DOCKER_HOST=f"unix://{layout.state}/docker.sock",
         DOCKER_CONFIG=str(config),
+        KIND_EXPERIMENTAL_PROVIDER="docker",  # any other would reach the machine's own clusters
         KUBECONFIG=str(layout.kubeconfig),
         BASE_IMAGE=BASE_IMAGE,
     )

@@ -21,6 +21,7 @@ from emporium_tools.programs import end_group, started
 from tests.support.repository import ROOT
 from tests.support.terminal import blocks
 
+READ_AN_ITEM = "curl --fail --silent --show-error http://127.0.0.1:8000/v1/items/4\n"
 pytestmark = pytest.mark.timeout(2 * DEFAULT_JOB_S)
 
 
@@ -61,10 +62,17 @@ def readme_commands():
     return [text for text in found if "oci://" not in text]
 
 
+def deletions():
+    """The block that starts a port-forward and deletes pods."""
+    return next(text for text in readme_commands() if "port-forward" in text)
+
+
 def test_the_readmes_commands_and_the_test_job(shell):
-    """They run in their order, on kind's default cluster."""
+    """They run in their order, on kind's default cluster, and the port-forward serves."""
     shell("kind create cluster")
-    output = shell("".join(readme_commands()))
+    commands = readme_commands()
+    commands.insert(commands.index(deletions()) + 1, READ_AN_ITEM)
+    output = shell("".join(commands))
     assert "Building with Docker" in output
     bookstore, toy_store = map(passed_in, output.split("+ make test-job")[1:])
     assert bookstore == DEFAULT_SCENARIOS
@@ -75,8 +83,7 @@ def test_kind_up(shell):
     """Its store sells, suits the README's deletions, and keeps its orders in a second run."""
     shell("make kind-up")
     assert order("first") == 1
-    (deletions,) = (text for text in readme_commands() if "port-forward" in text)
-    shell(deletions.partition("\n")[2])  # kind-up says to skip the port-forward
+    shell(deletions().partition("\n")[2])  # kind-up says to skip the port-forward
     shell("make kind-up")
     assert order("second") == 2
     assert order("first") == 1
