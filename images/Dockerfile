@@ -134,6 +134,9 @@ RUN sh /tmp/install-packages.sh \
     && PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked-hash \
       /opt/emporium/packages
 
+FROM runtime AS client-runtime
+COPY --from=client-packages /opt/emporium/packages /opt/emporium/packages
+
 FROM rooms AS client-rooms
 COPY services/emporium/client/ /opt/emporium/services/emporium/client/
 COPY services/emporium/lab/ /opt/emporium/services/emporium/lab/
@@ -149,8 +152,7 @@ COPY services/emporium/admin/ /opt/emporium/services/emporium/admin/
 RUN PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked-hash \
       /opt/emporium/services && chmod -R a+rX /opt/emporium/services
 
-FROM runtime AS client
-COPY --from=client-packages /opt/emporium/packages /opt/emporium/packages
+FROM client-runtime AS client
 COPY --from=client-rooms /opt/emporium/services /opt/emporium/services
 LABEL org.opencontainers.image.title="emporium-client" \
       org.opencontainers.image.description="Emporium jobs: Helm hooks, backups, load generation and fault scenarios"

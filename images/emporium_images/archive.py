@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
+import hashlib
 import json
 import os
 import tarfile
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
@@ -28,6 +30,38 @@ def write_archive(layout: Path, target: Path) -> None:
                 with path.open("rb") as content:
                     out.addfile(member, content)
     part.rename(target)
+
+
+@contextlib.contextmanager
+def shared_layers(layout: Path) -> Iterator[Callable[[], None]]:
+    """Yield a function to call after each image that buildah adds, so that a common layer is
+    compressed only once. buildah skips a layer if the layout has a file under its uncompressed
+    digest, so placeholders stand there until the end, when the manifests are corrected."""
+    compressed: dict[str, Any] = {}
+
+    def layers(manifest: Any) -> Iterator[tuple[str, Any]]:
+        config = _json(_blob(layout, manifest["config"]["digest"]))
+        return zip(config["rootfs"]["diff_ids"], manifest["layers"], strict=True)
+
+    def note_layers() -> None:
+        for digest in manifests(layout).values():
+            for uncompressed, layer in layers(_json(_blob(layout, digest))):
+                if layer["digest"] != uncompressed and uncompressed not in compressed:
+                    compressed[uncompressed] = layer
+                    _blob(layout, uncompressed).write_bytes(b"placeholder")
+
+    yield note_layers
+    index = _json(layout / "index.json")
+    for entry in index["manifests"]:
+        manifest = _json(_blob(layout, entry["digest"]))
+        _blob(layout, entry["digest"]).unlink()
+        manifest["layers"] = [compressed.get(digest, layer) for digest, layer in layers(manifest)]
+        content = json.dumps(manifest, separators=(",", ":")).encode()
+        entry |= {"digest": f"sha256:{hashlib.sha256(content).hexdigest()}", "size": len(content)}
+        _blob(layout, entry["digest"]).write_bytes(content)
+    (layout / "index.json").write_text(json.dumps(index), "utf-8")
+    for digest in compressed:
+        _blob(layout, digest).unlink()
 
 
 def add_names(layout: Path, names: Mapping[str, Sequence[str]]) -> None:

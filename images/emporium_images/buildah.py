@@ -8,9 +8,12 @@ import shutil
 import sys
 import tempfile
 from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Final
 
+from emporium_images._stages import Stage, buildable, read_stages
+from emporium_images.archive import shared_layers
 from emporium_images.base import (
     DEBIAN_PYTHON,
     PYTHON_PACKAGES,
@@ -29,6 +32,13 @@ from emporium_tools.programs import run
 BUILD_S: Final = 1800
 PATH: Final = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 LOCK: Final = "buildah"
+# Not the commit's time: layers of earlier commits have to stay the same.
+_STAGE_OPTIONS: Final = (
+    "--pull-never",
+    "--identity-label=false",
+    "--timestamp=0",
+    "--layers=false",
+)
 REPLACE_PYTHON: Final = (
     f"dpkg --purge {PYTHON_PACKAGES} && rm -rf /usr/lib/python3* /var/cache/* /var/log/*"
 )
@@ -54,7 +64,9 @@ def build(roles: Sequence[str], source: Source, *, fresh: bool = False) -> dict[
     """Build images into the own storage. `fresh` uses no layer of an earlier build. Returns the id
     of each by its name: a hash of its settings and files."""
     _require_buildah()
-    with only_one(LOCK):
+    with only_one(LOCK), tempfile.TemporaryDirectory(prefix="emporium-image-") as name:
+        context = Path(name)
+        stage(context, source)
         if can_build():
             python = interpreter()
             base = _base_image(python)
@@ -62,16 +74,30 @@ def build(roles: Sequence[str], source: Source, *, fresh: bool = False) -> dict[
         else:
             (base,) = pull_bases([]).values()
             wheelhouse = None  # the base image's pip downloads the packages
-        return {
-            source.reference(role): _build(role, source, base, wheelhouse, fresh=fresh)
-            for role in roles
-        }
+        given = {"BASE_IMAGE": base}
+        if wheelhouse:
+            pip = f"python3 /tmp/wheels/{pip_wheel(wheelhouse)}/pip"
+            given |= {"PIP": pip, "PIP_ARGS": "--no-index"}
+            for wheel in wheelhouse.iterdir():
+                shutil.copy(wheel, context / "images" / "wheels")
+        options = [*_STAGE_OPTIONS, *(f"--build-arg={key}={value}" for key, value in given.items())]
+        stored = _stored_images()
+        # A pulled base image is given by its ID already.
+        stages = read_stages(context, stored.get(base, base), *options)
+        built = {} if fresh else stored
+        with ThreadPoolExecutor() as pool:
+            while ready := buildable([stages[role] for role in roles], built):
+                ids = pool.map(lambda each: _build(each, options), ready.values())
+                built.update(zip(ready, ids, strict=True))
+        return {source.reference(role): built[stages[role].image] for role in roles}
 
 
 def write_layout(ids: Mapping[str, str], layout: Path) -> None:
     """Write built images into an OCI layout, compressed."""
-    for name, built in ids.items():
-        buildah("push", "--quiet", built, f"oci:{layout}:{name}")
+    with shared_layers(layout) as note_layers:
+        for name, built in ids.items():
+            buildah("push", "--quiet", built, f"oci:{layout}:{name}")
+            note_layers()
 
 
 def push(image: str, target: str) -> None:
@@ -166,7 +192,7 @@ def _base_image(python: Path | None) -> str:
     root = base_root()
     tag = key_of(python.name, REPLACE_PYTHON) if python else "1"
     name = f"localhost/emporium-{root.name}:{tag}"
-    if name in buildah("images", "--format", "{{.Name}}:{{.Tag}}").split():
+    if name in _stored_images():
         return name
     container = buildah("from", "scratch").strip()
     try:
@@ -181,23 +207,15 @@ def _base_image(python: Path | None) -> str:
     return name
 
 
-def _build(role: str, source: Source, base: str, wheelhouse: Path | None, *, fresh: bool) -> str:
-    print(f"Building {role} ...", file=sys.stderr)
-    given = {"BASE_IMAGE": base}
-    with tempfile.TemporaryDirectory(prefix="emporium-image-") as name:
-        context = Path(name)
-        stage(context, source)
-        if wheelhouse:
-            pip = f"python3 /tmp/wheels/{pip_wheel(wheelhouse)}/pip"
-            given |= {"PIP": pip, "PIP_ARGS": "--no-index"}
-            for wheel in wheelhouse.iterdir():
-                shutil.copy(wheel, context / "images" / "wheels")
-        return buildah(
-            *("bud", "--quiet", "--pull-never", "--identity-label=false", "--layers"),
-            *(["--no-cache"] if fresh else []),
-            # Not the commit's time: layers of earlier commits have to stay the same.
-            "--timestamp=0",
-            *(f"--build-arg={key}={value}" for key, value in given.items()),
-            *("--file", context / DOCKERFILE, "--target", role),
-            *("--tag", source.reference(role), context),
-        ).split()[-1]
+def _stored_images() -> dict[str, str]:
+    """The IDs of the images in buildah's storage, by name."""
+    listed = buildah("images", "--no-trunc", "--format={{.Name}}:{{.Tag}} {{.ID}}")
+    return {name: id_.removeprefix("sha256:") for name, id_ in map(str.split, listed.splitlines())}
+
+
+def _build(wanted: Stage, options: Sequence[str]) -> str:
+    """Build a stage whose needs are built. Returns its ID."""
+    sys.stderr.write(f"Building {wanted.name} ...\n")  # in one piece, unlike print
+    with tempfile.TemporaryDirectory(prefix="emporium-stage-") as context:
+        wanted.write(Path(context))
+        return buildah("bud", "--quiet", *options, "--tag", wanted.image, context).split()[-1]

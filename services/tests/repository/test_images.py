@@ -14,6 +14,7 @@ from typing import Final
 import pytest
 import release
 from emporium_images import next_version, source
+from emporium_images._stages import read_stages
 from emporium_images.source import ROLES, Source
 
 from emporium.http.serve import STARTER
@@ -199,6 +200,39 @@ def test_a_staged_copy_is_the_same_under_a_stricter_umask(tmp_path: Path) -> Non
     for path in tmp_path.rglob("*"):
         modes[path.is_dir()].add(path.stat().st_mode & 0o7777)
     assert modes == {True: {0o755}, False: {0o644}}
+
+
+def test_a_cached_image_is_rebuilt_exactly_if_an_input_changes(tmp_path: Path) -> None:
+    """buildah finds a cached stage by the name of its image."""
+    source.stage(tmp_path, COMMIT)
+    seen: set[str] = set()
+
+    def rebuilt(base: str = "base") -> set[str]:
+        found = read_stages(tmp_path, base)
+        new = {role for role in ROLES if found[role].image not in seen}
+        seen.update(stage.image for stage in found.values())
+        return new
+
+    def append(name: str | Path, line: str) -> None:
+        (tmp_path / name).write_text(f"{(tmp_path / name).read_text('utf-8')}{line}\n", "utf-8")
+
+    assert rebuilt() == rebuilt("another base") == set(ROLES)
+    append("services/emporium/cli/main.py", "# in no image")
+    assert rebuilt() == set()
+    append("services/emporium/ops/__init__.py", "# in every image")
+    assert rebuilt() == set(ROLES)
+    append("requirements/runtime.txt", "another==1")
+    assert rebuilt() == set(ROLES) - {"client"}
+    append(source.DOCKERFILE, "EXPOSE 1")
+    assert rebuilt() == {"client"}
+    package = tmp_path / "services/emporium/cache"
+    for change in (
+        (package / "one.py").touch,
+        lambda: (package / "one.py").rename(package / "two.py"),
+        (package / "__init__.py").unlink,
+    ):
+        change()
+        assert rebuilt() == {"cache"}
 
 
 def test_a_tag_that_no_registry_takes_is_refused() -> None:
