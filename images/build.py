@@ -59,6 +59,17 @@ def build(roles: Sequence[str], source: Source, target: Path, platform: str = ""
     return found
 
 
+def image_ids(roles: Sequence[str], source: Source, platform: str = "") -> dict[str, str]:
+    """The IDs, by role, that `build` would give the images; empty if it cannot build them. It
+    builds only what the cache lacks, and writes no archive. Raises ToolError."""
+    if docker.answers():
+        return docker.image_ids(roles, source, platform)
+    if platform and platform != buildah.native_platform():
+        return {}
+    ids = buildah.build(roles, source)
+    return {role: f"sha256:{ids[source.reference(role)]}" for role in roles}
+
+
 def _digests(archive_path: Path) -> Path:
     """The file with the digests of an archive."""
     return archive_path.with_suffix(".digests.json")

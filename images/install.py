@@ -15,6 +15,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
 
@@ -23,7 +24,7 @@ sys.dont_write_bytecode = True
 import build  # noqa: E402 - checks the Python version and extends the import path
 
 # isort: split
-from emporium_images._install import helm, loaders, preflight, scenario_job  # noqa: E402
+from emporium_images._install import helm, loaders, preflight, runtimes, scenario_job  # noqa: E402
 from emporium_images._install.rollout import Rollout, restore_log  # noqa: E402
 from emporium_images._install.target import (  # noqa: E402
     Target,
@@ -61,9 +62,10 @@ def _install(
         return plan
 
     if loader and load_only:
-        next_step = _next_step(checked_plan)
-        _build_and_load(loader, source, platforms)
-        print(f"\nThe nodes have the images. {next_step}")
+        with ThreadPoolExecutor() as pool:
+            next_step = pool.submit(_next_step, checked_plan)
+            _build_and_load(loader, source, platforms)
+        print(f"\nThe nodes have the images. {next_step.result()}")
         return
     plan = checked_plan()
     if plan.is_new:
@@ -102,6 +104,10 @@ def _next_step(checked_plan: Callable[[], helm.Plan]) -> str:
 
 def _build_and_load(loader: loaders.Loader, source: Source, platforms: Sequence[str]) -> None:
     source = replace(source, second_tag=read_source().version)  # for a plain `helm install`
+    if _nodes_are_current(loader, source, platforms):
+        _require_unchanged(source, platforms)
+        print("Skipped the build and the load: every node has these images already.", flush=True)
+        return
     # Tools that are installed as snaps cannot read /tmp.
     build.ARCHIVE.parent.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="install-", dir=build.ARCHIVE.parent) as directory:
@@ -109,7 +115,18 @@ def _build_and_load(loader: loaders.Loader, source: Source, platforms: Sequence[
         images = build.build(ROLES, source, archive, *platforms)
         _require_unchanged(source, platforms)
         print("Loading the images into the nodes ...", flush=True)
-        loader(archive, list(images))
+        loader.load(archive, list(images))
+
+
+def _nodes_are_current(loader: loaders.Loader, source: Source, platforms: Sequence[str]) -> bool:
+    """Whether every node has the images under both tags. The builder's IDs decide, because the tag
+    does not cover the labels, or new content under the name of the base image."""
+    roles = {name: role for role in ROLES for name in source.references(role)}
+    loaded = runtimes.common_images(loader.runtimes, list(roles))
+    if not loaded:
+        return False
+    built = build.image_ids(ROLES, source, *platforms)
+    return all(built.get(role) in loaded[name] for name, role in roles.items())
 
 
 def _build_and_push(

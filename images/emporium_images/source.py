@@ -32,11 +32,13 @@ _RECIPES: Final = (
     str(DOCKERFILE),
     "images/docker-bake.hcl",
     "images/emporium_images/base.py",
+    "images/emporium_images/buildah.py",
     "images/emporium_images/interpreter.py",
 )
 SERVICE_LOCK: Final = ROOT / "requirements" / "runtime.txt"
 CLIENT_LOCK: Final = ROOT / "requirements" / "client.txt"
 GIT_S: Final = 60
+_DOCKER_S: Final = 30
 REGISTRY: Final = "localhost/emporium"
 LABEL: Final = "org.opencontainers.image."
 TAG: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._-]{0,127}")
@@ -113,8 +115,18 @@ def content_tag(platforms: Sequence[str]) -> str:
     copied = tuple(re.findall(r"(?m)^COPY (?!--)(\S+)", (ROOT / DOCKERFILE).read_text("utf-8")))
     names = [*_RECIPES, *(name for name in _names() if name.startswith(copied))]
     contents = [(ROOT / name).read_bytes() for name in names]
-    key = key_of(os.environ.get("BASE_IMAGE", ""), *platforms, *names, *contents)
+    # With the ID, a base image that was rebuilt under its name replaces the pods too.
+    base = os.environ.get("BASE_IMAGE", "")
+    key = key_of(base, base and docker_image_id(base), *platforms, *names, *contents)
     return f"{read_source().version}-{key}"
+
+
+def docker_image_id(name: str) -> str:
+    """The ID of an image in Docker's engine, or "" without that image or without Docker."""
+    try:
+        return run(["docker", "image", "inspect", "--format={{.Id}}", name], _DOCKER_S).decode()
+    except ToolError:
+        return ""
 
 
 def stage(folder: Path, source: Source) -> None:

@@ -6,6 +6,7 @@ import json
 import shutil
 import sys
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -16,12 +17,21 @@ from emporium_tools.errors import ToolError
 from emporium_tools.programs import Words, run, shown
 
 LOAD_S: Final = 900
-NODE_IMAGES: Final = ("ctr", "--namespace=k8s.io", "images")
+CTR: Final = ("ctr", "--namespace=k8s.io")
+NODE_IMAGES: Final = (*CTR, "images")
 USE_REGISTRY: Final = (
     "log in to a registry that the cluster can read, and run: make install REGISTRY=HOST/PATH"
 )
-Loader = Callable[[Path, Sequence[str]], None]
-"""Takes an archive and the names of its images. Raises ToolError."""
+
+
+@dataclass(frozen=True, slots=True)
+class Loader:
+    """The access to a local cluster's nodes."""
+
+    load: Callable[[Path, Sequence[str]], None]
+    """Takes an archive and the names of its images. Raises ToolError."""
+    runtimes: Sequence[Words] = ()
+    """Each node's `ctr` command, if the nodes can be asked for their images."""
 
 
 def kind_cluster(nodes: Sequence[Object]) -> str:
@@ -34,25 +44,30 @@ def choose(target: Target, nodes: Sequence[Object]) -> Loader:
     """The loader for a cluster. Raises ToolError unless a tool on this machine manages it."""
     containers = [node["metadata"]["name"] for node in nodes]
     if _shares_docker_engine(nodes):
-        return partial(_load, ["docker", "load", "--input"])
+        return Loader(partial(_load, ["docker", "load", "--input"]))
     if target.context == "docker-desktop" and kind_cluster(nodes):
         _require(["docker", "info", "--format={{.OperatingSystem}}"], "Docker Desktop")
         _require(["docker", "exec", containers[0], "true"])
-        return partial(_load_into_containers, containers)
+        return Loader(partial(_load_into_containers, containers))
     if name := kind_cluster(nodes):
         _require(["kind", "get", "clusters"], name)
-        return partial(_load, ["kind", "load", "image-archive", "--name", name])
+        engine = (
+            "podman" if nodes[0]["spec"]["providerID"].startswith("kind://podman/") else "docker"
+        )
+        load = partial(_load, ["kind", "load", "image-archive", "--name", name])
+        return Loader(load, [(engine, "exec", node, *CTR) for node in containers])
     if target.context.startswith("k3d-"):
         name = target.context.removeprefix("k3d-")
         _require(["k3d", "cluster", "list", name])
-        return partial(_load_into_k3d, name, containers)
+        return Loader(partial(_load_into_k3d, name, containers))
     for node in nodes:
         if profile := node["metadata"].get("labels", {}).get("minikube.k8s.io/name"):
             _require(["minikube", "--profile", profile, "status"])
-            return partial(_load_into_minikube, profile)
+            return Loader(partial(_load_into_minikube, profile))
     tool: Words = [sys.executable, ROOT / "k8s-tests/cluster/cluster.py", "--name", target.context]
-    if _is_test_cluster(target, tool):
-        return partial(_load, [*tool, "load"])
+    if state := _test_cluster_directory(target, tool):
+        runtimes = [(*CTR, f"--address={state / node}/containerd.sock") for node in containers]
+        return Loader(partial(_load, [*tool, "load"]), runtimes)
     raise ToolError(
         f"context {target.context} requires REGISTRY, because images can be loaded only into kind,"
         " k3d, minikube, the cluster of `make cluster-up`, and a cluster that runs on the"
@@ -87,15 +102,17 @@ def _shares_docker_engine(nodes: Sequence[Object]) -> bool:
     return bool(engine.strip().lower() == expected)
 
 
-def _is_test_cluster(target: Target, tool: Words) -> bool:
-    """Compares the servers, because a remote cluster's context may also be named `emporium`."""
+def _test_cluster_directory(target: Target, tool: Words) -> Path | None:
+    """None for any other cluster. Compares the servers, because a remote cluster's context may also
+    be named `emporium`."""
     try:
-        local = Path(run([*tool, "kubeconfig"], QUERY_S).decode().strip()).read_bytes()
+        kubeconfig = Path(run([*tool, "kubeconfig"], QUERY_S).decode().strip())
+        local = kubeconfig.read_bytes()
     except (ToolError, OSError):
-        return False
+        return None
     chosen = run(target.kubectl("config", "view", "--minify", "--output=json"), QUERY_S)
     servers = {json.loads(each)["clusters"][0]["cluster"]["server"] for each in (local, chosen)}
-    return len(servers) == 1
+    return kubeconfig.parent if len(servers) == 1 else None
 
 
 def _load(command: Words, archive: Path, _images: Sequence[str]) -> None:

@@ -239,6 +239,44 @@ def test_the_nodes_get_the_tag_of_a_plain_helm_install(tools, arguments):
     assert bool(tools.upgrades()) != bool(arguments)
 
 
+def holding(tools, monkeypatch, built: str) -> str:
+    """Let two kind nodes have the images under both tags. Returns the table of each."""
+    names = [*IMAGES, *(name.replace(TAG, "0.5.0") for name in IMAGES)]
+    rows = (f"{name} type sha256:m incomplete (1/4) 1.0 KiB/9.0 MiB true\n" for name in names)
+    table = "REF TYPE DIGEST STATUS SIZE UNPACKED\n" + "".join(rows)
+    tools.cluster("kind-dev", *(node(name, kind="dev") for name in "ab"))
+    tools.answer("docker exec *images check*", table)
+    tools.answer("docker exec *content get sha256:m", {"config": {"digest": "sha256:c"}})
+    monkeypatch.setattr(build, "image_ids", lambda roles, *_: dict.fromkeys(roles, built))
+    return table
+
+
+@pytest.mark.parametrize("built", ["sha256:c", "sha256:m"], ids=["classic", "containerd store"])
+def test_images_that_every_node_has_are_not_loaded(tools, monkeypatch, built):
+    """The release is still upgraded, although kind has discarded the unpacked layers' archives."""
+    holding(tools, monkeypatch, built)
+    assert install.main([]) == 0 and tools.upgrades()
+    assert not tools.builds and not tools.calls("kind load")
+
+
+@pytest.mark.parametrize(
+    "doubt",
+    [
+        lambda t, table: t.answer("docker exec b *check*", table, 1),
+        lambda t, _: t.answer("docker exec b *check*", "an unknown format"),
+        lambda t, table: t.answer("docker exec b *check*", table.replace(":m", ":other", 1)),
+        lambda t, table: t.answer("docker exec *check*", table.replace("true", "false", 1)),
+        lambda t, table: t.answer("docker exec *check*", table.replace(":0.5.0 ", ":other ", 1)),
+        lambda t, _: t.answer("docker exec *content get*", {"config": {"digest": "sha256:old"}}),
+        lambda t, _: t.answer("docker exec *content get*", "not JSON"),
+    ],
+)
+def test_any_doubt_about_a_node_loads_the_images(tools, monkeypatch, doubt):
+    """A node may be unreachable, lack a tag, or have another image under it."""
+    doubt(tools, holding(tools, monkeypatch, "sha256:c"))
+    assert install.main(["--load-only"]) == 0 and tools.calls("kind load")
+
+
 def test_loading_reports_what_would_stop_helm(tools, capfd):
     """It still loads, because the user's Helm command may have other values."""
     assert install.main(["--load-only"]) == 0
