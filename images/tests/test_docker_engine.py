@@ -20,9 +20,9 @@ from pathlib import Path
 import pytest
 
 import build
-from emporium_images import base, buildah, docker, interpreter, wheels
+from emporium_images import _docker_substitutes as substitutes
+from emporium_images import base, buildah, docker, wheels
 from emporium_images.source import ROLES, read_source
-from emporium_tools.cache import provide
 from emporium_tools.programs import run
 from tests.support.waiting import eventually
 
@@ -52,14 +52,6 @@ def cli(*words: str | Path) -> str:
     return run(["docker", *words], COMMAND_S).decode()
 
 
-def unpack(directory: Path) -> None:
-    """Installing the packages would start a system-wide engine."""
-    run(["apt-get", "download", "docker.io", "docker-registry"], COMMAND_S, cwd=directory)
-    for package in directory.glob("*.deb"):
-        run(["dpkg", "--extract", package, directory], COMMAND_S)
-        package.unlink()
-
-
 @contextlib.contextmanager
 def daemon(command: str, directory: Path) -> Iterator[None]:
     """Run a server during the block."""
@@ -70,27 +62,12 @@ def daemon(command: str, directory: Path) -> Iterator[None]:
             process.terminate()
 
 
-def build_base(context: Path, name: str) -> None:
-    """A substitute for the official image, whose pip installs from local wheels."""
-    python = interpreter.interpreter()
-    wheelhouse = wheels.wheels(interpreter.VERSION if python else base.DEBIAN_PYTHON)
-    shutil.copytree(wheelhouse, context / "files/wheels")
-    if python:
-        shutil.copytree(python, f"{context}/files{interpreter.PREFIX}", symlinks=True)
-    shutil.copy(base.base_root() / base.ROOT_FILES, context)
-    (context / "Dockerfile").write_text(
-        f"FROM scratch\nADD {base.ROOT_FILES} /\nCOPY files /\nENV PIP_NO_INDEX=1"
-        f" PIP_FIND_LINKS=/wheels PYTHONPATH=/wheels/{wheels.pip_wheel(wheelhouse)}\n"
-    )
-    cli("buildx", "build", "--tag", name, context)
-
-
 @pytest.fixture(scope="module", autouse=True)
 def registry() -> Iterator[str]:
     """Start the engine and a registry, and point the environment at them."""
     if Path("/sys/class/net/docker0").exists():
         pytest.skip("an engine with --bridge=none would delete the installed engine's bridge")
-    programs = provide("docker-engine", "Debian's Docker engine", unpack) / "usr"
+    programs = substitutes.programs()
     with socket.create_server(("127.0.0.1", 0)) as free:
         address = f"127.0.0.1:{free.getsockname()[1]}"
     with contextlib.ExitStack() as stack:
@@ -123,7 +100,7 @@ def registry() -> Iterator[str]:
         for command in ("docker-registry serve registry.yml", containerd, dockerd):
             stack.enter_context(daemon(command, home))
         eventually(docker.answers, "Docker answers", 60)
-        build_base(home / "base", os.environ["BASE_IMAGE"])
+        substitutes.build_base(home / "base", os.environ["BASE_IMAGE"])
         yield address
 
 
