@@ -15,7 +15,6 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
 
@@ -33,7 +32,7 @@ from emporium_images._install.target import (  # noqa: E402
     usual_namespace,
 )
 from emporium_images.source import REGISTRY, ROLES, Source, content_tag, read_source  # noqa: E402
-from emporium_tools import cache, signals  # noqa: E402
+from emporium_tools import _parallel, cache, signals  # noqa: E402
 from emporium_tools.errors import ToolError  # noqa: E402
 
 
@@ -62,7 +61,7 @@ def _install(
         return plan
 
     if loader and load_only:
-        with ThreadPoolExecutor() as pool:
+        with _parallel.pool() as pool:
             next_step = pool.submit(_next_step, checked_plan)
             _build_and_load(loader, source, platforms)
         print(f"\nThe nodes have the images. {next_step.result()}")

@@ -15,12 +15,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from emporium_images.source import DOCKERFILE
-from emporium_tools.cache import key_of
+from emporium_images.source import _COPIED, DOCKERFILE
+from emporium_tools.cache import cache_folder, key_of
 
 REPOSITORY: Final = "localhost/emporium-stage"
 USED_IMAGE: Final = re.compile(r"(?m)(^FROM (?:--\S+ )*|^COPY --from=)(\S+)")
-COPIED: Final = re.compile(r"(?m)^COPY (?!--from)(?:--\S+ )*(.+) \S+$")
+KEPT: Final = 100
+"""The stages that a clean-up keeps, which is about five builds. It begins at twice this number."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +57,7 @@ def read_stages(context: Path, *inputs: str) -> dict[str, Stage]:
     for part in parts:
         name = part.partition("\n")[0].split()[-1]
         text = arguments + USED_IMAGE.sub(with_image, part)
-        sources = [context / word for words in COPIED.findall(part) for word in words.split()]
+        sources = [context / word for words in _COPIED.findall(part) for word in words.split()]
         paths = sorted(path for each in sources for path in (each, *each.rglob("*")))
         files = {str(path.relative_to(context)): path for path in paths if path.is_file()}
         key = key_of(*inputs, text, *files, *(path.read_bytes() for path in files.values()))
@@ -72,3 +73,14 @@ def buildable(wanted: Iterable[Stage], built: Container[str]) -> dict[str, Stage
         if stage.image not in built:
             ready |= buildable(stage.needs, built) or {stage.image: stage}
     return ready
+
+
+def least_used(current: Iterable[Stage], stored: Iterable[str]) -> list[str]:
+    """Record the use of the `current` stages, and return the stored stages to remove. The images
+    have no creation time, so a file lists them by their last use."""
+    record = cache_folder() / "used-stages"
+    earlier = record.read_text("utf-8").split() if record.exists() else []
+    recent = list(dict.fromkeys([*(stage.image for stage in current), *earlier]))[:KEPT]
+    record.write_text("\n".join(recent), "utf-8")
+    stages = [image for image in stored if image.startswith(f"{REPOSITORY}:")]
+    return [image for image in stages if image not in recent] if len(stages) > 2 * KEPT else []

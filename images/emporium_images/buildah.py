@@ -8,11 +8,10 @@ import shutil
 import sys
 import tempfile
 from collections.abc import Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Final
 
-from emporium_images._stages import Stage, buildable, read_stages
+from emporium_images._stages import Stage, buildable, least_used, read_stages
 from emporium_images.archive import shared_layers
 from emporium_images.base import (
     DEBIAN_PYTHON,
@@ -24,7 +23,7 @@ from emporium_images.base import (
 from emporium_images.interpreter import PREFIX, VERSION, interpreter
 from emporium_images.source import DOCKERFILE, ROOT, Source, stage
 from emporium_images.wheels import pip_wheel, wheels
-from emporium_tools import conda_forge
+from emporium_tools import _parallel, conda_forge
 from emporium_tools.cache import cache_folder, key_of, only_one
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
@@ -85,10 +84,12 @@ def build(roles: Sequence[str], source: Source, *, fresh: bool = False) -> dict[
         # A pulled base image is given by its ID already.
         stages = read_stages(context, stored.get(base, base), *options)
         built = {} if fresh else stored
-        with ThreadPoolExecutor() as pool:
+        with _parallel.pool() as pool:
             while ready := buildable([stages[role] for role in roles], built):
                 ids = pool.map(lambda each: _build(each, options), ready.values())
                 built.update(zip(ready, ids, strict=True))
+        if old := least_used(stages.values(), stored):
+            buildah("rmi", *old)
         return {source.reference(role): built[stages[role].image] for role in roles}
 
 

@@ -41,6 +41,8 @@ GIT_S: Final = 60
 _DOCKER_S: Final = 30
 REGISTRY: Final = "localhost/emporium"
 LABEL: Final = "org.opencontainers.image."
+_COPIED: Final = re.compile(r"(?m)^COPY (?!--from)(?:--\S+ )*(.+) \S+$")
+"""The sources of a step that copies from the context."""
 TAG: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._-]{0,127}")
 
 
@@ -112,7 +114,7 @@ def read_source(tag: str = "", *, next_message_version: bool = False) -> Source:
 
 def content_tag(platforms: Sequence[str]) -> str:
     """The version and a hash of the images' inputs, whether committed or not. Raises ToolError."""
-    copied = tuple(re.findall(r"(?m)^COPY (?!--)(\S+)", (ROOT / DOCKERFILE).read_text("utf-8")))
+    copied = tuple(" ".join(_COPIED.findall((ROOT / DOCKERFILE).read_text("utf-8"))).split())
     names = [*_RECIPES, *(name for name in _names() if name.startswith(copied))]
     contents = [(ROOT / name).read_bytes() for name in names]
     # With the ID, a base image that was rebuilt under its name replaces the pods too.

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import IO, Final
 
+from emporium_tools._parallel import adopt
 from emporium_tools.errors import DeadlineError, ProgramError, ToolError
 from emporium_tools.signals import deferred
 
@@ -84,6 +85,7 @@ def started(
                 raise ToolError(f"{words[0]} is not installed") from error
             except OSError as error:
                 raise ToolError(f"cannot run {words[0]}: {error.strerror}") from error
+            adopt(child)
             stack.enter_context(child)
             stack.push(lambda kind, *_: end_group(child) if kind else None)
         yield child

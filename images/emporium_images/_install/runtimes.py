@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
-from concurrent.futures import ThreadPoolExecutor
 
+from emporium_tools import _parallel
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import Words, run
 
@@ -20,7 +20,7 @@ def common_images(nodes: Sequence[Words], names: Sequence[str]) -> dict[str, set
     if not nodes:
         return {}
     try:
-        with ThreadPoolExecutor() as pool:
+        with _parallel.pool() as pool:
             first, *others = pool.map(lambda ctr: _manifests(ctr, names), nodes)
             if set(first) != set(names) or any(other != first for other in others):
                 return {}

@@ -14,15 +14,18 @@ from typing import Final
 import pytest
 import release
 from emporium_images import next_version, source
-from emporium_images._stages import read_stages
+from emporium_images._stages import KEPT, REPOSITORY, Stage, least_used, read_stages
 from emporium_images.source import ROLES, Source
 
 from emporium.http.serve import STARTER
 from emporium.ops._version import VERSION
 from emporium.replication import wire
+from emporium_tools import _parallel
 from emporium_tools.errors import ToolError
+from emporium_tools.programs import run
 from tests.support import repository
 from tests.support.repository import ROOT
+from tests.support.waiting import eventually
 
 TEXT: Final = (ROOT / source.DOCKERFILE).read_text("utf-8")
 STEP: Final = re.compile(r"(?m)^([A-Z]+) ((?:.*\\\n)*.*)")
@@ -233,6 +236,34 @@ def test_a_cached_image_is_rebuilt_exactly_if_an_input_changes(tmp_path: Path) -
     ):
         change()
         assert rebuilt() == {"cache"}
+
+
+def test_the_cache_of_stages_is_bounded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It keeps the base image, the newest stages, and an old stage that every build uses."""
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    stored = {"localhost/base:1"}
+    for number in range(3 * KEPT):
+        used = [Stage("", f"{REPOSITORY}:{tag}", "", {}, ()) for tag in ("packages", number)]
+        stored |= {stage.image for stage in used}
+        stored -= set(least_used(used, stored))
+        assert len(stored) <= 2 * KEPT + 1
+        assert stored >= {"localhost/base:1", *(stage.image for stage in used)}
+    assert f"{REPOSITORY}:{2 * KEPT + 1}" in stored
+
+
+def test_an_interrupt_ends_parallel_builds(tmp_path: Path) -> None:
+    """Their threads get no signal, and would keep the command waiting."""
+    builds = []
+
+    def interrupted() -> None:
+        with _parallel.pool() as pool:
+            builds.append(pool.submit(run, ["sh", "-c", "touch began; sleep 60"], 90, cwd=tmp_path))
+            eventually((tmp_path / "began").exists, "the build begins")
+            raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        interrupted()
+    assert isinstance(builds[0].exception(), ToolError)
 
 
 def test_a_tag_that_no_registry_takes_is_refused() -> None:
