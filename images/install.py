@@ -57,7 +57,7 @@ def _install(
 
     def checked_plan() -> helm.Plan:
         plan = helm.plan(target, registry or REGISTRY, source.version, options)
-        preflight.check(target, plan.manifest, nodes)
+        preflight.check(target, plan.manifest, nodes, local=loader is not None)
         return plan
 
     if loader and load_only:

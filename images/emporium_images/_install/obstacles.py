@@ -36,7 +36,11 @@ ADVICE: Final = {
         f"{_ASK_FOR_QUOTA}, or {_LOWER_RESOURCES}"
     ),
     r"(failed|exceeded) quota": _ASK_FOR_QUOTA,
-    r"Insufficient (memory|cpu)": f"give the cluster more memory or CPUs, or {_LOWER_RESOURCES}",
+    r"Insufficient (memory|cpu)": (
+        "stop a store that you no longer need (`helm list -A`, then `helm uninstall NAME -n"
+        " NAMESPACE`, which keeps its volumes), give the cluster more memory or CPUs, or"
+        f" {_LOWER_RESOURCES}"
+    ),
     r"^FailedBinding|storageclass.* not found": class_advice("NAME"),
 }
 
@@ -60,8 +64,12 @@ def explain(target: Target, rollout: Rollout) -> list[str]:
         paragraph = f"{name}{others}: {message}"
         if advice := advice_for(message):
             paragraph += f"\n  {advice}"
-        if reason in {"CrashLoopBackOff", "BackOff", "Unhealthy", "Restoring"}:
-            paragraph += _log_of(target, name)
+        if reason in {"CrashLoopBackOff", "BackOff", "Unhealthy"}:
+            paragraph += _log_of(target, name, "--all-containers", "--ignore-errors")
+        elif reason == "Restoring":  # a retry logs nothing until it fails like the last attempt
+            paragraph += _log_of(target, name, "--container=restore") or _log_of(
+                target, name, "--container=restore", "--previous"
+            )
         paragraphs.append(paragraph)
     return paragraphs
 
@@ -101,10 +109,10 @@ def _waits(resource: Object) -> bool:
             return bool(status["replicas"] < resource["spec"]["replicas"])
 
 
-def _log_of(target: Target, pod: str) -> str:
-    options = ("--all-containers", "--ignore-errors", "--tail=5")
+def _log_of(target: Target, pod: str, *options: str) -> str:
     with contextlib.suppress(ToolError):
-        log = run(target.kubectl("logs", pod, *options), QUERY_S).decode(errors="replace")
+        command = target.kubectl("logs", pod, *options, "--tail=5")
+        log = run(command, QUERY_S).decode(errors="replace")
         # The lines are not shortened, because a replica's advice is at the end of a long line.
         return "".join(f"\n    {line}" for line in log.splitlines() if line.strip())
     return ""

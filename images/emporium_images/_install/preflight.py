@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from emporium_images._install import capacity
 from emporium_images._install.obstacles import advice_for, class_advice, setting_advice
 from emporium_images._install.rollout import Rollout
 from emporium_images._install.target import QUERY_S, Object, Target
@@ -23,12 +24,17 @@ MAX_CPU_MILLICORES: Final = 1000
 MINIKUBE_PROVISIONER: Final = "k8s.io/minikube-hostpath"
 
 
-def check(target: Target, manifest: str, nodes: Sequence[Object]) -> None:
-    """Raise ToolError with every reason why the manifest's pods cannot start."""
+def check(target: Target, manifest: str, nodes: Sequence[Object], *, local: bool) -> None:
+    """Raise ToolError with every reason why the manifest's pods cannot start. A `local` cluster
+    cannot add nodes."""
     documents = re.split(r"(?m)^---$", manifest)
     kinds = r"(?m)^kind: (StatefulSet|Deployment|Pod)$"
     workloads = target.parse([each for each in documents if re.search(kinds, each)])
-    found = (_storage_problem(target, workloads, nodes), _quota_problem(target, workloads))
+    found = [_storage_problem(target, workloads, nodes)]
+    if not Rollout(target).has_members():  # otherwise quotas and nodes count them already
+        found.append(_quota_problem(target, workloads))
+        if local:
+            found.append(capacity.problem(target, _containers(workloads), nodes))
     if problems := [str(problem) for problem in found if problem]:
         raise ToolError("\n".join(problems))
 
@@ -106,17 +112,20 @@ def _pod_spec(workload: Object) -> Object:
     return dict(workload["spec"].get("template", workload)["spec"])
 
 
-def _quota_problem(target: Target, workloads: Sequence[Object]) -> ToolError | None:
-    """Submit one pod with all containers of the release as a dry run. The API server applies the
-    namespace's default limits, and compares the sum with its quotas."""
-    if Rollout(target).has_members():  # the quota counts them already
-        return None
-    containers = [
+def _containers(workloads: Sequence[Object]) -> list[Object]:
+    """The containers of all pods."""
+    return [
         {key: container.get(key) for key in ("name", "image", "resources", "securityContext")}
         for workload in workloads
         for _ in range(workload["spec"].get("replicas", 1))
         for container in _pod_spec(workload)["containers"]
     ]
+
+
+def _quota_problem(target: Target, workloads: Sequence[Object]) -> ToolError | None:
+    """Submit one pod with all containers of the release as a dry run. The API server applies the
+    namespace's default limits, and compares the sum with its quotas."""
+    containers = _containers(workloads)
     for number, container in enumerate(containers):
         container["name"] = f"{container['name']}-{number}"
     first = _pod_spec(workloads[0])

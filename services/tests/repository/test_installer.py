@@ -93,9 +93,9 @@ class Tools:
         for kind in kinds:
             self.answer(f"kubectl *-n {namespace} get {kind} *instance=shop *", {"items": [{}]})
 
-    def rendered(self, **claim: str) -> None:
+    def rendered(self, resources=None, **claim: str) -> None:
         """The chart's workloads, which kubectl converts to consecutive JSON documents."""
-        pod = {"containers": [{"name": "order", "image": "i", "resources": {}}]}
+        pod = {"containers": [{"name": "order", "image": "i", "resources": resources or {}}]}
         spec = {"replicas": 3, "template": {"spec": pod}}
         spec["volumeClaimTemplates"] = [{"metadata": {"name": "data"}, "spec": claim}]
         owner = {"kind": "StatefulSet", "metadata": {"name": "s-order"}, "spec": spec}
@@ -587,6 +587,39 @@ def test_a_release_without_a_test_is_not_reported_as_tested(tools, capfd):
     """`helm test` would succeed."""
     tools.release(hook="post-install")
     assert install.main([]) == 0 and "client.smoke.enabled" in capfd.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("needed", "other", "fits"),
+    [
+        ({"cpu": "250m"}, {}, True),
+        ({"cpu": "251m"}, {}, False),
+        ({"memory": "0.3Gi"}, {}, False),
+        ({"cpu": 0.5}, {"status": {"phase": "Succeeded"}}, True),
+        ({"cpu": 0.5}, {"metadata": {"deletionTimestamp": "now"}}, True),
+    ],
+)
+def test_a_new_store_must_fit_a_local_cluster(tools, needed, other, fits):
+    """Its four containers compete with one that has half of the node. A cloud can add nodes."""
+    small = node(kind="dev")
+    small["status"]["allocatable"] = {"cpu": "2", "memory": "2097152Ki"}
+    tools.cluster("kind-dev", small)
+    half = {"resources": {"requests": {"cpu": "1", "memory": "1Gi"}}}
+    spec = {"nodeName": "n", "containers": [half]}
+    tools.objects("pods", {"metadata": {}, "status": {}, "spec": spec} | other)
+    tools.rendered(resources={"requests": needed})
+    assert (install.main([]) == 0, bool(tools.upgrades())) == (fits, fits)
+    tools.remote(small)
+    assert install.main([REGISTRY]) == 0
+
+
+def test_a_restore_that_is_retried_shows_why(tools, capfd):
+    """The running attempt may log nothing until its connection times out."""
+    tools.pods("restoring")
+    tools.answer("kubectl *logs s-catalog-0*restore*--previous*", "Connect timeout")
+    tools.answer(UPGRADE, "", 1)
+    tools.release()
+    assert install.main([]) == 1 and "Connect timeout" in capfd.readouterr().err
 
 
 def test_the_result_of_a_restore_is_shown_once(tools, capfd):

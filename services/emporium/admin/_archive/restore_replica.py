@@ -65,7 +65,8 @@ _RECONCILE: Final = (
 _PUBLIC: Final = "the restored store is not private; if the lost store was, set private=true"
 _UNREACHABLE: Final = (
     "The archive may have orders, so keep the restore values. Check that the bucket exists, and"
-    " that the catalog's pods may list and read it. The restore is retried."
+    " that the catalog's pods can reach its server and may list and read it. The restore is"
+    " retried."
 )
 
 
