@@ -82,11 +82,11 @@ def test_the_readmes_commands_and_the_test_job(shell):
 def test_kind_up(shell):
     """Its store sells, suits the README's deletions, and keeps its orders in a second run."""
     shell("make kind-up")
-    assert order("first") == 1
+    assert order("my-first-purchase") == 1
     shell(deletions().partition("\n")[2])  # kind-up says to skip the port-forward
     shell("make kind-up")
-    assert order("second") == 2
-    assert order("first") == 1
+    assert order("my-second-purchase") == 2
+    assert order("my-first-purchase") == 1
 
 
 def test_quick_e2e(shell):
