@@ -24,6 +24,12 @@ KEPT: Final = 100
 """The stages that a clean-up keeps, which is about five builds. It begins at twice this number."""
 
 
+def default_base(context: Path) -> str:
+    """The base image that the Dockerfile of a build context uses without $BASE_IMAGE."""
+    (name,) = re.findall(r"(?m)^ARG BASE_IMAGE=(.+)", (context / DOCKERFILE).read_text("utf-8"))
+    return str(name)
+
+
 @dataclass(frozen=True, slots=True)
 class Stage:
     """A Dockerfile with a single stage, which refers to other stages by their images."""

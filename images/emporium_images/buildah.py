@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from emporium_images._stages import Stage, buildable, least_used, read_stages
+from emporium_images._stages import Stage, buildable, default_base, least_used, read_stages
 from emporium_images.archive import shared_layers
 from emporium_images.base import (
     DEBIAN_PYTHON,
@@ -114,8 +114,7 @@ def native_platform() -> str:
 
 def pull_bases(platforms: Sequence[str]) -> dict[str, str]:
     """Pull $BASE_IMAGE or the Dockerfile's base image. Returns its image ID by platform."""
-    (default,) = re.findall(r"(?m)^ARG BASE_IMAGE=(.+)", (ROOT / DOCKERFILE).read_text("utf-8"))
-    base = os.environ.get("BASE_IMAGE") or f"docker.io/library/{default}"
+    base = os.environ.get("BASE_IMAGE") or f"docker.io/library/{default_base(ROOT)}"
     print(f"Pulling {base} ...", file=sys.stderr)
     pull = ("pull", "--quiet", "--policy=always", *_tls_options(base))
     inspect = ("inspect", "--type=image", "--format=linux/{{.OCIv1.Architecture}}")

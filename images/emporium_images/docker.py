@@ -12,7 +12,8 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Final
 
-from emporium_images.source import DOCKERFILE, REGISTRY, ROOT, Source, docker_image_id, stage
+from emporium_images._stages import default_base
+from emporium_images.source import REGISTRY, ROOT, Source, docker_image_id, stage
 from emporium_tools.cache import cache_folder, key_of
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
@@ -75,8 +76,7 @@ def _build_images(
 
 def _fixed_base(context: Path) -> str:
     """An identifier of the base image's content, or "" if only a registry knows it."""
-    (default,) = re.findall(r"(?m)^ARG BASE_IMAGE=(.+)", (context / DOCKERFILE).read_text("utf-8"))
-    name: str = os.environ.get("BASE_IMAGE") or default
+    name = os.environ.get("BASE_IMAGE") or default_base(context)
     if "@sha256:" in name:
         return name
     # Other drivers pull the base image even if the engine has one of that name.
