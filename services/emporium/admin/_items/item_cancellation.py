@@ -6,6 +6,7 @@ was read, and an order is cancelled or replaced at most once, so runs can repeat
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from http import HTTPStatus
 from itertools import islice
@@ -68,6 +69,15 @@ class ItemCancellation:
     def plan(self) -> list[Removal]:
         """List the units and the amount that `apply` would remove from each order."""
         return [self._removal(each) for each in self._orders if self._is_due(each)]
+
+    def planned_units(self) -> Counter[str]:
+        """Count the units of each item that `apply` would remove."""
+        units: Counter[str] = Counter()
+        for order in filter(self._is_due, self._orders):
+            for line in order.lines:
+                if line.item in self._items:
+                    units[line.item] += line.quantity
+        return units
 
     def apply(self, level: int) -> None:
         """Remove the items from the orders. `level` is the store's feature level. Holds come first,

@@ -14,6 +14,7 @@ from emporium.admin._importing.store_items import level_of
 from emporium.admin._items.item_cancellation import ItemCancellation, Refund, Removal
 from emporium.admin._items.item_users import listed
 from emporium.admin._items.order_search import read_page
+from emporium.admin._items.other_rooms import LostSeats, other_rooms
 from emporium.cli._selection.advice import complete
 from emporium.cli._selection.options import add_routes
 from emporium.cli._selection.store_client import nonempty_text, operator_of
@@ -78,12 +79,13 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
         plan = job.plan()
         writes = bool(plan or closing) and not arguments.dry_run
         asks = writes and not arguments.yes
+        # The user must see the plan to confirm it, even if standard output is redirected.
+        shown = status if asks or arguments.json else console
         if asks or not arguments.json:
-            # The user must see the plan to confirm it, even if standard output is redirected.
-            shown = status if asks else console
             _print_plan(shown, plan, decimals)
             if on_sale and not (closing and writes and arguments.yes):
                 shown.line(f"{'To take off' if closing else 'Still on'} sale: {' '.join(on_sale)}")
+        _print_other_rooms(shown, other_rooms(store, job.planned_units(), items))
         if asks:
             require_yes(status, "command", "A cancellation cannot be undone.")
             stack.enter_context(_advising_repeat(status))
@@ -171,6 +173,19 @@ def _print_plan(console: Console, plan: Sequence[Removal], decimals: int) -> Non
     for state, label in (CONFIRMED, "Paid, to cancel and refund"), (HELD, "Unpaid, to release"):
         if entries := [each for each in plan if each.state == state]:
             console.line(f"{label}: {_total(entries, decimals)}")
+
+
+def _print_other_rooms(console: Console, rooms: Sequence[LostSeats]) -> None:
+    if rooms:
+        console.line(
+            "warning: a ticket for several rooms is cancelled whole, so its seats in these rooms"
+            " can be sold again:",
+            "yellow",
+        )
+    for room, seats in rooms:
+        name = room.item if room.title in {"", room.item} else f"{room.title} ({room.item})"
+        guests = plural(sum(seats.values()), "guest")
+        console.line(f"  {name} loses {guests} (tickets: {listed([*seats])})")
 
 
 def _print_refunds(console: Console, refunds: Sequence[Refund], decimals: int) -> None:

@@ -2,6 +2,7 @@
 
 import io
 import json
+import re
 
 import pytest
 
@@ -58,9 +59,9 @@ def shop(request, monkeypatch):
 def run(run):
     """Runs a command, checks its exit code, and returns its JSON or all its text."""
 
-    def command(words, code=0):
+    def command(words, code=0, *, parse=True):
         output = run(*words.split(), code=code)
-        return json.loads(output.out) if "--json" in words else output
+        return json.loads(output.out) if parse and "--json" in words else output
 
     return command
 
@@ -321,3 +322,86 @@ def test_the_output_ends_with_the_total_of_both_lists(shop, run):
     last_lines = "".join(run("cancel-item show --yes").out.splitlines()[-3:])
     total = sum(refunds(run("cancel-item show --yes --json")).values())
     assert f"{total / 100:.2f} in 2 orders" in last_lines
+
+
+def two_days(shop, units="capacity"):
+    """Paid orders have 5 weekend passes and a family pass, and a hold has 2 weekend passes."""
+    shop.create_item("sat", title="Hall, Saturday", price=0, **{units: 40})
+    shop.create_item("sun", title="Hall, Sunday", price=0, **{units: 40})
+    for name, uses in {
+        "sunday": {"sun": 1, "cap": 1},
+        "weekend": {"sat": 1, "sun": 1, "cap": 1},
+        "family": {"sat": 4, "sun": 3},
+    }.items():
+        shop.create_item(name, price=1000, stock=40, uses=uses)
+    shop.cancel(shop.place_order({"weekend": 3}).number)
+    shop.place_order({"weekend": 5, "sunday": 1, "cap": 1})
+    shop.place_order({"family": 1})
+    shop.place_order({"weekend": 2}, hold_seconds=60)
+
+
+def lost_seats(text):
+    """The number of seats in each room that the text names by its title and ID."""
+    return {room: int(n) for room, n in re.findall(r"Hall, \w+ \((\w+)\)\D+(\d+)", text)}
+
+
+SUNDAY = "cancel-item sunday weekend family sun"
+
+
+@pytest.mark.parametrize(
+    ("shop", "units"), [(7, "capacity"), (7, "stock"), (5, "stock")], indirect=["shop"]
+)
+@pytest.mark.parametrize(("mode", "seats"), [("", 11), ("--holds-only", 2)])
+def test_the_plan_counts_the_seats_that_other_rooms_lose(shop, run, units, mode, seats):
+    """A dry run and a real run both name as many seats as become free."""
+    two_days(shop, units)
+    free = shop.lookup("sat").stock
+    for words in "--dry-run", "--yes":
+        assert lost_seats(run(f"{SUNDAY} {mode} {words}").out) == {"sat": seats}
+    assert shop.lookup("sat").stock == free + seats
+
+
+def test_other_rooms_are_named_before_the_question(shop, run, monkeypatch, capsys):
+    """They are on standard error, like the question."""
+    two_days(shop)
+    seen = []
+    monkeypatch.setattr("sys.stdin", stdin := io.StringIO())
+    stdin.isatty, stdin.readline = lambda: True, lambda: seen.append(capsys.readouterr()) or "no"
+    run(SUNDAY, 2)
+    assert lost_seats(seen[0].err) == {"sat": 11}
+
+
+@pytest.mark.parametrize("words", ["--dry-run", "--yes"])
+def test_other_rooms_stay_out_of_the_json(shop, run, words):
+    """The warning goes to standard error."""
+    two_days(shop)
+    output = run(f"{SUNDAY} --json {words}", parse=False)
+    assert len(json.loads(output.out)["orders"]) == 3
+    assert lost_seats(output.err) == {"sat": 11}
+
+
+def test_a_repeat_counts_only_the_seats_that_are_left(shop, run):
+    """The interrupted run has named all of them before its first write."""
+
+    def interrupt():
+        raise KeyboardInterrupt
+
+    two_days(shop)
+    shop.after = [interrupt]
+    assert lost_seats(run(f"{SUNDAY} --yes", 130)) == {"sat": 11}
+    assert lost_seats(run(f"{SUNDAY} --yes")) == {"sat": 9}
+    assert "warning" not in run(f"{SUNDAY} --yes")
+
+
+def test_a_pass_alone_names_all_its_rooms(shop, run):
+    """The seats of tickets that stay are not counted."""
+    two_days(shop)
+    assert lost_seats(run("cancel-item family --dry-run")) == {"sat": 4, "sun": 3}
+
+
+@pytest.mark.parametrize("units", ["capacity", "stock"])
+def test_no_warning_without_another_room(shop, run, units):
+    """Every room is named, or the ticket has one room and goods."""
+    two_days(shop, units)
+    for words in f"{SUNDAY} sat", "cancel-item sunday", "cancel-item family --holds-only":
+        assert "warning" not in run(f"{words} --dry-run")

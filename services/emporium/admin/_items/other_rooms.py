@@ -1,0 +1,36 @@
+"""Finds the rooms that lose guests because a cancelled ticket admits to several rooms."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from functools import cache
+from typing import NamedTuple
+
+from emporium.client.http_client import Client, ReadItem
+
+
+class LostSeats(NamedTuple):
+    """A room, and the number of seats that it loses by ticket ID."""
+
+    room: ReadItem
+    seats: dict[str, int]
+
+
+def other_rooms(store: Client, units: Mapping[str, int], named: Collection[str]) -> list[LostSeats]:
+    """List the rooms that are not `named` and lose seats if these `units` of each item are
+    cancelled, sorted by ID. Only tickets for several rooms count, with their current `uses`.
+    Raises StoreError."""
+    lookup = cache(store.lookup)
+    lost: dict[str, dict[str, int]] = {}
+    for ticket in sorted(units):
+        uses = lookup(ticket).uses or {}
+        rooms = [used for used in uses if _is_room(lookup(used))]
+        for room in rooms:
+            if len(rooms) > 1 and room not in named:
+                lost.setdefault(room, {})[ticket] = units[ticket] * uses[room]
+    return [LostSeats(lookup(room), lost[room]) for room in sorted(lost)]
+
+
+def _is_room(used: ReadItem) -> bool:
+    """As on the staff pages, a room that has a stock differs from goods by having no price."""
+    return used.capacity is not None or not used.price
