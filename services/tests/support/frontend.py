@@ -92,6 +92,7 @@ def make_frontend(
     dialect: str = COURSE,
     supervised: bool = False,
     leader_only: frozenset[str] = frozenset(),
+    body_bytes=2_048,
     **limits,
 ) -> Frontend:
     """A frontend that has heard everybody once."""
@@ -113,7 +114,9 @@ def make_frontend(
     faults_in_force = FaultWatch(observer.observe, 1e9)
     connections.on_message(faults_in_force.received)
     parts = FrontendDependencies(
-        limits=web.Limits(2_048, TOKEN, faults, PurchaseRate(purchases), hosts, private, **limits),
+        limits=web.Limits(
+            body_bytes, TOKEN, faults, PurchaseRate(purchases), hosts, private, **limits
+        ),
         edition=find_edition(edition, dialect=dialect),
         cluster=cluster,
         reader=reader,

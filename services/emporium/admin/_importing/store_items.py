@@ -20,7 +20,7 @@ from emporium.client._paths import path_to
 from emporium.client.catalog import ReadItem, item_from
 from emporium.client.http_client import Client, StoreError
 from emporium.contracts._preview.prediction import Fields, Item
-from emporium.contracts._preview.preview import preview
+from emporium.contracts._preview.preview import affecting_users, preview
 from emporium.contracts._preview.records import Preview
 from emporium.contracts._rules.attributes import ItemAttributes
 from emporium.contracts.activity import InitialItem
@@ -62,8 +62,8 @@ class StoreItems:
     def all(self) -> dict[str, ReadItem]:
         return {each.item: each for each in self._client.items()}
 
-    def related(self, names: Iterable[str], *, with_users: bool) -> dict[str, ReadItem]:
-        """At least the items that a preview needs of these few items, which need not exist."""
+    def related(self, change: Fields) -> dict[str, ReadItem]:
+        """At least the items that a preview of this change needs. Its own item need not exist."""
         items: dict[str, ReadItem] = {}
 
         def look_up(wanted: Iterable[str]) -> None:
@@ -74,10 +74,11 @@ class StoreItems:
                     items[name] = item_from(found)
                     look_up(items[name].uses or ())
 
-        look_up(names)
-        if items and with_users:
+        look_up({change["item"], *(change.get("uses") or ())})
+        known = {name: Item(fields_in(each)) for name, each in items.items()}
+        if shared := affecting_users(known, [change]):
             try:
-                items |= {each.item: each for each in self._users([*items])}
+                items |= {each.item: each for each in self._users(sorted(shared))}
             except StoreError:  # earlier releases cannot list the users of an item
                 return self.all()
             look_up(used for each in [*items.values()] for used in each.uses or ())

@@ -52,8 +52,7 @@ def review(
 
     def judge() -> Preview:
         used = {*(changes[0].get("uses") or ())}
-        is_local = changes[0].keys() <= {"item", "price", "title", "topic", "limit_per_customer"}
-        stored = items.related({name, *used}, with_users=not is_local)
+        stored = items.related(changes[0])
         if is_new == (name in stored) or used - stored.keys():
             return Preview([], [], {})  # the store rejects the write, and names the cause
         if problem := limit_problem({} if is_new else fields_in(stored[name]), changes[0]):

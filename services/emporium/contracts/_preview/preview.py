@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from typing import Final
 
 from emporium.contracts._preview.prediction import DEFAULTS, Fields, Item, Prediction, available
 from emporium.contracts._preview.records import Preview, PreviewedItem, ValueChange
 from emporium.contracts._preview.sale_effects import sale_effects
 from emporium.contracts._preview.seat_effects import seat_effects
+
+_NOT_AFFECTING_USERS: Final = frozenset({"item", "price", "title", "topic", "limit_per_customer"})
 
 
 def preview(
@@ -17,7 +20,8 @@ def preview(
 
     Each change is an entry of a batch for `/v1/items`, and creates its item if that is not in
     `items`. Besides the changed items, `items` must have those that they use before or after the
-    change, the users of all these, and the items that those users use. Changes are not validated.
+    change, the users of the `affecting_users`, and the items that those users use. Changes are not
+    validated.
     """
     result = Prediction(items, changes)
     effects = [*seat_effects(result, now_ms, level), *sale_effects(result, now_ms)]
@@ -29,6 +33,19 @@ def preview(
         if old != new or name in result.changes:
             units[name] = ValueChange(old, new)
     return Preview(changed, effects, units)
+
+
+def affecting_users(items: Mapping[str, Item], changes: Iterable[Fields]) -> set[str]:
+    """The `items` whose users a preview must read, because their units or sale rules change. A
+    room can have an item for each of its seats, so other changes must not read them."""
+    names = set()
+    for change in changes:
+        name = change["item"]
+        if change.keys() - _NOT_AFFECTING_USERS:
+            names.add(name)
+        if "uses" in change:
+            names.update(change["uses"] or (), items[name].uses if name in items else ())
+    return names & items.keys()
 
 
 def _changed(result: Prediction, name: str) -> PreviewedItem:

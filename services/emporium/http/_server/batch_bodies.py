@@ -7,7 +7,14 @@ from typing import Final
 DEFAULT_BODY_BYTES: Final = 64 * 1024
 BATCH_BODY_BYTES: Final = 1024 * 1024
 BUFFERED_BYTES: Final = 32 * 1024 * 1024
-ROUTES: Final = frozenset({("POST", "/v1/orders"), ("POST", "/v1/items"), ("PATCH", "/v1/items")})
+ROUTES: Final = frozenset(
+    {
+        ("POST", "/v1/orders"),
+        ("POST", "/v1/items"),
+        ("PATCH", "/v1/items"),
+        ("POST", "/v1/item-preview"),
+    }
+)
 
 
 def limit(max_body_bytes: int) -> int:

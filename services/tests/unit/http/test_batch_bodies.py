@@ -21,6 +21,7 @@ def headers(route, length):
         ("POST /v1/orders", DEFAULT, 2**20),
         ("POST http://a/v1/orders?x", DEFAULT, 2**20),
         ("PATCH /v1/items", DEFAULT, 2**20),
+        ("POST /v1/item-preview", DEFAULT, 2**20),
         ("PATCH /v1/items/1", DEFAULT, DEFAULT),
         ("POST /v1/items", 1_000, 1_000),
         ("POST /v1/orders", 2 * DEFAULT, 2**20),

@@ -53,17 +53,20 @@ CART_FIELDS: Final = ("lines", "customer", "hold_seconds", *_LATER_FIELDS)
 """An order request with any of these fields is a cart."""
 
 
-def batch_document(limits: web.Limits, batch: str, *known: str) -> Document:
+def batch_document(limits: web.Limits, batch: str | tuple[str, ...], *known: str) -> Document:
     """Parse the request's JSON body, which may have only the `known` fields. Null fields are
     dropped, because callers choose the request type by which fields are present. The body may
-    exceed the usual size limit if it has the field named by `batch`. Also raises
+    exceed the usual size limit if it has a field that `batch` names. Also raises
     RequestEntityTooLarge and UnsupportedMediaType."""
     http_request = current_request()
     limit = http_request.max_content_length = batch_bodies.limit(limits.max_body_bytes)
     if (http_request.content_length or 0) > limit and web.has_type(web.JSON):
         raise RequestEntityTooLarge(f"the body exceeds {limit} bytes")
     content = web.body(web.JSON)
-    if len(content) > limits.max_body_bytes and f'"{batch}"'.encode() not in content:
+    names = (batch,) if isinstance(batch, str) else batch
+    if len(content) > limits.max_body_bytes and all(
+        f'"{name}"'.encode() not in content for name in names
+    ):
         raise RequestEntityTooLarge(f"the body exceeds {limits.max_body_bytes} bytes")
     return without_nulls(web.json_fields(content, *known))
 

@@ -13,14 +13,16 @@ from msgspec import Struct
 
 from emporium.contracts._messages.catalog_requests import (
     FindOutcome,
+    ItemFound,
     ItemList,
     NoOutcome,
     StockTaken,
     TakeRefused,
 )
+from emporium.contracts._messages.offers import ReadOffers
 from emporium.contracts._messages.reports import ItemFigures, ListUsers, ReadSales, SalesReport
 from emporium.contracts._preview.prediction import Item
-from emporium.contracts._preview.preview import preview
+from emporium.contracts._preview.preview import affecting_users, preview
 from emporium.contracts._rules.limits import LINEARIZABLE
 from emporium.contracts.roles import GROUPS
 from emporium.frontend.api._bodies import fields, write_requests
@@ -34,7 +36,6 @@ from emporium.frontend.routing.permits import single_permit
 from emporium.frontend.routing.reading import LEADER_FIRST, Reader
 from emporium.http._web import access, web
 from emporium.http._web.loop_routes import async_route
-from emporium.http._web.nulls import without_nulls
 from emporium.http._web.replies import Reply, json_reply
 from emporium.ledger._received_rows import rows_in
 from emporium.ledger.records import places_order
@@ -42,6 +43,7 @@ from emporium.ops import errors
 from emporium.replication import levels
 
 ROUTE: Final = "/v1/item-preview"
+_BATCHES: Final = ("create", "change")
 _Changes = list[dict[str, Any]]
 
 
@@ -62,7 +64,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     async def preview_items() -> Reply:
         access.require(dependencies.limits, access.READ)
         web.parameters()
-        body = without_nulls(web.json_fields(web.body(web.JSON), "create", "change"))
+        body = write_requests.batch_document(dependencies.limits, _BATCHES, *_BATCHES)
         created, edits = _proposed(body)
         beats = (each for role in GROUPS for each in cluster.heartbeats(role))
         level = max(map(levels.of_heartbeat, beats), default=0)
@@ -70,11 +72,11 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         used = {name for each in created + edits for name in each.get("uses") or ()}
         async with single_permit(reader.list_gate):
             await check_nulls(dependencies, body.get("change", ()), is_batch=True)
+            if repeated := await _existing(reader, new, level):
+                raise errors.BadRequest("item", f"item {min(repeated)} already exists")
             items = await _read(dependencies, used - new | {x["item"] for x in edits}, level)
-            users = await _users(reader, items)
+            users = await _users(reader, affecting_users(items, created + edits))
             items |= await _read(dependencies, users - items.keys(), level)
-        if repeated := new & items.keys():
-            raise errors.BadRequest("item", f"item {min(repeated)} already exists")
         for at, change in enumerate(edits):
             write_requests.check_limit({**items[change["item"]].fields}, change, f"items[{at}].")
         result = preview(items, created + edits, dependencies.clock.stamp_ms(), level)
@@ -99,7 +101,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
 def _proposed(body: dict[str, Any]) -> tuple[_Changes, _Changes]:
     """Parse the body's new items and edits as their own routes would. Raises BadRequest."""
-    new, edits = ({"items": body.get(name, [])} for name in ("create", "change"))
+    new, edits = ({"items": body.get(name, [])} for name in _BATCHES)
     created = write_requests.new_items("preview", new).items if new["items"] != [] else ()
     changed = write_requests.item_changes("preview", edits).items if edits["items"] != [] else ()
     return [*map(write_requests.json_of, created)], [*map(write_requests.json_of, changed)]
@@ -127,8 +129,25 @@ async def _read(
     return items
 
 
+async def _existing(reader: Reader, names: set[str], level: int) -> set[str]:
+    """Those of the `names` that the store has."""
+    found = set()
+    if level < ReadOffers.min_level:
+        for name in names:
+            read = (await reader.item_async(name)).answer
+            if read is not None and isinstance(read.value, ItemFound):
+                found.add(name)
+        return found
+    for page in pages(sorted(names)):
+        read = (await reader.offers_async(tuple(page))).answer
+        if read is None or not isinstance(read.value, ItemList):
+            raise errors.NotServing("the catalog returned no result")
+        found.update(each.item for each in read.value.items)
+    return found & names
+
+
 async def _users(reader: Reader, used: Iterable[str]) -> set[str]:
-    names, users, after = tuple(used), set[str](), ""
+    names, users, after = tuple(sorted(used)), set[str](), ""
     while names:
         page = (await reader.search(ListUsers(names, LINEARIZABLE, after))).answer
         if page is None or not isinstance(page.value, ItemList):
