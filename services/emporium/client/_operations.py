@@ -376,7 +376,8 @@ class Operations(Call):
     ) -> EventPage:
         """Read the page of the event feed that follows the cursor `after`. The store waits up to
         `wait_s` (at most 30 s) for an event, and this time is added to the timeouts. The call needs
-        a token. Raises CursorInvalidError and other StoreErrors."""
+        a token. With `after="end"`, the page is empty and comes at once, and its `next` skips the
+        existing events. Raises CursorInvalidError and other StoreErrors."""
         query, answer = _given(after=after or None), None
         self.limit(deadline_s)
         if wait_s:
@@ -391,6 +392,11 @@ class Operations(Call):
         answer = answer or await self._answer_to(path_to("/v1/events", **query))
         if answer.status == HTTPStatus.GONE:
             raise CursorInvalidError(responses.detail_of(answer), status=answer.status)
+        if after == "end" and answer.body.get("field") == "after":
+            raise StoreError(
+                "/v1/events: this frontend is too old to start at the end of the feed; upgrade it",
+                status=answer.status,
+            )
         if answer.status != HTTPStatus.OK:
             raise StoreError(f"/v1/events: {responses.describe(answer)}", status=answer.status)
         return EventPage(list(map(event_from, answer.body["events"])), answer.body["next"])

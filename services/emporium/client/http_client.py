@@ -121,6 +121,9 @@ class Client(FrontendPool):
     ) -> EventIterator:
         """Iterate from the cursor `after` to the end of the feed, or indefinitely with `follow`.
         The deadline and the errors are those of `read_events`, for each page. A follower logs an
-        outage as a warning and continues, unless you pass `deadline_s` here."""
+        outage as a warning and continues, unless you pass `deadline_s` here.
+
+        With `after="end"`, the iterator finds the end on its first read, and its `cursor` is "end"
+        until then. To fix the position now, or to save it, use `read_events("end").next`."""
         read = partial(self.read_events, deadline_s=deadline_s)
         return EventIterator(read, after, follow=follow, retry=follow and deadline_s is None)

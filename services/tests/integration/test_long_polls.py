@@ -37,9 +37,7 @@ def store(cluster):
 
 
 def _end_of_feed(store):
-    events = store.events()
-    list(events)
-    return events.cursor
+    return store.read_events("end").next
 
 
 def _buy(store):
@@ -145,6 +143,7 @@ def test_a_restore_invalidates_only_the_cursors_after_the_backup(tmp_path):
         run_apart("backup", backup, "--data", str(old.folder.root))
         _buy(store)
         (lost_event,), lost = store.read_events(kept)
+        assert _end_of_feed(store) == lost
 
     def restore(folder):
         run_apart("restore", backup, "--data", str(folder.root), "--yes")

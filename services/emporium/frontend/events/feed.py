@@ -40,6 +40,14 @@ class EventFeed:
                 return body
         return pages.encode(await self._read(cursor))
 
+    async def respond_at_end(self) -> bytes:
+        """Return an empty JSON page with the cursor of the feed's end. It never waits for an event,
+        because a consumer whose poll failed would retry without a cursor and skip events. Raises
+        FeatureNotEnabled, ServiceError."""
+        async with self._permit:
+            end = await self._source.end()
+        return pages.encode(FeedPage((), end.position, end.chain, end.position))
+
     async def _read(self, cursor: Cursor) -> FeedPage:
         async with self._permit:
             return await self._source.read(cursor)

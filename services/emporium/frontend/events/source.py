@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 
+from emporium.contracts._messages.reports import ListOrdersAt, OrdersAt
 from emporium.contracts._messages.shop_requests import AwaitFeed, CursorInvalid, FeedPage, ReadFeed
 from emporium.contracts._rules.limits import LINEARIZABLE
 from emporium.frontend.events import pages
@@ -39,6 +40,17 @@ class FeedSource:
             if pages.has_events(page) or not cursor.position < page.position < page.length:
                 return page
             cursor = pages.cursor_after(page)
+
+    async def end(self) -> Cursor:
+        """Find the cursor that follows every acknowledged write. Raises FeatureNotEnabled,
+        NotServing."""
+        # This read fails until the baseline is recorded. From then on, the ledger's last row is the
+        # feed's last position. An order list names that row, also at replicas of older releases.
+        await self.read(Cursor())
+        last = await self._reader.ask_async("order", ListOrdersAt(0, 1, "", 0, ""), LINEARIZABLE)
+        if not isinstance(last, OrdersAt):
+            raise errors.NotServing("unexpected response from the order replica")
+        return Cursor(last.position, last.chain)
 
     def await_growth(self, length: int, wait_ms: int) -> None:
         """Wait up to `wait_ms` for the feed to grow beyond `length` entries. The caller must read

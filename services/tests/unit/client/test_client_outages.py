@@ -133,3 +133,32 @@ def test_a_follower_still_raises_what_no_retry_fixes(shop):
         next(client.events(follow=True))
     with gateway(respond(502)) as url, Client(url) as client, pytest.raises(NoAnswerError):
         next(client.events(follow=True, deadline_s=0))
+
+
+def test_a_follower_resolves_the_end_once():
+    """After an outage it continues from the cursor, although no event had arrived."""
+    asked = []
+    responses = [
+        json_response({"events": [], "next": "cursor"}),
+        *(Response(status=503) for _ in range(3)),
+        json_response({"events": [{"id": "a", "type": "item.changed"}], "next": "a"}),
+    ]
+
+    def frontend(request):
+        asked.append(request.args["after"])
+        return responses.pop(0)
+
+    with serve(frontend) as url, Client(url) as client:
+        assert next(client.events("end", follow=True)).id == "a"
+    assert asked == ["end", *["cursor"] * 4]
+
+
+def test_a_frontend_that_does_not_know_the_end_stops_a_follower():
+    """The error asks for an upgrade."""
+    problem = {"type": "urn:emporium:problem:bad-request", "status": 400, "field": "after"}
+    with (
+        gateway(respond(400, problem)) as url,
+        Client(url) as client,
+        pytest.raises(StoreError, match="upgrade"),
+    ):
+        next(client.events("end", follow=True))

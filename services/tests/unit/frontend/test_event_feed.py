@@ -5,9 +5,10 @@ from unittest.mock import patch
 
 import pytest
 
-from emporium.contracts._messages.catalog_requests import LedgerLength
+from emporium.contracts._messages.catalog_requests import LedgerLength, LedgerPart
 from emporium.contracts._messages.events import ItemBatch, ItemState, Line, OrderChange
 from emporium.contracts._messages.failures import LevelTooLow, Unavailable
+from emporium.contracts._messages.ledger_rows import LedgerRows
 from emporium.contracts._messages.shop_requests import (
     AwaitFeed,
     CursorInvalid,
@@ -18,10 +19,12 @@ from emporium.contracts._messages.shop_requests import (
 from emporium.frontend.events.cursors import Cursor, CursorGone
 from emporium.frontend.events.feed import EventFeed
 from emporium.frontend.events.source import FeedSource
+from emporium.ledger import event_keys
 from emporium.ops import errors
 from emporium.ops.coroutines import run_blocking
 from tests.support.frontend import OPERATOR, make_frontend
 from tests.support.loop_server import Loop
+from tests.support.wired_shop import WiredShop, cart, edit
 
 ITEMS = tuple(ItemState(name, name, "", 100, 5) for name in "ab")
 HOLD = OrderChange(1, "held", "", "buy", "ada", 1_000, 61_000, (Line("a", 2, 100),))
@@ -106,10 +109,61 @@ def test_an_empty_baseline_does_not_look_like_the_end(bench):
     assert len(bench.get().json["events"]) == 2
 
 
+def _wire(bench, shop):
+    """Let `shop` respond in place of the fake order replicas."""
+    fake = bench.frontend.connections.rule
+    bench.frontend.connections.rule = lambda role, replica, request: (
+        shop.ask(request) if role == "order" else fake(role, replica, request)
+    )
+
+
+def test_the_end_is_the_cursor_after_the_last_page(bench):
+    """The response does not wait, and the next event follows its cursor."""
+    _wire(bench, shop := WiredShop())
+    for price in range(1, 300):
+        shop.operate(edit("a", price=price))
+    end = bench.get(after="end", wait=60).json
+    second_page = bench.get(after=bench.get().json["next"]).json
+    assert second_page["events"]
+    assert end == {"events": [], "next": second_page["next"]}
+    shop.ask(cart(("a", 1)))
+    assert [each["order"]["number"] for each in bench.get(after=end["next"]).json["events"]] == [1]
+
+
+def test_a_lagging_order_group_gives_no_early_end(bench):
+    """The request fails while the group lacks a write that the catalog has acknowledged."""
+    _wire(bench, shop := WiredShop())
+    shop.lost = (LedgerPart, LedgerRows)
+    shop.operate(edit("a", price=7))
+    assert bench.get(after="end").status_code == 503
+    shop.lost = ()
+    shop.wait(5_000)
+    assert bench.get(after=bench.get(after="end").json["next"]).json["events"] == []
+    assert bench.get().json["events"][-1]["item"]["price"] == 7
+
+
+def test_a_feed_without_its_baseline_has_no_end_yet(bench):
+    """A cursor from before the baseline would replay the feed, or get 410."""
+    _wire(bench, WiredShop())
+    with patch.object(event_keys, "BASELINE_END", "not recorded"):
+        assert bench.get(after="end").status_code == 503
+
+
+def test_the_end_needs_level_6(bench):
+    """A lower level is an error, and not a replay."""
+    _wire(bench, shop := WiredShop(level=5))
+    ask = shop.ask
+    shop.ask = lambda query: ask(query) if query.min_level <= 5 else LevelTooLow(query.min_level)
+    assert bench.get(after="end").json["type"].endswith(":feature-not-enabled")
+
+
 def test_malformed_parameters_are_named(bench):
     """No replica is called."""
     malformed = {
-        "after": ("x", "1", "-1", str(END)[:-1], f"{END}\n", f"{'9' * 30}-{CHAIN}", f"0-{CHAIN}"),
+        "after": (
+            *("x", "1", "-1", str(END)[:-1], f"{END}\n", f"{'9' * 30}-{CHAIN}", f"0-{CHAIN}"),
+            *("END", "end\n", "end0", "0end"),
+        ),
         "wait": ("", "-1", "60.1", "nan", "inf", "1e999", "5s"),
         "limit": ("1",),
     }

@@ -33,7 +33,8 @@ def register(commands: Commands) -> None:
         "--after",
         default="",
         metavar="CURSOR",
-        help="resume at a cursor from an earlier run (default: the start of the feed)",
+        help="resume at a cursor from an earlier run, or skip the existing events with `end`"
+        " (default: the start of the feed)",
     )
     parser.add_argument("-f", "--follow", action="store_true", help="keep printing new events")
     parser.add_argument(
@@ -47,6 +48,10 @@ def show_events(arguments: argparse.Namespace, console: Console) -> int:
     cursor = arguments.after
     with operator_of(arguments) as store:
         decimals = decimals_of(store)
+        if cursor == "end":
+            cursor = store.read_events(cursor).next
+            if arguments.follow:  # the process may be killed before the first event
+                _print_cursor(cursor)
         feed = store.events(cursor, follow=arguments.follow)
         LOGGER.addHandler(handler := _WarningHandler(logging.WARNING))
         try:

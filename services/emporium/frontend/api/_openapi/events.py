@@ -22,6 +22,8 @@ _DESCRIPTION: Final = (
     "Returns changes to orders and items in commit order, without gaps. Pass `next` as `after` to"
     " continue, at any frontend. `events` is empty at the end of the feed. 410 means that a restore"
     " has invalidated the cursor: discard the state built from the feed and start again."
+    " `after=end` skips the existing events: it ignores `wait`, and returns an empty page whose"
+    " `next` follows every write that was acknowledged before the request."
 )
 
 

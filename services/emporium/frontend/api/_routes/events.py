@@ -26,12 +26,16 @@ _MAX_SILENCE_S: Final = 30
 after 60 s of silence, and nginx then stops sending any request to the frontend. The remaining 30 s
 are left for the read that may follow the wait."""
 _NUMBER: Final = re.compile(r"[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?")
+_END: Final = "end"
+_AFTER_PATTERN: Final = cursors.PATTERN.replace("(", f"({_END}|", 1)
 
 AFTER: Final = Parameter[str](
     "after",
     "query",
-    Annotated[str, string(cursors.PATTERN, "must be the `next` value of an earlier response")],
-    "The `next` value of the previous response; the start of the feed by default",
+    Annotated[
+        str, string(_AFTER_PATTERN, "must be `end` or the `next` value of an earlier response")
+    ],
+    "The `next` value of the previous response, or `end`; the start of the feed by default",
 )
 WAIT: Final = Parameter[float](
     "wait",
@@ -52,7 +56,11 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
     async def read_events() -> Reply:
         limits = dependencies.limits
         with access.required_throughout(limits, access.READ):
-            cursor, wait_ms = parse_query(web.parameters(AFTER.name, WAIT.name))
+            query = web.parameters(AFTER.name, WAIT.name)
+            if query.get(AFTER.name) == _END:
+                _wait_ms(query)  # only validated
+                return encoded_reply(await feed.respond_at_end(), NO_STORE)
+            cursor, wait_ms = parse_query(query)
             page = await feed.respond(cursor, wait_ms)
         # Count the customer ids for the audit log. The page is already encoded, so search its JSON.
         if records := page.count(b'"customer":"'):
@@ -65,13 +73,16 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
 
 
 def parse_query(query: Mapping[str, str]) -> tuple[cursors.Cursor, float]:
-    """Parse `after` and `wait` into a feed cursor and the time to wait for events, in ms. Raises
-    BadRequest."""
-    cursor = cursors.Cursor.parse(AFTER.read(query))
+    """Parse `after` and `wait` into a feed cursor and the time to wait for events, in ms. The
+    caller handles `after=end`. Raises BadRequest."""
+    return cursors.Cursor.parse(AFTER.read(query)), _wait_ms(query)
+
+
+def _wait_ms(query: Mapping[str, str]) -> float:
     wait = query.get(WAIT.name, "0")
     if not _NUMBER.fullmatch(wait) or float(wait) > MAX_WAIT_S:
         raise errors.BadRequest(WAIT.name, f"wait must be from 0 to {MAX_WAIT_S} seconds")
-    return cursor, min(float(wait), _MAX_SILENCE_S) * 1000
+    return min(float(wait), _MAX_SILENCE_S) * 1000
 
 
 def _feed_without_polls(dependencies: FrontendDependencies) -> EventFeed:
