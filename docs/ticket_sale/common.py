@@ -20,6 +20,7 @@ SHOP_URL = os.environ["SHOP_URL"].rstrip("/")
 if not re.fullmatch(r"https?://[^/?#@\s]+", SHOP_URL):
     sys.exit(f"SHOP_URL must be http(s)://HOST[:PORT], not {SHOP_URL!r}")
 TOPIC = os.environ.get("TOPIC", "tickets")
+HEADING = os.environ.get("HEADING", "").strip() or "Conference tickets"
 HOLD_SECONDS = int(os.environ.get("HOLD_SECONDS", "2400"))
 CURRENCY = os.environ.get("CURRENCY", "").lower()
 SIGNS = {"usd": "$", "eur": "€", "gbp": "£", "jpy": "¥"}

@@ -1,6 +1,8 @@
 """The tickets on offer. In a rush, many requests share one read of the store."""
 
+import re
 import threading
+from collections import Counter
 from time import monotonic
 
 from emporium import ReadItem, StoreError
@@ -17,6 +19,12 @@ def ticket_types() -> dict[str, ReadItem]:
     return {each.item: each for each in store.items(TOPIC) if each.topic == TOPIC and each.price}
 
 
+def alphabetical(item: ReadItem) -> tuple[str, str]:
+    """A sort key by title, which ignores case and puts "Day 2" before "Day 10"."""
+    title = (item.title.strip() or item.item).casefold()
+    return re.sub(r"\d+", lambda digits: digits[0].zfill(20), title), item.item
+
+
 class Offers:
     """The ticket types and the items that they use, and the availability of those on sale."""
 
@@ -25,9 +33,12 @@ class Offers:
 
     def __init__(self) -> None:
         self.items = ticket_types()
-        on_sale = [each for each in self.items.values() if each.on_sale]
-        used = {name for each in on_sale for name in each.uses or ()} - self.items.keys()
-        self.items |= {name: store.lookup(name) for name in used}
+        on_sale = sorted((each for each in self.items.values() if each.on_sale), key=alphabetical)
+        self.used = {name for each in on_sale for name in each.uses or ()}
+        self.items |= {name: store.lookup(name) for name in self.used - self.items.keys()}
+        # Goods, such as a lunch, have a stock instead.
+        self.rooms = {name for name in self.used if self.items[name].capacity is not None}
+        self.groups = self._by_room(on_sale)
         self.tickets = {each.item: each for each in store.availability([x.item for x in on_sale])}
         # For each item with a customer limit, the units that each ticket type takes of it.
         self.limits: dict[str, dict[str, int]] = {}
@@ -36,6 +47,16 @@ class Offers:
                 if self.items[name].limit_per_customer:
                     self.limits.setdefault(name, {})[ticket.item] = units
         self.read_at = monotonic()
+
+    def _by_room(self, tickets: list[ReadItem]) -> dict[tuple[str, ...], list[str]]:
+        """The tickets by their rooms: single rooms first, then several rooms, and then none."""
+        rooms = sorted(self.rooms, key=lambda name: alphabetical(self.items[name]))
+        groups: dict[tuple[str, ...], list[str]] = {}
+        for ticket in tickets:
+            own = tuple(x for x in rooms if x == ticket.item or x in (ticket.uses or ()))
+            groups.setdefault(own, []).append(ticket.item)
+        order = sorted(groups, key=lambda own: (not own, len(own), [*map(rooms.index, own)]))
+        return {own: groups[own] for own in order}
 
     @classmethod
     def recent(cls, *, wait: bool = False) -> "Offers":
@@ -59,6 +80,20 @@ class Offers:
         """Whether any of these tickets is unavailable for a new order."""
         available = {item: offer.available for item, offer in self.tickets.items()}
         return any(units > available.get(item, 0) for item, units in quantities.items())
+
+    def exceeded(self, quantities: dict[str, int]) -> ReadItem | None:
+        """The scarcest used item that a new order exceeds, if all its tickets are on sale now."""
+        needed = Counter[str]()
+        for ticket, quantity in quantities.items():
+            offer = self.tickets.get(ticket)
+            if not offer or offer.reason not in {None, "out_of_stock"}:
+                return None
+            for name, units in {ticket: 1, **(self.items[ticket].uses or {})}.items():
+                needed[name] += quantity * units
+        short = [
+            self.items[x] for x in needed if x in self.used and needed[x] > self.items[x].stock
+        ]
+        return min(short, key=lambda each: each.stock, default=None)
 
     def most(self, ticket: str, held: dict[str, int]) -> int:
         """The largest quantity to offer. The store checks each order again."""

@@ -22,7 +22,7 @@ from emporium import Line, Refused, StoreError
 from admission import customer, hold_slot, passes_challenge, sign_in
 from billing import fulfil, is_ours, order_of, payments, read_session
 from carts import Cart
-from common import SHOP_URL, money, store, timestamp
+from common import HEADING, SHOP_URL, money, store, timestamp
 from offers import MAX_QUANTITY, Offers
 
 MAX_PRICE = 100_000_000  # the store's limit
@@ -56,6 +56,7 @@ POLICY = "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'" + ""
 rush_ends = RawValue("d")  # shared with the other workers
 page = Blueprint("page", __name__)
 page.context_processor(lambda: {"inline": INLINE, "shop_url": SHOP_URL, "now": int(time())})
+page.add_app_template_global(HEADING, "heading")
 page.add_app_template_global(money)
 page.add_app_template_global(timestamp)
 
@@ -166,7 +167,9 @@ def order() -> ResponseReturnValue:
     cart = Cart(buyer, []) if is_first and not lacking else load_cart()
     if quantities != cart.quantities:
         if lacking and (not cart.orders or quantities.keys() - Offers.latest.tickets.keys()):
-            return reject(cart, REJECTIONS["out_of_stock"])
+            short = Offers.latest.exceeded(quantities)
+            message = shortage(short.item, short.stock) if short else REJECTIONS["out_of_stock"]
+            return reject(cart, message)
         if not cart.customer:
             return sign_in()
         if problem := objection(cart) or place(cart, quantities):
@@ -218,9 +221,20 @@ def place(cart: Cart, quantities: dict[str, int]) -> str:
                 with suppress(stripe.StripeError):  # /pay closes that page too, after its queue
                     payments.checkout.sessions.expire(next(iter(cookie["checkout"])))
             return ""
+    if outcome.reason == "out_of_stock" and outcome.item in Offers.latest.used:
+        return shortage(outcome.item, outcome.available)
     advice = RELEASE if outcome.item in cart.quantities else "Please check it."
     message = REJECTIONS.get(outcome.reason, "We cannot hold those tickets now.")
     return message.format(limit=outcome.limit, advice=advice)
+
+
+def shortage(item: str, available: int) -> str:
+    """Name the room or goods that a cart exceeds. `available` includes the buyer's own hold."""
+    title = Offers.latest.title(item)
+    if item not in Offers.latest.rooms:
+        return f"Those tickets include “{title}”, and too few are left: {available}."
+    seats = "1 free seat" if available == 1 else f"{available or 'no'} free seats"
+    return f"Those tickets do not fit: “{title}” has {seats} for your order."
 
 
 def payment_url(cart: Cart) -> str | None:

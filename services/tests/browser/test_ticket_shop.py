@@ -107,6 +107,27 @@ def test_a_buyer_changes_the_cart_and_pays_during_failovers(browser, demo):
     assert orders == [("cancelled", 79600), ("confirmed", 69700), ("confirmed", 29900)]
 
 
+def test_a_buyer_of_a_two_day_event_learns_which_day_is_full(browser, demo):
+    """The groups and the rejection fit a desktop and a phone, also with a long title."""
+    url, cluster = demo
+    with Client(cluster.frontends(), token=cluster.operator_token()) as store:
+        store.create_item("sun", title="Sunday in the old " + "boat" * 12, price=0, capacity=40)
+        store.create_item("sat", title="Saturday", price=0, capacity=3)
+        for title, uses in {"Weekend": ["sun", "sat"], "Brunch": ["sun"], "Gala": ["sat"]}.items():
+            seats = dict.fromkeys(uses, 1)
+            store.create_item(title.lower(), title=title, topic="tickets", price=900, uses=seats)
+        store.create_item("stream", title="Stream", topic="tickets", price=500, stock=99)
+    for name, viewport in {"desktop": {"width": 1280, "height": 800}, "phone": PHONE}.items():
+        with closing(browser.chromium.new_page(viewport=viewport)) as page:
+            eventually(lambda page=page: "Stream" in page.goto(url).text(), "the new tickets")
+            saturday = page.get_by_role("group", name="Saturday", exact=True)
+            saturday.get_by_label("Gala").select_option("2")
+            page.get_by_label("Weekend").select_option("2")
+            page.get_by_text("Check out").click()
+            inspect(page, f"rooms-{name}", "[role=alert]:has-text('Saturday'):has-text('3')")
+            assert page.get_by_label("Weekend").input_value() == "2"
+
+
 def test_a_finished_countdown_keeps_the_selection(browser, demo):
     """The page offers a reload instead of discarding the buyer's input."""
     with closing(browser.chromium.new_page()) as page:

@@ -54,7 +54,7 @@ class Buyer:
 
     def __init__(self, store, shop):
         self.store, self.shop, self.item = store, shop, uuid.uuid4().hex
-        self.hall = store.create_item(f"hall-{self.item}", price=0, capacity=4).item
+        self.hall = store.create_item(f"hall-{self.item}", title="Hall", price=0, capacity=4).item
         store.create_item(self.item, topic="tickets", price=100, stock=9, uses={self.hall: 1})
         self.app = shop.load("backend").app
         self.app.config["SERVER_NAME"] = shop.url.removeprefix("http://")
