@@ -297,7 +297,7 @@ def test_a_move_that_loses_a_seat_shows_both_totals(desk):
     """`studio` means one seat, so the warning must not read like that of any move."""
     desk.run("add-item", "pair", "--price=5", "--uses=hall:2")
     warning = desk.run("edit-item", "pair", "--uses=studio").err
-    assert re.search(r"\b1\b.*studio:1.*\b2\b.*hall:2", warning)
+    assert re.search(r"\b1\b.*studio.*\b2\b.*hall", warning)
 
 
 def test_an_emptied_own_limit_names_the_stock_that_remains(desk):

@@ -9,6 +9,7 @@ from emporium.contracts._preview.prediction import DEFAULTS, Fields, Item, Predi
 from emporium.contracts._preview.records import Preview, PreviewedItem, ValueChange
 from emporium.contracts._preview.sale_effects import sale_effects
 from emporium.contracts._preview.seat_effects import seat_effects
+from emporium.contracts._preview.titles import with_titles
 
 _NOT_AFFECTING_USERS: Final = frozenset({"item", "price", "title", "topic", "limit_per_customer"})
 
@@ -32,7 +33,7 @@ def preview(
         old, new = available(items, name) if name in items else None, available(result.after, name)
         if old != new or name in result.changes:
             units[name] = ValueChange(old, new)
-    return Preview(changed, effects, units)
+    return with_titles(Preview(changed, effects, units), result.after)
 
 
 def affecting_users(items: Mapping[str, Item], changes: Iterable[Fields]) -> set[str]:

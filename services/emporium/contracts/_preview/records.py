@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from msgspec import Struct
+from msgspec import Struct, field
 
 Kind = Literal[
     "seats_lost",
@@ -54,8 +54,10 @@ class Effect(Struct):
 
 class Preview(Struct):
     """What a write would do now. Harmful effects come first. `available` has the units that stock
-    and rooms allow, for the changed items and for other items whose number changes."""
+    and rooms allow, for the changed items and for other items whose number changes. `titles` has
+    the title of every item that the preview names."""
 
     changes: list[PreviewedItem]
     effects: list[Effect]
     available: dict[str, ValueChange]
+    titles: dict[str, str] = field(default_factory=dict)

@@ -7,10 +7,10 @@ from typing import Final
 
 from emporium.contracts._preview.prediction import Item, Prediction
 from emporium.contracts._preview.records import Effect, Kind
+from emporium.contracts._preview.titles import mention, mentions
 from emporium.contracts._rules.attribute_kinds import time_text
 from emporium.contracts._rules.attributes import ITEM_KINDS, ItemAttributes
 from emporium.contracts._rules.still_selling import RULES, WINDOW, still_selling
-from emporium.contracts._rules.text import listed
 
 _JUMP: Final = 100  # the factor of a lost decimal mark
 _ABSENT: Final = Item({"on_sale": False, "price": 0}, ordered=0)  # an item before its creation
@@ -34,7 +34,7 @@ def sale_effects(result: Prediction, now_ms: int) -> Iterator[Effect]:
 
     def effect(kind: Kind, text: str, applies: _Applies, *, harmful: bool) -> Iterator[Effect]:
         if names := [name for name, old, new in pairs if applies(old, new)]:
-            yield Effect(kind, names, text.format(listed(names)), harmful=harmful)
+            yield Effect(kind, names, text.format(mentions(names)), harmful=harmful)
 
     free = "customers can order {} for free"
     if any(becomes_free(old, new) and not new["uses"] for _, old, new in pairs):
@@ -52,7 +52,7 @@ def sale_effects(result: Prediction, now_ms: int) -> Iterator[Effect]:
     )
     yield from effect(
         "sale_opens",
-        "customers can order {} at once",
+        "the sale of {} opens at once",
         lambda old, new: opens(old, new) and not old["on_sale"],
         harmful=False,
     )
@@ -73,7 +73,7 @@ def sale_effects(result: Prediction, now_ms: int) -> Iterator[Effect]:
     )
     yield from effect(
         "retitled",
-        "existing orders of {} show the new title too; a new event needs a new id",
+        "existing orders of {} show the new title too; add new items for a new event",
         lambda old, new: old["title"] != new["title"] and old.ordered != 0,
         harmful=False,
     )
@@ -90,5 +90,5 @@ def _still_selling(result: Prediction, now_ms: int) -> Iterator[Effect]:
         name: ItemAttributes(**{x: ITEM_KINDS[x].from_json(result.after[name][x]) for x in RULES})
         for name in sorted(related & result.after.keys())
     }
-    for names, text in still_selling(items, changed, closed, now_ms):
+    for names, text in still_selling(items, changed, closed, now_ms, mention):
         yield Effect("still_selling", names, text, harmful=True)

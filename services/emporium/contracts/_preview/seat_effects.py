@@ -8,6 +8,7 @@ from typing import Final
 
 from emporium.contracts._preview.prediction import DEDUCT, Item, Prediction
 from emporium.contracts._preview.records import Effect
+from emporium.contracts._preview.titles import mention, mentions
 from emporium.contracts._rules.attribute_kinds import time_text
 from emporium.contracts._rules.attributes import OCCUPANCY_LEVEL
 from emporium.contracts._rules.text import listed
@@ -46,7 +47,10 @@ def _unused_rooms(result: Prediction) -> Iterator[Effect]:
     unused = [x for x in closed if not (new[x].uses or result.users[x])]
     tickets = [x for x, each in new.items() if unused and each.uses.keys() & result.before.keys()]
     if tickets:
-        text = f"no ticket uses the new room {listed(unused)}; check the uses of {listed(tickets)}"
+        text = (
+            f"no ticket uses the new room {mentions(unused)}; check the rooms of"
+            f" {mentions(tickets)}"
+        )
         yield Effect("occupancy", [*unused, *tickets], text, harmful=True)
 
 
@@ -57,26 +61,29 @@ def _of_move(result: Prediction, name: str) -> Iterator[Effect]:
     before, after = (Counter({x: uses[x] for x in uses if x in rooms}) for uses in (old, new))
     seats, left = before.total() - after.total(), [*before - after]
     if ordered is None:
-        text = f"the orders of {name} could not be counted, so their seats may be sold again"
+        text = (
+            f"the orders of {mention(name)} could not be counted, so their seats may be sold again"
+        )
         yield Effect("unchecked", [name], text, harmful=True)
     elif seats > 0 and ordered:
         text = (
-            f"the orders of {name} lose {seats * ordered:,} of their seats in {listed(left)}, which"
-            " can then be sold again"
+            f"the orders of {mention(name)} lose {seats * ordered:,} of their seats in"
+            f" {mentions(left)}, which can then be sold again"
         )
         yield Effect("seats_lost", [name, *left], text, harmful=True)
     elif seats > 0:
-        text = f"{name} takes fewer seats: {_seats(after)} instead of {_seats(before)}"
+        text = f"{mention(name)} takes fewer seats: {_seats(after)} instead of {_seats(before)}"
         yield Effect("rule_removed", [name], text, harmful=True)
     elif not new:
-        text = f"{name} no longer takes any unit of {listed([*old])}, and can sell beyond that"
+        text = (
+            f"{mention(name)} no longer takes any unit of {mentions(old)}, and can sell beyond that"
+        )
         yield Effect("rule_removed", [name], text, harmful=True)
 
 
 def _seats(uses: Counter[str]) -> str:
-    """The total and its rooms, as in "3 (sat:2, sun:1)"."""
-    rooms = listed([f"{room}:{units}" for room, units in uses.items()])
-    return f"{uses.total():,} ({rooms})" if uses else "none"
+    """The seats by room, as in "2 in sat and 1 in sun"."""
+    return " and ".join(f"{units:,} in {mention(room)}" for room, units in uses.items()) or "none"
 
 
 def _resold_seats(result: Prediction, room: str, now: str) -> Iterator[Effect]:
@@ -88,7 +95,8 @@ def _resold_seats(result: Prediction, room: str, now: str) -> Iterator[Effect]:
     sellers = [name for name in (room, *staying) if result.after[name].sells(now)]
     if sellers and (seats := -result.moved[room]) > 0:
         text = (
-            f"orders leave {seats:,} of the seats in {room}, which {listed(sellers)} can sell again"
+            f"orders leave {seats:,} of the seats in {mention(room)}, which {mentions(sellers)} can"
+            " sell again"
         )
         yield Effect("seats_resold", [room], text, harmful=True)
 
@@ -105,11 +113,13 @@ def overfull(name: str, capacity: int, occupied: int, *, has_uses: bool = False)
 def _occupancy(name: str, old: Item | None, new: Item) -> Iterator[Effect]:
     if excess := new.count("uncounted_units"):
         grows = not (old and old.is_room) or excess > old.count("uncounted_units")
-        text = overfull(name, new["capacity"], new.guests, has_uses=bool(new["uses"]))
+        text = overfull(mention(name), new["capacity"], new.guests, has_uses=bool(new["uses"]))
         yield Effect("overfull", [name], text, harmful=grows)
     elif old or new.guests:
         free = new.count("stock")
-        text = f"{name} has {new.guests:,} of {new['capacity']:,} occupied, and {free:,} free"
+        text = (
+            f"{mention(name)} has {new.guests:,} of {new['capacity']:,} occupied, and {free:,} free"
+        )
         yield Effect("occupancy", [name], text, harmful=False)
 
 
@@ -126,8 +136,8 @@ def _limiting_tickets(result: Prediction, room: str, now: str) -> Iterator[Effec
         harmful = not new["on_sale"] and (not old or new["capacity"] > old.count("capacity"))
     else:
         return
-    limits = listed([f"{name} ({tickets[name].count('stock'):,} left)" for name in names])
-    text = f"{room} has {new.count('stock'):,} free, but an own limit restricts {limits}"
+    limits = listed([f"{mention(name)} ({tickets[name].count('stock'):,} left)" for name in names])
+    text = f"{mention(room)} has {new.count('stock'):,} free, but an own limit restricts {limits}"
     yield Effect("limits_room", [*names, room], text, harmful, _UNLIMITED.format(names[0]))
 
 
@@ -136,8 +146,8 @@ def _remaining_stock(result: Prediction, name: str) -> Iterator[Effect]:
     old, new = result.before.get(name), result.after[name]
     if old and old.is_room and new["uses"] and not result.sets(name, "stock"):
         text = (
-            f"the own limit of {name} becomes a stock of {new.count('stock'):,}, which still limits"
-            " its sale"
+            f"the own limit of {mention(name)} becomes a stock of {new.count('stock'):,}, which"
+            " still limits its sale"
         )
         yield Effect("limits_room", [name], text, harmful=True, command=_UNLIMITED.format(name))
 
@@ -172,30 +182,32 @@ def _remedy(name: str, item: Item, level: int) -> tuple[str, str]:
     deduct = "" if item[DEDUCT] else f"emporium edit-item {name} --deduct-earlier-sales"
     if level < OCCUPANCY_LEVEL:
         return "", deduct
-    advice = f"; if {name} is a room, give it a capacity that counts all its seats, sold or not"
+    advice = (
+        f"; if {mention(name)} is a room, give it a capacity that counts all its seats, sold or not"
+    )
     return advice, deduct if _is_goods(item) else f"emporium edit-item {name} --capacity N"
 
 
 def _earlier_sales(result: Prediction, name: str, level: int) -> Iterator[Effect]:
     """The effects on a used item that has a stock, and so does not follow moves of orders."""
-    new = result.after[name]
+    new, label = result.after[name], mention(name)
     old = result.before.get(name, Item({}))
     advice, command = _remedy(name, new, level)
     deducted = new.count("deducted_units") - old.count("deducted_units")
     if deducted < 0:
-        text = f"earlier orders lose {-deducted:,} of the units of {name}, which can be sold again"
+        text = f"earlier orders lose {-deducted:,} of the units of {label}, which can be sold again"
         yield Effect("seats_lost", [name], text, harmful=True)
     elif lacking := new.count("uncounted_units") + deducted:
         excess = new.count("uncounted_units") - new.count("stock")
-        text = f"earlier orders have not taken {lacking:,} of the units of {name} that they need"
+        text = f"earlier orders have not taken {lacking:,} of the units of {label} that they need"
         text += f", which is {excess:,} more than its stock" if excess > 0 else ""
         text += "; the store deducts them" if new[DEDUCT] else "; unless deducted, they sell again"
         harmful = new.count("uncounted_units") > 0
         yield Effect("seats_missing", [name], text + advice, harmful, command)
     if kept := result.kept[name]:
         text = (
-            f"earlier orders still occupy {kept:,} of the units of {name} that they no longer need;"
-            f" do not restock those, because a refund returns them too{advice}"
+            f"earlier orders still occupy {kept:,} of the units of {label} that they no longer"
+            f" need; do not restock those, because a refund returns them too{advice}"
         )
         remedy = command if advice and not _is_goods(new) else ""
         yield Effect("seats_kept", [name], text, harmful=True, command=remedy)
@@ -204,7 +216,7 @@ def _earlier_sales(result: Prediction, name: str, level: int) -> Iterator[Effect
 def _resold_units(result: Prediction, name: str, level: int) -> Iterator[Effect]:
     """A new stock or a first capacity, which may count sold or absent units."""
     old, new, change = result.before[name], result.after[name], result.changes.get(name, {})
-    rise = f"the stock of {name} rises from {old['stock']:,} to {new.count('stock'):,}"
+    rise = f"the stock of {mention(name)} rises from {old['stock']:,} to {new.count('stock'):,}"
     if new.count("stock") <= old["stock"]:
         return
     remedy, has_moved_orders = "", old.count("uncounted_units") or old.count("deducted_units")

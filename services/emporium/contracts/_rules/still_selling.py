@@ -7,7 +7,7 @@ The tickets that use the hall still sell.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Final
 
 from emporium.contracts._rules.attributes import ItemAttributes
@@ -23,10 +23,11 @@ def still_selling(
     changed: Collection[str],
     closed: Collection[str] = (),
     now_ms: int = 0,
+    label: Callable[[str], str] = str,
 ) -> Iterator[tuple[list[str], str]]:
     """Yield pairs of the affected item ids and a warning. `items` is the state after a write.
     `changed` names the items whose attributes in `RULES` the write changed, and `closed` the
-    existing items that it took off sale."""
+    existing items that it took off sale. The warning has the `label` of each id."""
     users = defaultdict(list)
     for name, item in items.items():
         start, end = max(item.sale_starts_at, now_ms), item.sale_ends_at or _NEVER
@@ -36,11 +37,11 @@ def still_selling(
                 if used in closed or start < opens or closes < end:
                     users[used].append(name)
     for used, names in users.items():
-        rule, advice = f"the sale window of {used}", "give them the window too"
+        rule, advice = f"the sale window of {label(used)}", "give them the window too"
         if used in closed:
-            rule, advice = f"closing {used}", "close them too"
+            rule, advice = f"closing {label(used)}", "close them too"
         text = (
             f"{rule} stops only direct orders, so the items that use it still sell:"
-            f" {listed(names)}; to stop them, {advice}"
+            f" {listed([*map(label, names)])}; to stop them, {advice}"
         )
         yield [used, *names], text
