@@ -470,9 +470,9 @@ serviceAccount:
 ## Upgrades, tests and monitoring
 
 upgrade:
-  # @schema {type: [boolean, integer], minimum: 2, maximum: 7}
+  # @schema {type: [boolean, integer], minimum: 2, maximum: 8}
   # -- Feature level that a hook Job enables, after which older releases cannot run. A level such as
-  # `7` can stay set; `true` means the newest level of any release. Raise it in a separate upgrade
+  # `8` can stay set; `true` means the newest level of any release. Raise it in a separate upgrade
   # that changes no image; see docs/operating/upgrading.md
   finalize: false
   # @schema {minimum: 1, maximum: 3600}

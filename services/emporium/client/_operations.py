@@ -104,6 +104,9 @@ class Operations(Call):
         and the outcome contains it. A retry returns the order in its current state, which may be
         `expired` or `cancelled`.
 
+        `reference` is your own id for the order. It is stored forever, so it must be opaque. A
+        replacement keeps it unless it sets another.
+
         `replaces=NUMBER` cancels that order in the same step, and needs the sell token. A
         replacement has these options:
 

@@ -44,6 +44,7 @@ class CartKeywords(TypedDict, total=False):
     replaces_request_id: str | UUID | None
     require_on_sale: bool | None
     keep_deadline: bool | None
+    reference: str | None
 
 
 class ItemKeywords(TypedDict, total=False):

@@ -39,6 +39,7 @@ class Order(Placed):
 
     - With several lines, `item` is empty and `quantity` is their sum.
     - `request_id` and `customer` are empty if the caller may not see them.
+    - `reference` is None if the order has none, or wherever `customer` is hidden.
     - `repeated` is true if an earlier attempt placed the order, or `cancel` found it cancelled.
     - `used` has the units that the lines took through `uses`, and is set only in orders from the
       event feed.
@@ -63,6 +64,7 @@ class Order(Placed):
     if TYPE_CHECKING:  # the fields that the decorator adds
         replaces: int | None = None
         replaced_by: int | None = None
+        reference: str | None = None
 
 
 def order_from(fields: Mapping[str, Any], *, repeated: bool = False) -> Order:

@@ -37,6 +37,7 @@ FORMATS: Final = {
     5: Formats(journal=11, backup=7, messages=9),
     6: Formats(journal=12, backup=8, messages=10),
     7: Formats(journal=13, backup=9, messages=11),
+    8: Formats(journal=14, backup=10, messages=13),
 }
 BASE: Final = min(FORMATS)
 NEWEST: Final = max(FORMATS)

@@ -73,6 +73,7 @@ def test_export(store, tmp_path):
         expected = [(f"{each}_at", times.get(each, "")) for each in ("confirmed", "cancelled")]
         assert list(row.items())[-2:] == expected
     assert {row["customer"] for row in details} == {f"'{level_3.CUSTOMER}"}
+    assert {row["reference"] for row in details} == {f"'{level_3.REFERENCED_HOLD['reference']}"}
     assert not (tmp_path / "order0/order_details.csv").stat().st_mode & 0o077
     ticket = {"name": "ticket", "stock": "6", "held": "2", "limit_per_customer": "4"}
     assert read("catalog0/catalog.csv")[-2].items() >= ticket.items()
@@ -145,6 +146,7 @@ def test_used_items_windows_and_successors_survive_recovery(store, tmp_path):
             assert shop.place_order({"early": 1}, **late).repeated
             assert shop.place_order({"early": 1}, replaces=5).replaced_by == 6
             assert shop.place_order({"early": 1}, replaces=7).replaced_by == 8
+            assert [each.reference for each in shop.orders(after=4)] == ["a", "a", "b", "b"]
             assert shop.place_order({"early": 1}).sale_ends_at == items[1].sale_ends_at
             with pytest.raises(RejectedError, match="uses"):
                 shop.change("hall", uses={"poster": 1})
@@ -154,9 +156,9 @@ def test_used_items_windows_and_successors_survive_recovery(store, tmp_path):
     with client() as shop:
         shop.create_item("hall", price=0, stock=5)
         shop.create_item("early", price=9, stock=9, uses={"hall": 1})
-        shop.place_order({"early": 3})
+        shop.place_order({"early": 3}, reference="a")
         shop.place_order({"early": 2}, replaces=5)
-        shop.place_order({"early": 1}, hold_seconds=1)
+        shop.place_order({"early": 1}, hold_seconds=1, reference="b")
         shop.change("early", sale_ends_at="2020-01-01T00:00:00Z")
         store.wait_until(lambda: shop.order(7).state == "expired", 60, "the hold expires")
         shop.place_order({"early": 1}, **late)

@@ -55,7 +55,7 @@ def old_store(request, release, tmp_path):
     items = tmp_path / "items"
     items.write_text(scenario_items())
     settings = {"SNAPSHOT_ENTRIES": "100", "CATALOG_MODE": mode, "ORDER_MODE": mode}
-    if LEVELS.get(release) == 7:
+    if LEVELS.get(release, 0) >= 7:
         settings["ARCHIVE"] = str(tmp_path / "archive")
     plan = temporary_plan(
         {"frontend": 2, "catalog": 3, "order": 3},
@@ -211,7 +211,7 @@ def test_a_shop_upgrades_and_rolls_back_under_load(old_store, release, tmp_path,
     """Holds, limits and a feed cursor survive, and every mixture of processes settles carts. The
     second upgrade is finalized with a hold open, which locks out the code of a lower level."""
     send = level_3.sender(old_store)
-    level_3.use_everything(send)
+    level_3.use_everything(send, level_3.HOLD)
     cursor = level_3.call(send, "GET /v1/events")["next"]
     cart = {"item": "ticket", "quantity": 4, "customer": "another", "hold_seconds": 600}
 
@@ -229,8 +229,14 @@ def test_a_shop_upgrades_and_rolls_back_under_load(old_store, release, tmp_path,
         assert set(operator.reported("feature_level")) == {LEVELS[release]}
         number = level_3.call(send, "POST /v1/orders", 201, cart)["number"]
         operator.roll(operator.names[::-1], SERVE)
+        referenced = cart | {"reference": "cart-7"}
+        problem = level_3.call(send, "POST /v1/orders", 409, referenced)
+        assert problem["type"].endswith("feature-not-enabled")
         operator.finalize()
         level_3.call(send, f"POST /v1/orders/{number}/cancel", body={})
+        number = level_3.call(send, "POST /v1/orders", 201, referenced)["number"]
+        cancelled = level_3.call(send, f"POST /v1/orders/{number}/cancel", body={})
+        assert cancelled["reference"] == "cart-7"
         if LEVELS[release] < levels.NEWEST:
             operator.start_old_code_on_a_new_journal("order-1")
         else:
@@ -238,7 +244,7 @@ def test_a_shop_upgrades_and_rolls_back_under_load(old_store, release, tmp_path,
         assert operator.reported("incarnation") == incarnations
 
     play_under_load(old_store, scenario, tmp_path)
-    level_3.expect_everything_kept(send)
+    level_3.expect_everything_kept(send, level_3.HOLD)
     assert level_3.call(send, f"GET /v1/events?after={cursor}")["events"]
     verify(old_store)
 

@@ -137,6 +137,8 @@ class Ordering:
                 keep_deadline=False,
                 used=used,
             )
+            if old and not stored.reference and (kept := order_attributes(old.order).reference):
+                stored = replace(stored, reference=kept)
             change = extended(change, stored)
         updates += self._allocate(change)
         row = (append or self._ledger.add_event)(index, stamp, change, cart.request_id, fingerprint)

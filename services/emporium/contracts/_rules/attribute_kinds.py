@@ -147,6 +147,10 @@ class _Label(Kind):
         return as_text(value)
 
 
+class _Tag(_Label):
+    sparse = True
+
+
 class _Number(Kind):
     json_type = Annotated[int, Meta(ge=1, le=_MAX_NUMBER)]
     empty, metavar, sparse = 0, "NUMBER", True
@@ -260,8 +264,11 @@ Occupancy = Annotated[int | None, Meta(), _Occupancy()]
 """Like `Size`, but counted by the store and unbounded."""
 Balance = Annotated[int, Meta(), _Total()]
 """Like `Total`, but of any sign."""
-Label = Annotated[str, Meta(max_length=MAX_LABEL, pattern=f"^[^{NO_TEXT}]*\\Z"), _Label()]
+_ONE_LINE: Final = Meta(max_length=MAX_LABEL, pattern=f"^[^{NO_TEXT}]*\\Z")
+Label = Annotated[str, _ONE_LINE, _Label()]
 """One line of text. Empty means none."""
+Tag = Annotated[str, _ONE_LINE, _Tag()]
+"""Like `Label`, but absent from responses if it is empty."""
 Number = Annotated[int, Meta(ge=0, le=_MAX_NUMBER), _Number()]
 """An order's number. 0 means none."""
 Time = Annotated[int, Meta(ge=0, le=_MAX_TIME), TimeKind()]

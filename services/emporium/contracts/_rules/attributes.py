@@ -20,6 +20,7 @@ from emporium.contracts._rules.attribute_kinds import (
     Occupancy,
     Size,
     Switch,
+    Tag,
     Time,
     Total,
     Uses,
@@ -97,6 +98,7 @@ class OrderAttributes(Attributes, frozen=True):
         Switch,
         About("whether the replaced hold must be open, and is not extended", level=7, shown=False),
     ] = False
+    reference: Annotated[Tag, About("your own opaque id for the order", level=8)] = ""
 
 
 EDIT_ATTRIBUTES: Final = tuple(each for each in declared(ItemAttributes) if each.given)

@@ -151,7 +151,7 @@ def test_every_field_of_a_staff_write_is_shown():
         fields.FaultRequest,
     )
     hidden = {name for body in bodies for name in field_names(body)} - audit_fields.SHOWN
-    assert hidden == {"customer", "replaces_request_id"}
+    assert hidden == {"customer", "reference", "replaces_request_id"}
 
 
 def test_a_torn_line_does_not_swallow_the_next(tmp_path):

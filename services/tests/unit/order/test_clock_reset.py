@@ -154,7 +154,7 @@ def test_only_a_new_purchase_is_reported_as_new(step, recorded):
 
 def test_a_restart_and_a_rebuild_from_the_ledger_have_the_new_time(step):
     """The automatic restock goes on, too."""
-    shop = shop_with(step, restock=RestockPlan(1, 7, 500))
+    shop = shop_with(step, level=RESET.min_level, restock=RestockPlan(1, 7, 500))
     shop.ask(cart(("a", 1), hold_seconds=60))
     shop.operate(RESET)
     shop.ask(cart(("a", 1), hold_seconds=60))

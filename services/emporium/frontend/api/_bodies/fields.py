@@ -121,7 +121,7 @@ class Cart(_CartOptions):
 
 
 class SingleItemCart(_CartOptions):
-    """A cart with one line. It must have `customer`, `hold_seconds` or `replaces`."""
+    """A cart with one line. It must have `customer`, `hold_seconds`, `reference` or `replaces`."""
 
     item: ItemId
     quantity: Quantity

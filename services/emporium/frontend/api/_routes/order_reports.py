@@ -34,7 +34,7 @@ CSV_TYPE: Final = "text/csv; charset=utf-8"
 COLUMNS: Final = (
     *("order", "placed_at", "state", "customer", "side"),
     *("item", "quantity", "price", "amount", "replaces", "replaced_by"),
-    *("confirmed_at", "cancelled_at"),
+    *("confirmed_at", "cancelled_at", "reference"),
 )
 AT: Final = Parameter[str](
     "at",
@@ -73,9 +73,9 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         async with single_permit():
             page = await lister.as_of(at, after, fields.MOST_ORDERS)
         rows = [
-            (*row, *times)
+            row
             for order, times in zip(page.orders, _times(page), strict=True)
-            for row in _rows(order_of(order), dependencies.price_decimals)
+            for row in _rows(order_of(order), times, dependencies.price_decimals)
         ]
         filters = {name: query.get(name, "") for name in FILTERS}
         link = web.link_to_rest(CSV_ROUTE, after=str(page.next or ""), **filters, at=page.at)
@@ -104,7 +104,7 @@ def _times(page: Listed) -> list[list[str]]:
     return cells or [["unknown", "unknown"]] * len(page.orders)
 
 
-def _rows(order: responses.Order, decimals: int) -> Iterator[tuple[object, ...]]:
+def _rows(order: responses.Order, times: list[str], decimals: int) -> Iterator[tuple[object, ...]]:
     """A CSV row for each line of the order. Raises NotServing if the order's state is unavailable,
     because a file with missing states would still look complete."""
     if not order.state:
@@ -117,8 +117,9 @@ def _rows(order: responses.Order, decimals: int) -> Iterator[tuple[object, ...]]
         order.side,
     )
     links = [getattr(order, name) or "" for name in ("replaces", "replaced_by")]
+    tail = (*links, *times, as_text(getattr(order, "reference", "") or ""))
     for line in order.lines:
         amounts = [
             format_price(each, decimals) for each in (line.price, line.price * line.quantity)
         ]
-        yield (*head, as_text(line.item), line.quantity, *amounts, *links)
+        yield (*head, as_text(line.item), line.quantity, *amounts, *tail)

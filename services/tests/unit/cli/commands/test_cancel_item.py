@@ -10,6 +10,7 @@ from emporium import Client
 from emporium.cli._selection import store_client
 from emporium.client._operations import Operations
 from emporium.client.responses import HttpAnswer
+from emporium.replication.levels import NEWEST
 from tests.support.frontend import TOKEN
 from tests.support.sampling import sampled
 from tests.support.wired_frontend import WiredFrontend
@@ -50,7 +51,7 @@ class Shop(Client):
 @pytest.fixture
 def shop(request, monkeypatch):
     """The store that the commands reach."""
-    made = Shop(getattr(request, "param", 7))
+    made = Shop(getattr(request, "param", NEWEST))
     monkeypatch.setattr(store_client, "_connect", lambda *_: made)
     return made
 
@@ -92,6 +93,14 @@ def test_other_lines_keep_their_state_price_customer_and_deadline(shop, run):
     assert shop.place_order({"show": 1}).reason == "not_on_sale"
     shop.wired.wait(40_000)
     assert shop.order(6).state == "expired"
+
+
+def test_a_replacement_keeps_the_reference(shop, run):
+    """The commands set it and show it."""
+    assert "cart-7" in run("buy show cap --reference cart-7").out
+    run("cancel-item show --yes")
+    assert [(x.replaces, x.reference) for x in shop.orders()] == [(None, "cart-7"), (1, "cart-7")]
+    assert run("orders").out.count("cart-7") == 2
 
 
 @pytest.mark.parametrize(("words", "answer"), [("--dry-run --yes", None), ("", None), ("", "no")])

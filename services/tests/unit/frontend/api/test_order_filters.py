@@ -183,7 +183,7 @@ def test_the_file_dates_payments_and_refunds(level):
         store.wait(1_000)
         store.shop.ask(change)
     rows = download(store)
-    assert list(rows[0])[9:] == ["replaces", "replaced_by", "confirmed_at", "cancelled_at"]
+    assert list(rows[0])[9:13] == ["replaces", "replaced_by", "confirmed_at", "cancelled_at"]
     for row in rows:
         history = store.client.get(f"/v1/orders/{row['order']}/history", headers=OPERATOR).json
         times = {each["state"]: each["at"] for each in history["history"]}

@@ -26,10 +26,10 @@ export const orderExport = (filters, signal) =>
     return { csv: cursor ? text : BYTE_ORDER_MARK + text, next: query && { query, total }, progress: new URLSearchParams(query).get("after") / (total || 1) };
   });
 
-/** Whether a row of the orders' CSV is a purchase of one of these items. Of the cells before the item,
- * only the customer can be quoted. An id that looks like a number has an apostrophe. */
+/** Whether a row of the orders' CSV is a purchase of one of these items. Quoted cells, such as
+ * a customer with a comma, are emptied first. An id that looks like a number has an apostrophe. */
 function isBought(row, ids) {
-  const [, , , , side, item] = row.replace(/".*"/, "").split(",");
+  const [, , , , side, item] = row.replace(/"[^"]*"/g, "").split(",");
   return side === "buy" && ids.includes(item.replace(/^'/, ""));
 }
 

@@ -83,11 +83,12 @@ export function orderPage({ id = "" }, signal) {
     const rows = order.lines.map(({ item, quantity, price }) => [itemLink({ item, title: titleOf(item) }), count(quantity), money(price), money(quantity * price)]);
     const total = make("p", { class: "total" }, make("span", {}, "Total"), make("span", {}, money(order.total)));
     const customer = make("p", { class: "padded" }, order.customer ? customerLink(order.customer) : "This order names no customer.");
+    const reference = order.reference ? [card("Reference", make("p", { class: "padded" }, order.reference))] : [];
     patch(state, orderBadge(order));
     patch(
       details,
       card("Lines", make("div", {}, table(COLUMNS, rows), total)),
-      make("div", { class: "stack" }, card("Customer", customer), card("History", historyList(order, history, owed))),
+      make("div", { class: "stack" }, card("Customer", customer), ...reference, card("History", historyList(order, history, owed))),
     );
   }, LIVE_MS);
   return [pageHead(linkTo("orders", {}, "← Orders", { class: "back" }), [title, state], ...buttons), said, details, exchanging.root];

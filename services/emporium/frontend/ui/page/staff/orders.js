@@ -16,6 +16,7 @@ const PAGE_ORDERS = 25;
 const FIRST_LINES = 2;
 const STATES = ["held", "confirmed", "cancelled", "expired"];
 const COLUMNS = [["Order", "main"], ["Status", "status"], ["Placed", "wide"], ["Customer", "wide"], ["Items", "wide"], ["Total", "number"]];
+const REFERENCE_PLACE = 4; // after the customer
 
 export const readOrder = (number) => callAs("read", pathTo`v1/orders/${number}`, having("number", "lines")).catch(noSuchOrder(number));
 export const customerLink = (customer) => (customer ? linkTo("orders", { q: customer }, customer) : "–");
@@ -31,6 +32,13 @@ function cells(order) {
   if (lines.length > FIRST_LINES) texts.push(`${count(lines.length - FIRST_LINES)} more`);
   const link = linkTo("order", { id: number }, `#${number}`, { "aria-label": `Order #${number}` });
   return [link, orderBadge(order), dateTime(at, true), customerLink(customer), texts.join(", "), money(totalOf(lines))];
+}
+
+/** It has the column Reference only if one of the orders has a reference. */
+function orderTable(orders) {
+  if (!orders.some(({ reference }) => reference)) return table(COLUMNS, orders.map(cells));
+  const withReference = (row, cell) => [...row.slice(0, REFERENCE_PLACE), cell, ...row.slice(REFERENCE_PLACE)];
+  return table(withReference(COLUMNS, ["Reference", "wide"]), orders.map((order) => withReference(cells(order), order.reference ?? "–")));
 }
 
 /** A filtered request scans a bounded range, so this reads on until the page is full. It passes each
@@ -83,14 +91,14 @@ export function ordersPage({ q = "", item = "", state = "", before }, signal) {
   const filters = { customer: q, item, state };
   const exporting = orderExport(filters, signal);
   const showPart = ({ orders, next }) => {
-    if (orders.length) patch(list, table(COLUMNS, orders.map(cells)));
+    if (orders.length) patch(list, orderTable(orders));
     patch(pages, paragraph(`Searching ${count(next - 1)} older orders…`));
     return !signal.aborted;
   };
   const { said, refresh } = keepLoaded(signal, async () => {
     const { orders, found, next } = await findOrders(filters, before, showPart);
     exporting.hidden = !orders.length;
-    patch(list, found.length ? table(COLUMNS, found.map(cells)) : nothing(filters, before));
+    patch(list, found.length ? orderTable(found) : nothing(filters, before));
     const link = (cursor, text) => linkTo("orders", { q, item, state, before: cursor }, text, { class: "button quiet" });
     patch(pages, ...[before && link(null, "Newest orders"), next && link(next, "Older orders")].filter(Boolean));
   });
