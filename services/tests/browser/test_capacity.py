@@ -54,10 +54,8 @@ def test_a_room_is_created_resized_and_converted(browser: Browser, store: Runnin
         describe_item(page, "room", item="club", capacity=10)
         press(page, "Create item")
         agree(page)
-        enter(page, price=5)
-        press(page, "On sale", "checkbox")
-        press(page, "Save changes")
-        agree(page)
+        store.write("PATCH", "v1/items/club", {"price": 500, "on_sale": True})
+        page.wait_for_selector('[name="price"]')
         number = order(store, "club", 10)["number"]
         figures_are(page, Capacity="10", Occupied="10", Remaining="0")
         press(page, "Resize")

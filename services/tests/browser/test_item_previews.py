@@ -46,8 +46,8 @@ EFFECTS = [
     ("units_resold", True, "lunch", "Set capacity", {"capacity": 500}),
     ("overfull", True, "club", "Resize", {"capacity": 4}),
     ("occupancy", False, "club", "Resize", {"capacity": 8}),
-    ("free_to_order", True, "club", "Open sale", {}),
-    ("still_selling", True, "club", SAVE, {"sale_starts_at": FUTURE}),
+    ("free_to_order", True, "gift", "Open sale", {}),
+    ("still_selling", True, "lunch", SAVE, {"sale_starts_at": FUTURE}),
     ("sale_opens", False, "late", "Open sale", {}),
     ("sale_closes", False, "gig", "Close sale", {}),
     ("rule_removed", False, "late", SAVE, {"limit_per_customer": ""}),
@@ -82,6 +82,7 @@ def test_each_kind_of_effect_is_shown(browser: Browser, store: RunningStore) -> 
     add(store, "arena", capacity=100)
     create(store, "lunch", stock=100)
     create(store, "meal", uses={"lunch": 1})
+    create(store, "gift", price=0, on_sale=False)
     create(store, "late", on_sale=False, limit_per_customer=2)
     add(store, "gig", price=1250, capacity=10, uses={"club": 1})
     add(store, "child", price=500, uses={"club": 1})

@@ -194,7 +194,7 @@ def test_mistakes_are_named_at_their_fields(browser: Browser, store: RunningStor
     mistakes = [("price", each) for each in ("1,299", "1.299", "-1", "1e3", "1000000.01")]
     mistakes += [("sale_starts_at", "2040-03-25T02:30"), ("item", "a b"), ("stock", "1.5")]
     mistakes += [("sale_ends_at", "2040-01-01T00:00")]
-    answers = {("item", "filler-1"): "Create item", ("topic", "x" * 201): "Keep editing"}
+    answers = {("item", "filler-1"): "Keep editing", ("topic", "x" * 201): "Keep editing"}
     with signed_in(browser, store, "view=item", timezone_id="Europe/Berlin") as page:
         staff.describe_item(page, "goods", **good)
         press(page, "On sale", "checkbox")  # or it would be the shared store's next opening

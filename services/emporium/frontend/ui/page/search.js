@@ -11,7 +11,7 @@ export const readItem = (item) => call(pathTo`v1/items/${item}`, (data) => data.
 
 const PLAIN = { ß: "ss", ø: "o", ł: "l", đ: "d", ð: "d", ħ: "h", ı: "i", æ: "ae", œ: "oe", þ: "th", ς: "σ", ё: "е" };
 const ACCENTS = /([\p{sc=Latin}\p{sc=Greek}])[\u0300-\u036f]+/gu;
-const folded = (text) => text.normalize("NFD").toLowerCase().replace(ACCENTS, "$1").normalize().replace(/./g, (each) => PLAIN[each] ?? each);
+export const folded = (text) => text.normalize("NFD").toLowerCase().replace(ACCENTS, "$1").normalize().replace(/./g, (each) => PLAIN[each] ?? each);
 
 /** Up to `limit` matches after the item `after`. Until its upgrade is finalized a store cannot
  * search, so the browser applies the same rule to a page of all items. */

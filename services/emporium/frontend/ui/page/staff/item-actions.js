@@ -3,14 +3,16 @@
 
 import { capacitiesEnabled } from "../access.js";
 import { pathTo } from "../api.js";
-import { count, make, plural, set } from "../dom.js";
+import { count, make, plural, set, write } from "../dom.js";
 import { NO_OWN_LIMIT, hasCapacity, hasOwnLimit, isChecked, suggestedCapacity, unitsIn } from "./capacity.js";
 import { decide } from "./dialog.js";
 import { MAX_STOCK, makeFields } from "./item-fields.js";
 import { readEntries } from "./loading.js";
-import { field, integerInput, paragraph, warning } from "./parts.js";
+import { idFinder } from "./new-id.js";
+import { field, integerInput, paragraph, quoted, warning } from "./parts.js";
 import { preview } from "./preview.js";
-import { isAfter, isBefore } from "./stock.js";
+import { isAfter, isBefore, isCurrent } from "./stock.js";
+import { MAX_TYPES, TOO_MANY, otherRooms, readEvent, typesIn, typesToClose, typesToOpen } from "./ticket-types.js";
 
 const MAX_RESTOCK = 1000000;
 const REAL_SIZE = "The number of seats that really exist, including sold and held ones.";
@@ -21,12 +23,13 @@ const nameOf = (items) => (items.length === 1 ? `“${items[0].title}”` : plur
 const sizeInput = (name) => integerInput({ name, required: "", min: 0, max: MAX_STOCK });
 
 /** Without revisions, a restock shows only as a change of stock that no order explains. */
-function newsOf(before, now) {
+function newsOf(before, now, entries) {
+  const titleOf = (id) => entries.find((each) => each.item.item === id)?.item.title ?? id;
   const [old, item] = [before.item, now.item];
   const edited = Object.entries(makeFields(false, Boolean(item.uses))).filter(([name, { format }]) => format(old[name]) !== format(item[name]));
   const restocked = old.stock !== item.stock && old.held === item.held && before.sold === now.sold;
   if (isChecked(before) ? before.revision === now.revision : !edited.length && !restocked) return "";
-  const texts = edited.map(([name, { label, describe }]) => `${label} is now ${describe(item[name])}`);
+  const texts = edited.map(([name, { label, describe }]) => `${label} is now ${describe(item[name], titleOf)}`);
   if (old.stock !== item.stock && ![old, item].some(hasCapacity)) texts.push(`the stock went from ${count(old.stock)} to ${count(item.stock)}`);
   return `“${item.title}” has just been changed${texts.length ? ": " : ""}${texts.join("; ")}.`;
 }
@@ -34,7 +37,7 @@ function newsOf(before, now) {
 /** Its state lists the entries of `items`, and then those that they use now or under `uses`. */
 const subjectOf = (items, uses) => ({
   read: () => readEntries([...items.map(({ item }) => item), ...Object.keys(uses ?? {})]),
-  news: (before, now) => items.map((_, place) => newsOf(before[place], now[place])).filter(Boolean).join(" "),
+  news: (before, now) => items.map((_, place) => newsOf(before[place], now[place], now)).filter(Boolean).join(" "),
 });
 
 const editOf = (entry, fields) => ({ item: entry.item.item, ...fields, ...(isChecked(entry) && { if_revision: entry.revision }) });
@@ -48,18 +51,19 @@ function requestOf({ create, change }) {
 }
 
 /** The dialog of every action. `propose(entries)` takes the subject's state, and returns the `create` or
- * `change` to preview and write with the notice's `doing` and `done`, or an `obstacle`. */
+ * `change` to preview and write with the notice's `doing` and `done`, or an `obstacle`. It may add `notes`,
+ * and names the `entered` fields of a new item. */
 function decideAbout(subject, propose, description) {
   const controls = [...(description.inputs ?? []), ...(description.options ?? [])];
   const plan = async (entries) => {
-    const { obstacle, doing, done, ...proposal } = propose(entries);
+    const { obstacle, doing, done, notes = [], entered, ...proposal } = propose(entries);
     if (obstacle) return { obstacle };
     const invalid = controls.map((each) => each.querySelector("input:invalid")).find(Boolean);
     if (invalid) return { content: [paragraph(`${invalid.labels[0].textContent}: ${invalid.validationMessage}`)] };
-    const { content, risks, isEmpty, problem } = await preview(proposal, entries);
+    const { content, risks, isEmpty, problem } = await preview(proposal, entries, entered);
     if (problem) return { content, problem };
     if (isEmpty && !description.inputs) return { obstacle: "This change has already been made." };
-    return { content, risks, change: () => ({ scope: "manage", ...requestOf(proposal), doing, done }) };
+    return { content: [...notes, ...content], risks, change: () => ({ scope: "manage", ...requestOf(proposal), doing, done }) };
   };
   return decide({ ...description, subject, plan });
 }
@@ -72,15 +76,55 @@ function switchSale(items, valuesOf, [yes, doing, done], ...options) {
   return decideAbout(subjectOf(items), propose, { question: `${yes} ${sale}?`, yes: `${yes} sale`, options });
 }
 
-/** Also removes the end of a sale window that would keep an item closed. `unsaved` lists the labels
- * of the form's changed fields. */
-export function openSale(items, unsaved = []) {
-  const opened = (item) => ({ on_sale: true, ...(isBefore(item) && { sale_starts_at: null }), ...(isAfter(item) && { sale_ends_at: null }) });
-  const notes = unsaved.length ? [warning(`You have unsaved changes: ${unsaved.join(", ")}. The sale opens without them.`)] : [];
-  return switchSale(items, opened, ["Open", "Opening", "Opened"], ...notes);
+/** Also removes the end of a sale window that would keep an item closed. */
+const opened = (item) => ({ on_sale: true, ...(isBefore(item) && { sale_starts_at: null }), ...(isAfter(item) && { sale_ends_at: null }) });
+const unsavedNotes = (unsaved) => (unsaved.length ? [warning(`You have unsaved changes: ${unsaved.join(", ")}. The sale opens without them.`)] : []);
+const [OPEN, CLOSE] = [["Open", "Opening", "Opened"], ["Close", "Closing", "Closed"]];
+
+/** `unsaved` lists the labels of the form's changed fields. */
+export const openSale = (items, unsaved = []) => switchSale(items, opened, OPEN, ...unsavedNotes(unsaved));
+export const closeSale = (items) => switchSale(items, () => ({ on_sale: false }), CLOSE, paragraph(LATE_PAYMENTS));
+
+/** Asks to change the sale of a room's ticket types, which it keeps reading, so that it misses no new one.
+ * `choose(types, room)` returns the `chosen` entries, their `valuesOf(item)`, and a `note`. */
+function switchTickets(room, signal, choose, [yes, doing, done], ...options) {
+  const id = room.item;
+  const sale = `the ticket sale of ${quoted(room)}`;
+  const news = (before, now) => {
+    const earlier = new Map(typesIn(before, id).map((each) => [each.item.item, each]));
+    const about = (each) => (earlier.has(each.item.item) ? newsOf(earlier.get(each.item.item), each, now) : `${quoted(each.item)} has just been added.`);
+    return typesIn(now, id).map(about).filter(Boolean).join(" ");
+  };
+  const propose = (entries) => {
+    const types = typesIn(entries, id);
+    if (types.length > MAX_TYPES) return { obstacle: TOO_MANY };
+    const { chosen, valuesOf, note } = choose(types, entries.find(({ item }) => item.item === id)?.item);
+    if (!chosen.length) return { obstacle: "This change has already been made." };
+    const passes = otherRooms(id, chosen, entries);
+    const elsewhere = passes.length && make("p", { class: "elsewhere" }, `${passes.join(" ")} ${doing} a ticket's sale applies to all its rooms.`);
+    const change = chosen.map((entry) => editOf(entry, valuesOf(entry.item)));
+    return { change, notes: [note, elsewhere], doing: `${doing} ${sale}`, done: `${done} ${sale}.` };
+  };
+  return decideAbout({ read: () => readEvent(id, signal), news }, propose, { question: `${yes} ${sale}?`, yes: `${yes} sale`, options });
 }
 
-export const closeSale = (items) => switchSale(items, () => ({ on_sale: false }), ["Close", "Closing", "Closed"], paragraph(LATE_PAYMENTS));
+export function openTickets(room, signal, unsaved) {
+  const choose = (types) => {
+    const { opens, keepsTimes } = typesToOpen(types);
+    const waits = keepsTimes && types.some(({ item }) => isBefore(item) || isAfter(item));
+    const note = waits && paragraph("Ticket types whose sale has ended or starts later keep their times.");
+    return { chosen: opens, valuesOf: keepsTimes ? () => ({ on_sale: true }) : opened, note };
+  };
+  return switchTickets(room, signal, choose, OPEN, ...unsavedNotes(unsaved));
+}
+
+export function closeTickets(room, signal) {
+  const choose = (types, now) => {
+    const note = now && isCurrent(now) && warning(`${quoted(now)} itself stays on sale. To stop that too, choose “Close direct sale”.`);
+    return { chosen: typesToClose(types), valuesOf: () => ({ on_sale: false }), note };
+  };
+  return switchTickets(room, signal, choose, CLOSE, paragraph(LATE_PAYMENTS));
+}
 
 function restockProblem(stock, units) {
   if (stock + units < 0) return `You can remove at most the ${plural(stock, "unit")} in stock.`;
@@ -125,11 +169,13 @@ export function setCapacity(item) {
  * or a deduction until the store has capacities. `edits(entries)` updates the controls. */
 function roomOffer(id, grows) {
   const [box, size] = [make("input", { type: "checkbox", name: `room-${id}` }), sizeInput(`size-${id}`)];
-  const sizing = field(`Size of ${id}`, size, REAL_SIZE);
-  const label = capacitiesEnabled() ? `Give ${id} a capacity` : `Deduct earlier sales from ${id}`;
-  const root = make("div", { class: "stack" }, field(label, box, "For seats, not for goods."), sizing);
+  const [sizing, offer] = [field("", size, REAL_SIZE), field("", box, "For seats, not for goods.")];
+  const root = make("div", { class: "stack" }, offer, sizing);
   const edits = (rooms) => {
     const room = rooms.find(({ item }) => item.item === id);
+    const name = room ? quoted(room.item) : id;
+    write(sizing.querySelector("label"), `Size of ${name}`);
+    write(offer.querySelector("label"), capacitiesEnabled() ? `Give ${name} a capacity` : `Deduct earlier sales from ${name}`);
     const isPlain = room && isChecked(room) && !hasCapacity(room.item);
     root.hidden = !isPlain || !(capacitiesEnabled() || (grows && !room.item.deduct_earlier_sales));
     // Never the default for goods, which may have been shipped, or for an item that the ticket leaves.
@@ -157,8 +203,20 @@ export function saveChanges(item, body) {
   return decideAbout(subjectOf([item], body.uses), propose, { question: `Save these changes to ${name}?`, no: "Keep editing", yes: "Save", options });
 }
 
-export function createItem(body) {
+/** Derives the id from the title, unless `body` has one. The dialog omits the `unseen` fields. */
+export function createItem(body, unseen) {
   const name = nameOf([{ title: body.title ?? body.item }]);
-  const propose = () => ({ create: [body], doing: `Creating ${name}`, done: `Created ${name}.` });
-  return decideAbout(subjectOf([]), propose, { question: `Create ${name}?`, no: "Keep editing", yes: "Create item" });
+  const entered = Object.keys(body).filter((each) => !unseen.includes(each));
+  const findId = body.item ? () => ({ id: body.item }) : idFinder(body.title);
+  const used = subjectOf([], body.uses);
+  let found = null;
+  const read = async () => {
+    found = await findId();
+    return used.read();
+  };
+  const propose = () => {
+    const notes = [found.namesake && make("p", { class: "namesake" }, `Another item is already called ${name}. This adds a second one.`)];
+    return { create: [{ ...body, item: found.id }], entered, notes, doing: `Creating ${name}`, done: `Created ${name}.` };
+  };
+  return decideAbout({ ...used, read }, propose, { question: `Create ${name}?`, no: "Keep editing", yes: "Create item" });
 }

@@ -1,6 +1,7 @@
 // The fields of the item form. Each is {label, root, input, text, setText, format, parse, describe}:
 // `text` is what the field holds, `format` makes that from the API's value, `parse` is the inverse,
-// and `describe` shows a value to people. `parse` runs only on a field that is valid.
+// and `describe(value, titleOf)` shows a value to people.
+// `parse` runs only on a field that is valid.
 
 import { count, dateTime, make, patch } from "../dom.js";
 import { model } from "../model.js";
@@ -107,11 +108,11 @@ export const ownLimit = () => ({
 /** The fields by their names in the API. Only a new item has `item` and `stock`. */
 export const makeFields = (isNew, hasUses = false) => ({
   ...(isNew && {
-    item: simple("Id", make("input", { ...ID, name: "item", required: "" }), "Letters, digits and . _ - only. It cannot be changed later."),
+    item: simple("Id", make("input", { ...ID, name: "item" }), "Optional, for scripts; made from the title by default. Letters, digits and . _ - only. It cannot be changed later."),
     stock: number("Stock", { name: "stock", min: 0, required: "" }, "The units available for sale."),
   }),
   capacity: hasUses ? ownLimit() : number("Capacity", { name: "capacity", min: 0, required: "" }, "The seats that its tickets share."),
-  title: simple("Title", make("input", { name: "title", required: !isNew && "" }), isNew ? "Optional; the id by default." : ""),
+  title: simple("Title", make("input", { name: "title", required: "" })),
   topic: simple("Topic", make("input", { name: "topic" }), "A category. The example shop sells only the topic “tickets”."),
   price: price(),
   limit_per_customer: number("Limit per customer", { name: "limit_per_customer", min: 1 }, "Empty for no limit."),

@@ -2,6 +2,7 @@
 
 import { capacitiesEnabled, hasScope } from "../access.js";
 import { dateTime, make, report } from "../dom.js";
+import { model } from "../model.js";
 import { hasCapacity } from "./capacity.js";
 import { isIdle, isPending } from "./changes.js";
 import { makeFields, ownLimit } from "./item-fields.js";
@@ -17,18 +18,28 @@ const KINDS = {
   goods: { label: "Goods", hint: "Sold from a stock, alone or as a bundle.", preset: {} },
 };
 
+const KEPT_PRICE = "Existing orders keep their price.";
+const SALE_FIELDS = ["price", "topic", "uses", "on_sale", "sale_starts_at", "sale_ends_at"];
+
+/** The fields that a room's form omits, because they concern only direct orders and are not set. */
+function idleFields(room) {
+  if (room.price || room.on_sale) return [];
+  const isSet = (name) => room[name] && !(name === "topic" && room.topic === model.cluster.edition);
+  return SALE_FIELDS.filter((name) => !isSet(name));
+}
+
 /** The form's groups as [title, about, field names]. An existing item has no `kind`. */
 function layoutOf(kind) {
   const [size, limit] = capacitiesEnabled() ? ["capacity", "own_limit"] : ["stock", "stock"];
-  if (kind === "room") return [["Details", "Add its tickets next.", ["item", "title", size, "limit_per_customer"]]];
-  const first = { ticket: ["item", "title", limit], goods: ["item", "title", "stock"] }[kind] ?? ["title"];
+  if (kind === "room") return [["Details", "Add its tickets next.", ["title", size, "limit_per_customer", "item"]]];
+  const first = { ticket: ["title", limit], goods: ["title", "stock"] }[kind] ?? ["title"];
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone.replaceAll("_", " ");
   const used =
     kind === "ticket"
       ? "each ticket takes: seats in one or more rooms, and goods such as a lunch"
       : "each unit sold takes, such as seats or the parts of a bundle";
   return [
-    ["Details", "Existing orders keep their price.", [...first, "price", "limit_per_customer", "topic"]],
+    ["Details", KEPT_PRICE, [...first, "price", "limit_per_customer", "topic", ...(kind ? ["item"] : [])]],
     ["Uses", `What ${used}.`, ["uses", "deduct_earlier_sales"]],
     ["Availability", `Times are in your time zone, ${zone}.`, ["on_sale", "sale_starts_at", "sale_ends_at"]],
   ];
@@ -68,9 +79,9 @@ const bodyOf = ({ own_limit: capacity, ...body }) => (capacity === undefined ? b
 
 const labelsOf = (entries) => entries.map(([, { label }]) => label);
 
-/** A form that passes the values of the changed fields to `save`, which resolves as `submit` does.
- * `follow(item)` takes in the store's current values, except in fields that the user has changed.
- * `unsaved()` lists the labels of those. */
+/** A form that passes the values of the changed fields to `save`, which resolves as `submit` does, with the
+ * names of the values that the form never showed. `follow(item, isRoom)` takes in the store's current values,
+ * except in fields that the user has changed. `unsaved()` lists the labels of those. */
 export function itemForm(isNew, signal, save) {
   const fields = { ...makeFields(isNew), ...(isNew && { own_limit: ownLimit() }) };
   const addingRoom = offerChoices(fields.uses, signal);
@@ -100,7 +111,8 @@ export function itemForm(isNew, signal, save) {
     sent = new Map(changed.map(([, each]) => [each, each.text()]));
     const hasUses = [stored.uses, fields.uses.text()].some(fields.uses.parse) && body.contains(fields.uses.root);
     const values = Object.fromEntries(changed.map(([name, each]) => [name, each.parse(each.text())]));
-    const { data, problem } = await save(bodyOf({ ...preset, ...values }));
+    const unseen = Object.keys(preset ?? {}).filter((name) => !body.contains(fields[name].root));
+    const { data, problem } = await save(bodyOf({ ...preset, ...values }), unseen);
     for (const [name, each] of data ? changed : []) {
       if (each.text() !== sent.get(each)) continue;
       stored[name] = each.format((data.items?.[0] ?? data)[name]);
@@ -120,17 +132,28 @@ export function itemForm(isNew, signal, save) {
     const groupOf = ([title, about, names]) => group(title, about, ...names.map((name) => fields[name].root));
     body.replaceChildren(...layoutOf(kind).map(groupOf), footer);
     preset = KINDS[kind]?.preset;
+    const { room } = parameters();
+    if (kind === "ticket" && room) preset = { ...preset, uses: { [room]: 1 } };
     take("topic", preset?.topic);
+    take("uses", preset?.uses);
     fields.uses.requireRoom(kind === "ticket");
     addingRoom.hidden = kind !== "ticket";
   };
   const deducting = fields.deduct_earlier_sales.root;
   deducting.hidden = true;
-  const follow = (item) => {
+  const follow = (item, isRoom) => {
     deducting.hidden = hasCapacity(item) || !(item.deduct_earlier_sales || item.uncounted_units);
     for (const name of Object.keys(fields)) take(name, item[name]);
+    const idle = isRoom ? idleFields(item) : [];
+    for (const name of SALE_FIELDS) fields[name].root.hidden = idle.includes(name) && !isEdited([name, fields[name]]);
+    for (const each of body.querySelectorAll(".group")) each.hidden = !each.querySelector("fieldset > :not([hidden])");
+    body.querySelector(".soft").hidden = fields.price.root.hidden; // KEPT_PRICE
   };
-  if (!isNew) show();
+  if (isNew) {
+    fields.item.input.addEventListener("input", ({ target }) => {
+      fields.title.input.required = !target.value; // the id is the default title
+    });
+  } else show();
   const root = make("form", { class: "card", autocomplete: "off", submit: send }, isNew ? kindChoice(show) : "", body);
   guardEdits(signal, unsaved);
   return { root, follow, unsaved };

@@ -27,6 +27,15 @@ export const tile = (label, value, note = "") =>
 
 export const empty = (title, ...more) => make("div", { class: "empty" }, make("h2", {}, title), ...more);
 
+export const quoted = ({ title }) => `“${title}”`;
+
+/** Lists a few names, and counts the rest. */
+export const someOf = (names) =>
+  new Intl.ListFormat("en-GB").format(names.length > 4 ? [...names.slice(0, 3), `${names.length - 3} more`] : names);
+
+/** Whether only its id tells an item from another of the `items`. */
+export const hasNamesake = ({ item, title }, items) => title !== item && items.some((other) => other.title === title && other.item !== item);
+
 export const paragraph = (...parts) => make("p", {}, ...parts);
 export const warning = (text) => make("p", { class: "warning" }, text);
 

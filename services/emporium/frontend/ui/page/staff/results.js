@@ -18,9 +18,9 @@ export const fieldOf = ({ reason, field }) => (reason === "item_exists" ? "item"
 
 /** The capacity of an item that `hasUses` is called its own limit. */
 export function explain(problem, hasUses = false) {
-  const { state, reason, item, field, detail = problem.title } = problem;
+  const { state, reason, field, detail = problem.title } = problem;
   if (state in EVENTS) return orderNews(problem);
-  if (reason === "item_changed") return `A colleague has just changed item ${item}.`;
+  if (reason === "item_changed") return "A colleague has just changed an item that this concerns.";
   const fields = makeFields(true, hasUses);
   const label = fields[fieldOf(problem)]?.label;
   if (!label || !field) return `${capitalized(detail)}.`;

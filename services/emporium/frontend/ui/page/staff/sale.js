@@ -9,8 +9,8 @@ import { UNCHECKED, capacityOf, excessOf, hasOwnLimit, isChecked, shortfall } fr
 import { salesChart } from "./chart.js";
 import { LIVE_MS, keepLoaded, readSales } from "./loading.js";
 import { linkTo, remember } from "./navigation.js";
-import { card, empty, heading, pageHead, paragraph, tile, warning } from "./parts.js";
-import { analysed, clusterNow, isAfter, isBefore, isOpen, itemLink, meter, orDash, stockTable } from "./stock.js";
+import { card, empty, heading, pageHead, paragraph, someOf, tile, warning } from "./parts.js";
+import { analysed, clusterNow, isBefore, isCurrent, isOpen, itemLink, meter, orDash, stockTable } from "./stock.js";
 
 const PERIODS = [["", "Whole sale"], ["3600", "Hour"], ["86400", "Day"], ["2592000", "30 days"]];
 const MEASURES = [["revenue", "Revenue"], ["units", "Units"]];
@@ -18,10 +18,7 @@ const MAX_PROBLEMS = 10; // that `select=current` selects
 const TICK_MS = 250;
 const BRIEFLY = { archive_lag: "the archive is late", clock_offset: "a clock offset moves its sale windows" };
 
-function someOf(items) {
-  const titles = items.map(({ title }) => title);
-  return new Intl.ListFormat("en-GB").format(titles.length > 4 ? [...titles.slice(0, 3), `${titles.length - 3} more`] : titles);
-}
+const titlesOf = (items) => someOf(items.map(({ title }) => title));
 
 /** Counts the holds on whatever has run out. An overfull hall needs the first seats that return. */
 function soldOut(gone, entries) {
@@ -59,7 +56,7 @@ function countdown(entries) {
   const parts = { days: left / 86400, hours: (left / 3600) % 24, min: (left / 60) % 60, sec: left % 60 };
   const digits = Object.entries(parts).map(([unit, value]) =>
     make("span", {}, make("b", {}, count(Math.floor(value)).padStart(2, "0")), ` ${unit} `));
-  const when = make("div", {}, make("h2", {}, `Opens ${dateTime(start)}`), make("p", { class: "soft" }, someOf(opening)));
+  const when = make("div", {}, make("h2", {}, `Opens ${dateTime(start)}`), make("p", { class: "soft" }, titlesOf(opening)));
   return [make("div", { class: "card opening" }, when, make("p", { role: "timer", "data-seconds": left }, ...digits))];
 }
 
@@ -95,11 +92,9 @@ function capacity(entry) {
     meter(entry),
     make("ul", {}, figure("sold", split.sold), figure("held", split.held), figure("occupied", item.deducted_units || undefined, "Deducted for earlier sales"), rest),
     isChecked(entry) ? "" : warning(UNCHECKED),
-    users.length ? make("p", { class: "soft" }, `Used by ${someOf(users)}`) : "",
+    users.length ? make("p", { class: "soft" }, `Used by ${titlesOf(users)}`) : "",
   );
 }
-
-const isCurrent = (item) => item.on_sale && !isAfter(item);
 
 /** The `current` sales, the `rooms` that they use or that lack seats, and the `others`. */
 function grouped(entries) {

@@ -5,9 +5,9 @@
 import { count, dateTime, draw, make } from "../dom.js";
 import { model, storeNow } from "../model.js";
 import { money } from "../money.js";
-import { excessOf, hasCapacity, hasOwnLimit, unitsIn } from "./capacity.js";
+import { excessOf, hasCapacity, hasOwnLimit, isRoom, unitsIn } from "./capacity.js";
 import { linkTo } from "./navigation.js";
-import { badge, table } from "./parts.js";
+import { badge, hasNamesake, table } from "./parts.js";
 
 /** The time that sale windows and holds are compared with, in ms since 1970. */
 export function clusterNow() {
@@ -18,12 +18,14 @@ export function clusterNow() {
 export const isBefore = (item) => Date.parse(item.sale_starts_at) > clusterNow();
 export const isAfter = (item) => Date.parse(item.sale_ends_at) <= clusterNow();
 export const isOpen = (item) => item.on_sale !== false && !isBefore(item) && !isAfter(item);
+/** Whether an item is on sale now or later. */
+export const isCurrent = (item) => item.on_sale && !isAfter(item);
 
 /** A room's users may be missing from the entries, so a capacity without a price also counts as shared. */
 const isShared = (item, users) => users.length || (hasCapacity(item) ? !item.price && !item.uses : item.uncounted_units || item.deducted_units);
 
 function statusOf({ item, remaining, users, unusable }) {
-  if (item.on_sale === false) return isShared(item, users) ? ["shared", "Shared capacity"] : ["closed", "Not on sale"];
+  if (item.on_sale === false) return isShared(item, users) ? ["shared", isRoom(item) ? "Room" : "Shared stock"] : ["closed", "Not on sale"];
   if (unusable) return ["closed", "Not on sale", `cannot use ${unusable}; correct its Uses`];
   if (isAfter(item)) return ["closed", "Ended", dateTime(item.sale_ends_at)];
   if (isBefore(item)) return ["scheduled", "Scheduled", `opens ${dateTime(item.sale_starts_at)}`];
@@ -56,7 +58,7 @@ export function analysed(entries) {
       const used = items.find((each) => each.item === id);
       // An entry of /v1/sales comes with its used items, unless a recovery has lost them.
       if (entry.sold !== undefined && (!used || (entry.revision && Object.keys(used.uses ?? {}).length))) {
-        Object.assign(found, { remaining: 0, unusable: id });
+        Object.assign(found, { remaining: 0, unusable: used ? `“${used.title}”` : id });
       }
       const allowed = Math.floor(used?.stock / units);
       if (allowed < found.remaining) Object.assign(found, { remaining: allowed, limitedBy: used });
@@ -91,19 +93,20 @@ const COLUMNS = [
 
 /** `select(item)` makes the checkbox of a row. */
 export function stockTable(entries, select) {
+  const items = entries.map(({ item }) => item);
   const cells = (entry) => {
     const { item, split, revenue, remaining, limitedBy, status, lackingSeats } = entry;
     const lack = (room) => (excessOf(room) ? `is overfull by ${count(excessOf(room))}` : `has ${count(room.uncounted_units)} in all without a seat`);
-    const seats = lackingSeats.map((room) => make("small", { class: "seatless" }, `${room.item} ${lack(room)}`));
+    const seats = lackingSeats.map((room) => make("small", { class: "seatless" }, `${room.title} ${lack(room)}`));
     const topic = item.topic !== model.cluster.edition && item.topic; // the default says nothing
-    const facts = [item.title !== item.item && item.item, topic].filter(Boolean).join(" · ");
+    const facts = [hasNamesake(item, items) && item.item, topic].filter(Boolean).join(" · ");
     return [
       make("div", { class: "named" }, select?.(item) ?? "", make("div", {}, itemLink(item), note(facts))),
       [...badges(entry), note(status[2])],
       money(item.price),
       [orDash(split.sold), note(item.deducted_units && `${count(item.deducted_units)} deducted`), meter(entry)],
       orDash(split.held),
-      [orDash(remaining), note(occupancy(item)), note(limitedBy && `limited by ${limitedBy.item}`), ...seats],
+      [orDash(remaining), note(occupancy(item)), note(limitedBy && `limited by ${limitedBy.title}`), ...seats],
       orDash(revenue, money),
     ];
   };

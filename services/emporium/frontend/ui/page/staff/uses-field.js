@@ -2,16 +2,14 @@
 
 import { call, having, withQuery } from "../api.js";
 import { count, make, patch } from "../dom.js";
-import { findItems } from "../search.js";
+import { findItems, readItem } from "../search.js";
 import { isRoom } from "./capacity.js";
-import { button, field, integerInput } from "./parts.js";
+import { button, field, hasNamesake, integerInput } from "./parts.js";
 
 const MAX_USES = 8;
 const MAX_UNITS = 1000000;
 const MAX_CHOICES = 100; // of rooms, and of goods
 const MAX_PAGES = 10;
-
-const nameOf = ({ item, title }) => (title === item ? item : `${title} (${item})`);
 
 const readPage = (text, after, abandoned) =>
   text ? findItems({ text, after }, abandoned) : call(withQuery("v1/items", { after }), having("items", "next"));
@@ -55,10 +53,14 @@ export function usesField() {
   const outdate = () => root.dispatchEvent(new Event("outdated"));
 
   function offer(select, chosen = select.value) {
+    const nameOf = (item) => (hasNamesake(item, [...known.values()]) ? `${item.title} (${item.item})` : item.title);
     const option = (item) => make("option", { value: item.item }, nameOf(item));
     const group = (label, items) => (items.length ? [make("optgroup", { label }, ...items.map(option))] : []);
     const isListed = [...choices.rooms, ...choices.goods].some(({ item }) => item === chosen);
-    const kept = chosen && !isListed ? [option(known.get(chosen) ?? { item: chosen, title: chosen })] : [];
+    const kept =
+      chosen && !isListed
+        ? [option(known.get(chosen) ?? { item: chosen, title: loaded === null ? "Loading…" : chosen })]
+        : [];
     patch(
       select,
       make("option", { value: "" }, "Choose…"),
@@ -71,7 +73,8 @@ export function usesField() {
 
   function update() {
     const all = selects();
-    const lacksRoom = needsRoom && !all.some(({ value }) => known.has(value) && isRoom(known.get(value)));
+    const mayBeRoom = ({ value }) => value && (!known.has(value) || isRoom(known.get(value)));
+    const lacksRoom = needsRoom && !all.some(mayBeRoom);
     for (const select of all) select.setCustomValidity("");
     if (lacksRoom) all[0]?.setCustomValidity("Choose a room for this ticket.");
     for (const remove of rows.querySelectorAll("button")) remove.disabled = needsRoom && all.length === 1;
@@ -101,8 +104,19 @@ export function usesField() {
     return select;
   }
 
+  /** Reads the titles of the chosen items, which a large catalog's choices may lack. */
+  async function readChosen() {
+    for (const { value } of selects()) {
+      if (!value || known.has(value)) continue;
+      const item = await readItem(value).catch(() => null); // a recovery may have lost it
+      if (item) known.set(value, item);
+    }
+    for (const select of selects()) offer(select);
+  }
+
   async function load(signal, own) {
     const text = search.value.trim();
+    await readChosen();
     if (!rows.children.length || text === loaded) return;
     const abandoned = () => signal.aborted || search.value.trim() !== text;
     const found = await findChoices(text, abandoned);
@@ -112,6 +126,7 @@ export function usesField() {
     loaded = text;
     for (const each of [...choices.rooms, ...choices.goods]) known.set(each.item, each);
     for (const select of selects()) offer(select);
+    update();
     finding.hidden &&= found.isComplete;
     finding.querySelector(".hint").textContent = searchHint(choices);
   }
@@ -152,9 +167,9 @@ export function usesField() {
     },
     format: (value) => textOf(Object.entries(value ?? {})),
     parse: (text) => (text === "[]" ? null : Object.fromEntries(JSON.parse(text))),
-    describe: (value) =>
+    describe: (value, titleOf) =>
       Object.entries(value ?? {})
-        .map(([item, units]) => `${count(units)} × ${item}`)
+        .map(([item, units]) => `${count(units)} × ${titleOf(item)}`)
         .join(", ") || "nothing",
   };
 }
