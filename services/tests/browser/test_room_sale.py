@@ -106,6 +106,7 @@ def test_two_days_and_a_pass_need_no_id(
         says(page, "dialog .elsewhere", sat)
         look("close")
         agree(page)
+        page.wait_for_selector('button:text-is("Open sale"):focus')
         assert on_sale(store, *ids.values()) == [False, False, True, False]
         visit(sat)
         for name in ("Open sale", "Close sale"):

@@ -18,7 +18,6 @@ const KINDS = {
   goods: { label: "Goods", hint: "Sold from a stock, alone or as a bundle.", preset: {} },
 };
 
-const KEPT_PRICE = "Existing orders keep their price.";
 const SALE_FIELDS = ["price", "topic", "uses", "on_sale", "sale_starts_at", "sale_ends_at"];
 
 /** The fields that a room's form omits, because they concern only direct orders and are not set. */
@@ -39,7 +38,7 @@ function layoutOf(kind) {
       ? "each ticket takes: seats in one or more rooms, and goods such as a lunch"
       : "each unit sold takes, such as seats or the parts of a bundle";
   return [
-    ["Details", KEPT_PRICE, [...first, "price", "limit_per_customer", "topic", ...(kind ? ["item"] : [])]],
+    ["Details", "Existing orders keep their price.", [...first, "price", "limit_per_customer", "topic", ...(kind ? ["item"] : [])]],
     ["Uses", `What ${used}.`, ["uses", "deduct_earlier_sales"]],
     ["Availability", `Times are in your time zone, ${zone}.`, ["on_sale", "sale_starts_at", "sale_ends_at"]],
   ];
@@ -147,7 +146,7 @@ export function itemForm(isNew, signal, save) {
     const idle = isRoom ? idleFields(item) : [];
     for (const name of SALE_FIELDS) fields[name].root.hidden = idle.includes(name) && !isEdited([name, fields[name]]);
     for (const each of body.querySelectorAll(".group")) each.hidden = !each.querySelector("fieldset > :not([hidden])");
-    body.querySelector(".soft").hidden = fields.price.root.hidden; // KEPT_PRICE
+    body.querySelector(".soft").hidden = fields.price.root.hidden; // the note about the price
   };
   if (isNew) {
     fields.item.input.addEventListener("input", ({ target }) => {

@@ -60,10 +60,12 @@ export function itemPage({ id }, signal) {
   const showSale = () => {
     const types = room.types();
     const isEvent = runsEvent(item, types);
+    const focused = [toggle, opening, closing].find((each) => each === document.activeElement);
     write(toggle, `${closesItself() ? "Close" : "Open"} ${isEvent ? "direct " : ""}sale`);
     toggle.hidden = (isRoom(item) && !types) || (isEvent && !item.price && !isCurrent(item));
     opening.hidden = !isEvent || !typesToOpen(types ?? []).opens.length;
     closing.hidden = !isEvent || !typesToClose(types ?? []).length;
+    if (focused?.hidden) [opening, closing, title].find((each) => !each.hidden).focus();
     form.follow(item, isEvent);
   };
   form.root.hidden = true;
