@@ -39,6 +39,15 @@ def propose_room(page: Any, title: str) -> None:
     page.wait_for_selector(READY)
 
 
+def visit(page: Any, title: str) -> None:
+    """Find an item by its title, and open its page."""
+    click(page, "Items", "link")
+    page.fill("#q", title)
+    click(page, "Search")
+    page.wait_for_url("**q=*")
+    click(page, title, "link")
+
+
 def on_sale(store: RunningStore, *items: str) -> list[bool]:
     """Whether each item is switched on."""
     return [store.get(f"v1/items/{each}")["on_sale"] for each in items]
@@ -61,13 +70,6 @@ def test_two_days_and_a_pass_need_no_id(
             assert not re.findall(rf"\S+-{year}", page.inner_text("body")), step
             assert page.evaluate(TOO_WIDE) == [], step
 
-        def visit(title: str) -> None:
-            click(page, "Items", "link")
-            page.fill("#q", str(year))
-            click(page, "Search")
-            page.wait_for_url(f"**q={year}")
-            click(page, title, "link")
-
         for title in (sat, sun):
             propose_room(page, title)
             assert page.locator("dialog dt").all_inner_texts() == ["Title", "Capacity", title]
@@ -75,7 +77,7 @@ def test_two_days_and_a_pass_need_no_id(
             agree(page)
             ids[title] = shown_id(page)
         for title, price in ((day, 30), (both, 50)):
-            visit(sat)
+            visit(page, sat)
             click(page, "Add ticket type", "link")
             page.wait_for_selector("#kind-ticket:checked")
             enter(page, title=title, price=price)
@@ -89,7 +91,7 @@ def test_two_days_and_a_pass_need_no_id(
             look("new-ticket")
             agree(page)
             ids[title] = shown_id(page)
-        visit(sat)
+        visit(page, sat)
         click(page, "Open sale")
         says(page, "dialog .elsewhere", sun)
         look("open")
@@ -101,14 +103,14 @@ def test_two_days_and_a_pass_need_no_id(
         fields = page.locator("form input:visible").all()
         assert [each.get_attribute("name") for each in fields] == ["title", "limit_per_customer"]
         look("room")
-        visit(sun)
+        visit(page, sun)
         click(page, "Close sale")
         says(page, "dialog .elsewhere", sat)
         look("close")
         agree(page)
         page.wait_for_selector('button:text-is("Open sale"):focus')
         assert on_sale(store, *ids.values()) == [False, False, True, False]
-        visit(sat)
+        visit(page, sat)
         for name in ("Open sale", "Close sale"):
             page.get_by_role("button", name=name).wait_for()
         look("mixed")

@@ -38,7 +38,11 @@ function layoutOf(kind) {
       ? "each ticket takes: seats in one or more rooms, and goods such as a lunch"
       : "each unit sold takes, such as seats or the parts of a bundle";
   return [
-    ["Details", "Existing orders keep their price.", [...first, "price", "limit_per_customer", "topic", ...(kind ? ["item"] : [])]],
+    [
+      "Details",
+      "Existing orders keep their price.",
+      [...first, "price", "limit_per_customer", "topic", ...(kind ? ["item"] : [])],
+    ],
     ["Uses", `What ${used}.`, ["uses", "deduct_earlier_sales"]],
     ["Availability", `Times are in your time zone, ${zone}.`, ["on_sale", "sale_starts_at", "sale_ends_at"]],
   ];
