@@ -119,6 +119,14 @@ def test_two_days_and_a_pass_need_no_id(
         click(page, "Sale", "link")
         says(page, "#current a", day)
         look("sale")
+        click(page, "Orders", "link")
+        says(page, "tbody tr", both)
+        look("orders")
+        page.fill("#item", day.upper())
+        click(page, "Search")
+        page.wait_for_url(f"**item={ids[day]}*")
+        page.wait_for_selector(f'tbody tr:only-child:has-text("{day}")')
+        page.wait_for_function("title => document.querySelector('#item').value === title", arg=day)
 
 
 def test_derived_ids_are_valid_and_unused(browser: Browser, store: RunningStore) -> None:

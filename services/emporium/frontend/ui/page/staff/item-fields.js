@@ -84,13 +84,13 @@ function flag(label, name, byDefault, hint) {
   };
 }
 
-/** A `list` of item ids for inputs. `suggest(text)` fills it with the matches. */
+/** A `list` of item titles for inputs. `suggest(text)` fills it with the matches. */
 export function itemSuggestions() {
   const list = make("datalist", { id: "suggestions" });
   let typing = 0;
   const fill = async (text) => {
     const { items } = await findItems({ text }, () => true).catch(() => ({ items: [] }));
-    patch(list, ...items.map(({ item, title }) => make("option", { value: item }, title)));
+    patch(list, ...[...new Set(items.map(({ title }) => title))].map((value) => make("option", { value })));
   };
   const suggest = (text) => {
     clearTimeout(typing);

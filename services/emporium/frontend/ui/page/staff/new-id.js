@@ -1,6 +1,7 @@
 // Derives the id of a new item from its title.
 
-import { folded, readItem } from "../search.js";
+import { folded } from "../search.js";
+import { itemOrNull } from "./titles.js";
 
 const MAX_STEM = 48; // of the 64 characters of an id
 const MAX_NUMBERED = 9;
@@ -12,15 +13,6 @@ function stemOf(title) {
   const words = folded(title.normalize("NFKC")).match(/[a-z0-9]+/g) ?? [];
   const stem = words.join("-").slice(0, MAX_STEM).replace(/-$/, "");
   return /[a-z]/.test(stem) ? stem : `item-${hashOf(title)}`;
-}
-
-async function itemOrNull(id) {
-  try {
-    return await readItem(id);
-  } catch (error) {
-    if (error.problem?.status !== 404) throw error;
-    return null;
-  }
 }
 
 /** Returns a function that finds an unused `id` for the title, and whether it met a `namesake` on the way. */

@@ -4,7 +4,6 @@ import { callAs, hasScope } from "../access.js";
 import { having, isProblem, pathTo } from "../api.js";
 import { capitalized, count, dateTime, make, patch } from "../dom.js";
 import { money } from "../money.js";
-import { readItem } from "../search.js";
 import { commandHint } from "./command.js";
 import { LIVE_MS, keepLoaded } from "./loading.js";
 import { go, linkTo, urlOf } from "./navigation.js";
@@ -13,6 +12,7 @@ import { customerLink, orderBadge, readOrder } from "./orders.js";
 import { owedNote } from "./owed.js";
 import { button, card, heading, pageHead, paragraph, table } from "./parts.js";
 import { itemLink } from "./stock.js";
+import { titleCache } from "./titles.js";
 
 const TITLED_LINES = 20; // further lines show their ids
 const COLUMNS = [["Item", "main"], ["Quantity", "number"], ["Price", "number"], ["Amount", "number"]];
@@ -51,8 +51,7 @@ function historyList(order, history, { atStart, atEnd }) {
 
 export function orderPage({ id = "" }, signal) {
   const [title, state, details] = [heading(`Order ${id}`), make("p"), make("div", { class: "columns" })];
-  const titles = new Map();
-  const titleOf = (item) => titles.get(item) ?? item;
+  const { titleOf, read: readTitles } = titleCache();
   const exchanging = commandHint("Exchange tickets", "Change the items and quantities to all that the customer is to have. The command replaces the order at once.");
   let order = null;
 
@@ -72,9 +71,8 @@ export function orderPage({ id = "" }, signal) {
   const { said } = keepLoaded(signal, async () => {
     const current = await readOrder(id);
     if (order && current.state === order.state && current.replaced_by === order.replaced_by) return;
-    const untitled = current.lines.slice(0, TITLED_LINES).filter(({ item }) => !titles.has(item));
-    const [history, ...items] = await Promise.all([readHistory(current), ...untitled.map(({ item }) => readItem(item))]);
-    for (const each of items) titles.set(each.item, each.title);
+    const titled = current.lines.slice(0, TITLED_LINES).map(({ item }) => item);
+    const [history] = await Promise.all([readHistory(current), readTitles(titled)]);
     const owed = await readOwed(current, history);
     order = current;
     const live = hasScope("sell") && order.side === "buy" && ["held", "confirmed"].includes(order.state);

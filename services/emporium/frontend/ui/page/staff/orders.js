@@ -11,6 +11,7 @@ import { itemSuggestions } from "./item-fields.js";
 import { keepLoaded } from "./loading.js";
 import { go, linkTo, urlOf } from "./navigation.js";
 import { badge, button, empty, heading, pageHead, paragraph, searchForm, table } from "./parts.js";
+import { idsNamed, titleCache } from "./titles.js";
 
 const PAGE_ORDERS = 25;
 const FIRST_LINES = 2;
@@ -26,19 +27,20 @@ export function orderBadge({ side, state = "placed", replaced_by: successor }) {
   return successor ? badge("closed", "Replaced") : badge(state, capitalized(state));
 }
 
-function cells(order) {
+function cells(order, titleOf) {
   const { number, committed_at: at, customer, lines } = order;
-  const texts = lines.slice(0, FIRST_LINES).map(({ item, quantity }) => `${count(quantity)} × ${item}`);
+  const texts = lines.slice(0, FIRST_LINES).map(({ item, quantity }) => `${count(quantity)} × ${titleOf(item)}`);
   if (lines.length > FIRST_LINES) texts.push(`${count(lines.length - FIRST_LINES)} more`);
   const link = linkTo("order", { id: number }, `#${number}`, { "aria-label": `Order #${number}` });
   return [link, orderBadge(order), dateTime(at, true), customerLink(customer), texts.join(", "), money(totalOf(lines))];
 }
 
 /** It has the column Reference only if one of the orders has a reference. */
-function orderTable(orders) {
-  if (!orders.some(({ reference }) => reference)) return table(COLUMNS, orders.map(cells));
+function orderTable(orders, titleOf) {
+  const rows = orders.map((order) => cells(order, titleOf));
+  if (!orders.some(({ reference }) => reference)) return table(COLUMNS, rows);
   const withReference = (row, cell) => [...row.slice(0, REFERENCE_PLACE), cell, ...row.slice(REFERENCE_PLACE)];
-  return table(withReference(COLUMNS, ["Reference", "wide"]), orders.map((order) => withReference(cells(order), order.reference ?? "–")));
+  return table(withReference(COLUMNS, ["Reference", "wide"]), rows.map((row, place) => withReference(row, orders[place].reference ?? "–")));
 }
 
 /** A filtered request scans a bounded range, so this reads on until the page is full. It passes each
@@ -50,7 +52,7 @@ async function readPage(filters, before, goesOn) {
     const { orders, next } = await callAs("read", path, having("orders", "next"));
     page.orders.push(...orders);
     page.next = next;
-  } while (page.next && page.orders.length < PAGE_ORDERS && goesOn(page));
+  } while (page.next && page.orders.length < PAGE_ORDERS && (await goesOn(page)));
   return page;
 }
 
@@ -72,38 +74,53 @@ function nothing({ customer, item, state }, before) {
   return empty(
     "No orders match",
     customer && paragraph("Enter an order number, or a customer's id exactly as your backend sends it."),
-    item && paragraph("Enter exact item ids, separated by commas. For a hall, enter the ids of its ticket types."),
+    item && paragraph("Enter an item's whole title, or several ids separated by commas. A room's orders are in the guest list on its page."),
   );
 }
 
+/** Returns {root, showItem}. `showItem(title)` names the filter's item, unless the user has typed over it. */
 function filterForm({ customer, item, state }) {
   const { list, suggest } = itemSuggestions();
-  const typed = () => suggest(ids.value);
-  const ids = make("input", { type: "search", id: "item", placeholder: "Item ids", "aria-label": "Item ids", autocapitalize: "off", value: item, list: list.id, input: typed, focus: typed });
+  const typed = () => suggest(name.value);
+  const name = make("input", { type: "search", id: "item", placeholder: "Item", "aria-label": "Item", autocapitalize: "off", value: item, list: list.id, input: typed, focus: typed });
+  const chosen = async () => (name.value === name.defaultValue ? item : (await idsNamed(name.value.trim())).join());
+  const showItem = (title) => {
+    name.defaultValue = title;
+  };
   const options = ["", ...STATES].map((value) => make("option", { value, selected: value === state && "" }, capitalized(value || "any state")));
   const states = make("select", { id: "state", "aria-label": "State", change: () => states.form.requestSubmit() }, ...options);
-  const search = (q) => go(urlOf("orders", { q, item: ids.value.match(/[^\s,]+/g)?.join(), state: states.value }));
-  return searchForm("Order number or customer", customer, 128, search, ids, list, states);
+  const search = async (q) => go(urlOf("orders", { q, item: await chosen(), state: states.value }));
+  return { root: searchForm("Order number or customer", customer, 128, search, name, list, states), showItem };
 }
 
 export function ordersPage({ q = "", item = "", state = "", before }, signal) {
   const [list, pages] = [make("div", {}, make("p", { class: "empty" }, "Loading orders…")), make("footer")];
   const filters = { customer: q, item, state };
+  const isOneItem = /^\w[\w.-]*$/.test(item);
   const exporting = orderExport(filters, signal);
-  const showPart = ({ orders, next }) => {
-    if (orders.length) patch(list, orderTable(orders));
+  const form = filterForm(filters);
+  const { titleOf, read: readTitles } = titleCache();
+  const showOrders = async (orders) => {
+    await readTitles(orders.flatMap(({ lines }) => lines.slice(0, FIRST_LINES).map((line) => line.item)));
+    patch(list, orderTable(orders, titleOf));
+  };
+  const showPart = async ({ orders, next }) => {
+    if (orders.length) await showOrders(orders);
     patch(pages, paragraph(`Searching ${count(next - 1)} older orders…`));
     return !signal.aborted;
   };
   const { said, refresh } = keepLoaded(signal, async () => {
+    if (isOneItem) await readTitles([item]);
+    form.showItem(titleOf(item));
     const { orders, found, next } = await findOrders(filters, before, showPart);
+    if (found.length) await showOrders(found);
+    else patch(list, nothing(filters, before));
     exporting.hidden = !orders.length;
-    patch(list, found.length ? orderTable(found) : nothing(filters, before));
     const link = (cursor, text) => linkTo("orders", { q, item, state, before: cursor }, text, { class: "button quiet" });
     patch(pages, ...[before && link(null, "Newest orders"), next && link(next, "Older orders")].filter(Boolean));
   });
   const selling = commandHint("Sell at the door", "The command confirms an order at once, and collects no money. The item must be on sale.");
-  selling.show(hasScope("sell") ? [`buy ${/^\w[\w.-]*$/.test(item) ? item : "ITEM"}:1 --customer NAME`] : []);
+  selling.show(hasScope("sell") ? [`buy ${isOneItem ? item : "ITEM"}:1 --customer NAME`] : []);
   const head = pageHead(null, [heading("Orders")], exporting, button("Refresh", refresh));
-  return [head, said, make("div", { class: "card" }, make("header", {}, filterForm(filters)), list, pages), selling.root];
+  return [head, said, make("div", { class: "card" }, make("header", {}, form.root), list, pages), selling.root];
 }
