@@ -62,8 +62,8 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
                 return encoded_reply(await feed.respond_at_end(), NO_STORE)
             cursor, wait_ms = parse_query(query)
             page = await feed.respond(cursor, wait_ms)
-        # Count the customer ids for the audit log. The page is already encoded, so search its JSON.
-        if records := page.count(b'"customer":"'):
+        # Count the customers' data for the audit log. The page is encoded, so search its JSON.
+        if records := max(page.count(b'"customer":"'), page.count(b'"reference":"')):
             audit.export(
                 limits, routine=records if cursor.position else None, after=cursor.position
             )

@@ -7,7 +7,7 @@ from flask import Blueprint, Response
 from emporium.frontend.api._bodies import fields, responses
 from emporium.frontend.api._bodies.audit_response import AuditResponses
 from emporium.frontend.api._bodies.response_headers import NO_STORE
-from emporium.frontend.api._routes.order_access import Viewer
+from emporium.frontend.api._routes.order_access import Viewer, has_customer_data
 from emporium.frontend.api._routes.order_lists import FILTERS, Listed, OrderLister
 from emporium.frontend.dependencies import FrontendDependencies
 from emporium.frontend.routing.order_reader import OrderReader
@@ -42,7 +42,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         page = newest(lister, before, limit)
         viewer = Viewer.current(dependencies.limits)
         orders = [viewer.view(sale) for sale in page.orders]
-        if any(order.customer for order in orders):
+        if any(has_customer_data(order) for order in orders):
             audit.export_orders(dependencies.limits, [order.number for order in orders])
         return web.answer(responses.LedgerPage(orders, page.next), 200, NO_STORE)
 

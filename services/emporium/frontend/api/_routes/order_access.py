@@ -55,3 +55,8 @@ class Viewer:
 
     def _key_is_secret(self, sale: Sale) -> bool:
         return self.all_keys_secret or is_cart(sale)
+
+
+def has_customer_data(order: responses.Order) -> bool:
+    """Whether the audit log must record who reads this view of an order."""
+    return bool(order.customer or getattr(order, "reference", None))

@@ -39,7 +39,7 @@ from emporium.frontend.api._bodies import fields, rejections, responses, write_r
 from emporium.frontend.api._bodies.fields import Cancellation
 from emporium.frontend.api._bodies.representations import order_of
 from emporium.frontend.api._bodies.response_headers import NO_STORE, write_headers
-from emporium.frontend.api._routes.order_access import Viewer
+from emporium.frontend.api._routes.order_access import Viewer, has_customer_data
 from emporium.frontend.api._routes.order_lists import FILTERS, OrderLister
 from emporium.frontend.api._routes.purchasing import purchase_queue
 from emporium.frontend.dependencies import FrontendDependencies
@@ -175,7 +175,7 @@ def _add_reads(routes: Blueprint, dependencies: FrontendDependencies, orders: Or
             sale = await orders.current(sale, level)
         viewer = Viewer.current(limits, key)
         order = viewer.view(sale)
-        if order.customer and not viewer.owns(sale):
+        if has_customer_data(order) and not viewer.owns(sale):
             audit.export(limits, routine=1, order=wanted)
         return json_reply(order, 200, NO_STORE)
 
@@ -280,7 +280,7 @@ async def _settle_route(
     order = viewer.view(result.order)
     if result.repeated:
         audit.note("unchanged")
-        if order.customer and not viewer.owns(result.order):
+        if has_customer_data(order) and not viewer.owns(result.order):
             audit.export(dependencies.limits, routine=1, order=order.number)
     elif viewer.scope < access.SELL:
         audit.written_with_key(dependencies.limits)

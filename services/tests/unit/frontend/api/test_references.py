@@ -4,6 +4,7 @@ import pytest
 
 from emporium.contracts._messages.failures import LevelTooLow
 from emporium.ops.random_ids import new_request_id
+from emporium.ops.telemetry._audit_log import AuditLog
 from emporium.replication.levels import required_by
 from tests.support.frontend import OPERATOR
 from tests.support.wired_frontend import WiredFrontend
@@ -119,3 +120,13 @@ def test_a_reference_stays_text_in_the_orders_file():
     for reference in ("=1+1", "007", 'Zoë, "x"', None):
         store.place(customer="ann", reference=reference)
     assert [row["reference"] for row in download(store)] == ["'=1+1", "'007", 'Zoë, "x"', ""]
+
+
+@pytest.mark.parametrize("path", ["orders/1", "orders", "ledger", "events"])
+def test_reading_a_reference_is_audited(tmp_path, path):
+    """That holds for an order without a customer too."""
+    log = AuditLog("frontend", 0, str(tmp_path))
+    store = Store(audit=log)
+    store.place(reference="r-1")
+    store.get(f"/v1/{path}")
+    assert log.path.read_text().count("message=exported") == 1
