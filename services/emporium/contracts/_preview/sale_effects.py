@@ -36,7 +36,7 @@ def sale_effects(result: Prediction, now_ms: int) -> Iterator[Effect]:
         if names := [name for name, old, new in pairs if applies(old, new)]:
             yield Effect(kind, names, text.format(mentions(names)), harmful=harmful)
 
-    free = "customers can order {} for free"
+    free = "this offers {} for free"
     if any(becomes_free(old, new) and not new["uses"] for _, old, new in pairs):
         free += "; a room need not be on sale for its tickets to sell"
     yield from effect("free_to_order", free, becomes_free, harmful=True)

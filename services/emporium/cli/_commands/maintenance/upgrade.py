@@ -43,7 +43,7 @@ def run(arguments: argparse.Namespace, console: Console) -> int:
     if arguments.action == "finalize":
         status = frontends.finalize(arguments.wait, Console(sys.stderr).line)
         command = advice.complete("`emporium edit-item ROOM --capacity N`")
-        Console(sys.stderr).line(f"If you sell seats, give each room its size: {command}.")
+        Console(sys.stderr).line(f"If a room has no capacity yet, give it one: {command}.")
     else:
         status = frontends.status()
     console.line(json.dumps(status) if arguments.json else advice.complete(upgrade.summary(status)))
