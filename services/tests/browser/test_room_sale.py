@@ -48,6 +48,15 @@ def visit(page: Any, title: str) -> None:
     click(page, title, "link")
 
 
+def filter_orders(page: Any, title: str, item: str) -> None:
+    """Type a title in capitals, and wait for the item's only order and its real title."""
+    page.fill("#item", title.upper())
+    click(page, "Search")
+    page.wait_for_url(f"**item={item}*")
+    page.wait_for_selector(f'tbody tr:only-child:has-text("{title}")')
+    page.wait_for_function("title => document.querySelector('#item').value === title", arg=title)
+
+
 def on_sale(store: RunningStore, *items: str) -> list[bool]:
     """Whether each item is switched on."""
     return [store.get(f"v1/items/{each}")["on_sale"] for each in items]
@@ -93,7 +102,7 @@ def test_two_days_and_a_pass_need_no_id(
             ids[title] = shown_id(page)
         visit(page, sat)
         click(page, "Open sale")
-        says(page, "dialog .elsewhere", sun)
+        says(page, "dialog .elsewhere.warning", sun)
         look("open")
         agree(page)
         assert on_sale(store, *ids.values()) == [False, False, True, True]
@@ -111,8 +120,8 @@ def test_two_days_and_a_pass_need_no_id(
         page.wait_for_selector('button:text-is("Open sale"):focus')
         assert on_sale(store, *ids.values()) == [False, False, True, False]
         visit(page, sat)
-        for name in ("Open sale", "Close sale"):
-            page.get_by_role("button", name=name).wait_for()
+        page.get_by_role("button", name="Close sale").wait_for()
+        assert page.get_by_role("button", name="Open sale").count() == 0
         look("mixed")
         page.click(".command summary")
         says(page, ".command .warning", sun)
@@ -122,11 +131,7 @@ def test_two_days_and_a_pass_need_no_id(
         click(page, "Orders", "link")
         says(page, "tbody tr", both)
         look("orders")
-        page.fill("#item", day.upper())
-        click(page, "Search")
-        page.wait_for_url(f"**item={ids[day]}*")
-        page.wait_for_selector(f'tbody tr:only-child:has-text("{day}")')
-        page.wait_for_function("title => document.querySelector('#item').value === title", arg=day)
+        filter_orders(page, day, ids[day])
 
 
 def test_derived_ids_are_valid_and_unused(browser: Browser, store: RunningStore) -> None:
@@ -175,3 +180,33 @@ def test_too_many_types_are_not_closed_in_part(browser: Browser, store: RunningS
         click(page, "Close sale")
         says(page, 'dialog [data-state="rejected"]', "import")
         assert page.locator(f"{READY}:visible").count() == 0
+
+
+def test_a_room_that_sells_leaves_a_closed_pass_closed(
+    browser: Browser, store: RunningStore
+) -> None:
+    """Its other day may have been called off."""
+    add_room(store, "first-day", "selling", "paused")
+    add_room(store, "second-day")
+    both = {"item": "both", "price": 1, "uses": {"first-day": 1, "second-day": 1}, "on_sale": False}
+    store.write("POST", "v1/items", both)
+    store.write("PATCH", "v1/items/paused", {"on_sale": False})
+    with signed_in(browser, store, "view=item&id=first-day") as page:
+        click(page, "Open sale")
+        agree(page)
+    assert on_sale(store, "paused", "both") == [True, False]
+
+
+def test_free_goods_run_no_event(browser: Browser, store: RunningStore) -> None:
+    """An included lunch keeps its whole form, and no ticket admits to it."""
+    add_room(store, "studio")
+    lunch = {"item": "lunch", "price": 0, "stock": 50, "on_sale": False}
+    catered = {"item": "catered", "price": 1, "uses": {"studio": 1, "lunch": 1}}
+    store.write("POST", "v1/items", {"items": [lunch, catered]})
+    with signed_in(browser, store, "view=item&id=lunch") as page:
+        page.get_by_role("button", name="Open sale").wait_for()
+        assert page.locator('[name="price"]').is_visible()
+        assert page.get_by_role("button", name="Close sale").count() == 0
+        page.goto(f"{store.address}?view=item&id=studio")
+        says(page, '[aria-label="Ticket types"] a', "catered")
+        assert page.locator(".elsewhere").count() == 0

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
+from contextlib import suppress
 from functools import cache
 from typing import NamedTuple
 
-from emporium.client.http_client import Client, ReadItem
+from emporium.client.http_client import Client, ItemNotFoundError, ReadItem
 
 
 class LostSeats(NamedTuple):
@@ -24,13 +25,19 @@ def other_rooms(store: Client, units: Mapping[str, int], named: Collection[str])
     lost: dict[str, dict[str, int]] = {}
     for ticket in sorted(units):
         uses = lookup(ticket).uses or {}
-        rooms = [used for used in uses if _is_room(lookup(used))]
+        rooms = _rooms_among(uses, lookup)
         for room in rooms:
             if len(rooms) > 1 and room not in named:
                 lost.setdefault(room, {})[ticket] = units[ticket] * uses[room]
     return [LostSeats(lookup(room), lost[room]) for room in sorted(lost)]
 
 
-def _is_room(used: ReadItem) -> bool:
-    """As on the staff pages, a room that has a stock differs from goods by having no price."""
-    return used.capacity is not None or not used.price
+def _rooms_among(uses: Iterable[str], lookup: Callable[[str], ReadItem]) -> list[str]:
+    """The used items with a capacity. If there is none, the rooms have a stock, and differ from
+    goods by having no price. The staff pages have the same rule."""
+    used = {}
+    for name in uses:
+        with suppress(ItemNotFoundError):  # a recovery may have lost it
+            used[name] = lookup(name)
+    sized = [name for name, item in used.items() if item.capacity is not None]
+    return sized or [name for name, item in used.items() if not item.price]

@@ -414,3 +414,21 @@ def test_no_warning_without_another_room(shop, run, units):
     two_days(shop, units)
     for words in f"{SUNDAY} sat", "cancel-item sunday", "cancel-item family --holds-only":
         assert "warning" not in run(f"{words} --dry-run")
+
+
+def test_free_goods_beside_a_room_are_no_room(shop, run):
+    """An included lunch has a stock and no price, like a room from before capacities."""
+    two_days(shop)
+    shop.create_item("lunch", price=0, stock=50)
+    shop.create_item("catered", price=1000, stock=40, uses={"sat": 1, "lunch": 1})
+    shop.place_order({"catered": 2})
+    assert "warning" not in run("cancel-item catered --dry-run")
+
+
+def test_a_lost_room_does_not_stop_the_cancellation(shop, run, monkeypatch):
+    """A recovery can lose an item that a ticket uses."""
+    two_days(shop)
+    lookup = shop.lookup
+    monkeypatch.setattr(shop, "lookup", lambda item: lookup("lost" if item == "sat" else item))
+    run(f"{SUNDAY} --yes")
+    assert shop.live() == [("confirmed", {"cap": 1})]

@@ -100,8 +100,8 @@ function switchTickets(room, signal, choose, [yes, doing, done], ...options) {
     if (types.length > MAX_TYPES) return { obstacle: TOO_MANY };
     const { chosen, valuesOf, note } = choose(types, entries.find(({ item }) => item.item === id)?.item);
     if (!chosen.length) return { obstacle: "This change has already been made." };
-    const passes = otherRooms(id, chosen, entries);
-    const elsewhere = passes.length && make("p", { class: "elsewhere" }, `${passes.join(" ")} ${doing} a ticket's sale applies to all its rooms.`);
+    const passes = otherRooms(id, chosen);
+    const elsewhere = passes.length && make("p", { class: "elsewhere warning" }, `${passes.join(" ")} ${doing} a ticket's sale applies to all its rooms.`);
     const change = chosen.map((entry) => editOf(entry, valuesOf(entry.item)));
     return { change, notes: [note, elsewhere], doing: `${doing} ${sale}`, done: `${done} ${sale}.` };
   };

@@ -13,7 +13,7 @@ import { go, linkTo, urlOf } from "./navigation.js";
 import { button, entitle, heading, pageHead, paragraph, tile, warning } from "./parts.js";
 import { roomReport } from "./room.js";
 import { badges, isCurrent, isOpen, orDash } from "./stock.js";
-import { typesToClose, typesToOpen } from "./ticket-types.js";
+import { admitsTo, typesToClose, typesToOpen } from "./ticket-types.js";
 
 const back = () => linkTo("items", {}, "← Items", { class: "back" });
 
@@ -41,7 +41,7 @@ function tiles(entry, revenue) {
 }
 
 /** Whether the page is that of a room. Without ticket types, only a capacity that is not sold itself makes one. */
-const runsEvent = (item, types) => isRoom(item) && (types?.length > 0 || (hasCapacity(item) && !item.price && !item.on_sale));
+const runsEvent = (item, types) => isRoom(item) && (types?.some((each) => admitsTo(each, item.item)) || (hasCapacity(item) && !item.price && !item.on_sale));
 
 export function itemPage({ id }, signal) {
   if (!id) return newItemPage(signal);
@@ -66,7 +66,7 @@ export function itemPage({ id }, signal) {
     opening.hidden = !isEvent || !typesToOpen(types ?? []).opens.length;
     closing.hidden = !isEvent || !typesToClose(types ?? []).length;
     if (focused?.hidden) [opening, closing, title].find((each) => !each.hidden).focus();
-    form.follow(item, isEvent);
+    form.follow(item, isEvent && hasCapacity(item));
   };
   form.root.hidden = true;
   const { said } = keepLoaded(signal, async () => {

@@ -50,7 +50,7 @@ export function roomReport(id, signal) {
     const entries = isRoom(item) ? await readEvent(id, signal) : [];
     const found = typesIn(entries, id);
     types = found.slice(0, MAX_TYPES);
-    elsewhere = otherRooms(id, types, entries);
+    elsewhere = otherRooms(id, types);
     due = started + Math.min(REST_FACTOR * (performance.now() - started), MAX_REST_MS);
     omitted.hidden = found.length <= MAX_TYPES;
     patch(list, ...typesList());

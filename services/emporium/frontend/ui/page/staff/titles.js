@@ -4,7 +4,8 @@ import { isProblem } from "../api.js";
 import { findItems, folded, readItem } from "../search.js";
 
 /** The item, or null if the store has none with this id. */
-export const itemOrNull = (id) => readItem(id).catch((error) => (isProblem(error, "not-found") ? null : Promise.reject(error)));
+export const itemOrNull = (id) =>
+  readItem(id).catch((error) => (isProblem(error, "not-found") ? null : Promise.reject(error)));
 
 /** Returns {titleOf, read}. `titleOf(id)` is the id until `read(ids)` has found its item. */
 export function titleCache() {
