@@ -36,6 +36,7 @@ def test_a_reference_stays_text_and_survives_a_reduction(
         inspect(page, "order-reference")
 
         page.goto(f"{store.address}?view=item&id=hall")
+        says(page, ".guests", REFERENCE)
         with page.expect_download() as started:
             page.locator('[aria-label="Guest list"]').get_by_text("Download CSV").click()
         rows = csv.DictReader(started.value.path().read_text("utf-8-sig").splitlines())

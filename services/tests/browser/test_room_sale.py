@@ -102,7 +102,7 @@ def test_two_days_and_a_pass_need_no_id(
             ids[title] = shown_id(page)
         visit(page, sat)
         click(page, "Open sale")
-        says(page, "dialog .elsewhere.warning", sun)
+        says(page, "dialog .elsewhere", sun)
         look("open")
         agree(page)
         assert on_sale(store, *ids.values()) == [False, False, True, True]
@@ -121,7 +121,6 @@ def test_two_days_and_a_pass_need_no_id(
         assert on_sale(store, *ids.values()) == [False, False, True, False]
         visit(page, sat)
         page.get_by_role("button", name="Close sale").wait_for()
-        assert page.get_by_role("button", name="Open sale").count() == 0
         look("mixed")
         page.click(".command summary")
         says(page, ".command .warning", sun)
@@ -182,19 +181,26 @@ def test_too_many_types_are_not_closed_in_part(browser: Browser, store: RunningS
         assert page.locator(f"{READY}:visible").count() == 0
 
 
-def test_a_room_that_sells_leaves_a_closed_pass_closed(
-    browser: Browser, store: RunningStore
-) -> None:
-    """Its other day may have been called off."""
-    add_room(store, "first-day", "selling", "paused")
-    add_room(store, "second-day")
+def test_a_pass_opens_with_the_last_of_its_rooms(browser: Browser, store: RunningStore) -> None:
+    """The other day may have been called off. The list of items cannot switch a room itself."""
+    add_room(store, "first-day", "first", on_sale=False)
+    add_room(store, "second-day", "second", on_sale=False)
     both = {"item": "both", "price": 1, "uses": {"first-day": 1, "second-day": 1}, "on_sale": False}
     store.write("POST", "v1/items", both)
-    store.write("PATCH", "v1/items/paused", {"on_sale": False})
     with signed_in(browser, store, "view=item&id=first-day") as page:
         click(page, "Open sale")
+        says(page, "dialog .waiting", "second-day")
         agree(page)
-    assert on_sale(store, "paused", "both") == [True, False]
+        assert on_sale(store, "first", "second", "both") == [True, False, False]
+        page.wait_for_selector('button:text-is("Open sale")', state="hidden")
+        says(page, "main .elsewhere", "stays closed")
+        page.goto(f"{store.address}?view=item&id=second-day")
+        click(page, "Open sale")
+        agree(page)
+        assert on_sale(store, "first", "second", "both") == [True, True, True]
+        page.goto(f"{store.address}?view=items&q=second")
+        says(page, "tbody", "Room")
+        assert [x.get_attribute("value") for x in page.locator("tbody input").all()] == ["second"]
 
 
 def test_free_goods_run_no_event(browser: Browser, store: RunningStore) -> None:

@@ -7,8 +7,8 @@ import { money, totalOf } from "../money.js";
 import { guestExport } from "./export.js";
 import { keepLoaded } from "./loading.js";
 import { linkTo } from "./navigation.js";
-import { customerLink } from "./orders.js";
-import { button, card, table } from "./parts.js";
+import { customerLink, orderTable } from "./orders.js";
+import { button, card } from "./parts.js";
 
 const PAGE_GUESTS = 25;
 const MAX_IDS = 25; // in one request or command
@@ -73,13 +73,13 @@ export function guestList(signal) {
     const started = performance.now();
     const found = await readGuests(ids(), start, signal);
     due = started + REST_FACTOR * (performance.now() - started);
-    const rows = found.slice(0, PAGE_GUESTS).map((order) => cells(order, asked));
-    patch(list, rows.length ? table(COLUMNS, rows) : make("p", { class: "empty" }, "No confirmed guests"));
+    const guests = orderTable(COLUMNS, found.slice(0, PAGE_GUESTS), (order) => cells(order, asked));
+    patch(list, found.length ? guests : make("p", { class: "empty" }, "No confirmed guests"));
     last = found[PAGE_GUESTS - 1]?.number;
     first.hidden = !start;
     more.hidden = found.length <= PAGE_GUESTS;
     pages.hidden = first.hidden && more.hidden;
-    exporting.hidden = !rows.length;
+    exporting.hidden = !found.length;
   });
   let shown = "";
   const show = (items) => {

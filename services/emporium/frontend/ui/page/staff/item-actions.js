@@ -12,7 +12,7 @@ import { idFinder } from "./new-id.js";
 import { field, integerInput, paragraph, quoted, warning } from "./parts.js";
 import { preview } from "./preview.js";
 import { isAfter, isBefore, isCurrent } from "./stock.js";
-import { MAX_TYPES, TOO_MANY, otherRooms, readEvent, typesIn, typesToClose, typesToOpen } from "./ticket-types.js";
+import { MAX_TYPES, TOO_MANY, otherRooms, readEvent, typesIn, typesToClose, typesToOpen, waitingPasses } from "./ticket-types.js";
 
 const MAX_RESTOCK = 1000000;
 const REAL_SIZE = "The number of seats that really exist, including sold and held ones.";
@@ -86,7 +86,7 @@ export const openSale = (items, unsaved = []) => switchSale(items, opened, OPEN,
 export const closeSale = (items) => switchSale(items, () => ({ on_sale: false }), CLOSE, paragraph(LATE_PAYMENTS));
 
 /** Asks to change the sale of a room's ticket types, which it keeps reading, so that it misses no new one.
- * `choose(types, room)` returns the `chosen` entries, their `valuesOf(item)`, and a `note`. */
+ * `choose(types, room)` returns the `chosen` entries, their `valuesOf(item)`, and `notes`. */
 function switchTickets(room, signal, choose, [yes, doing, done], ...options) {
   const id = room.item;
   const sale = `the ticket sale of ${quoted(room)}`;
@@ -98,12 +98,12 @@ function switchTickets(room, signal, choose, [yes, doing, done], ...options) {
   const propose = (entries) => {
     const types = typesIn(entries, id);
     if (types.length > MAX_TYPES) return { obstacle: TOO_MANY };
-    const { chosen, valuesOf, note } = choose(types, entries.find(({ item }) => item.item === id)?.item);
+    const { chosen, valuesOf, notes } = choose(types, entries.find(({ item }) => item.item === id)?.item);
     if (!chosen.length) return { obstacle: "This change has already been made." };
     const passes = otherRooms(id, chosen);
-    const elsewhere = passes.length && make("p", { class: "elsewhere warning" }, `${passes.join(" ")} ${doing} a ticket's sale applies to all its rooms.`);
+    const elsewhere = passes.length && make("p", { class: "elsewhere" }, `${passes.join(" ")} ${doing} a ticket's sale applies to all its rooms.`);
     const change = chosen.map((entry) => editOf(entry, valuesOf(entry.item)));
-    return { change, notes: [note, elsewhere], doing: `${doing} ${sale}`, done: `${done} ${sale}.` };
+    return { change, notes: [...notes, elsewhere], doing: `${doing} ${sale}`, done: `${done} ${sale}.` };
   };
   return decideAbout({ read: () => readEvent(id, signal), news }, propose, { question: `${yes} ${sale}?`, yes: `${yes} sale`, options });
 }
@@ -113,7 +113,9 @@ export function openTickets(room, signal, unsaved) {
     const { opens, keepsTimes } = typesToOpen(types);
     const waits = keepsTimes && types.some(({ item }) => isBefore(item) || isAfter(item));
     const note = waits && paragraph("Ticket types whose sale has ended or starts later keep their times.");
-    return { chosen: opens, valuesOf: keepsTimes ? () => ({ on_sale: true }) : opened, note };
+    const passes = waitingPasses(types);
+    const notes = [note, passes && make("p", { class: "waiting" }, passes)];
+    return { chosen: opens, valuesOf: keepsTimes ? () => ({ on_sale: true }) : opened, notes };
   };
   return switchTickets(room, signal, choose, OPEN, ...unsavedNotes(unsaved));
 }
@@ -121,7 +123,7 @@ export function openTickets(room, signal, unsaved) {
 export function closeTickets(room, signal) {
   const choose = (types, now) => {
     const note = now && isCurrent(now) && warning(`${quoted(now)} itself stays on sale. To stop that too, choose “Close direct sale”.`);
-    return { chosen: typesToClose(types), valuesOf: () => ({ on_sale: false }), note };
+    return { chosen: typesToClose(types), valuesOf: () => ({ on_sale: false }), notes: [note] };
   };
   return switchTickets(room, signal, choose, CLOSE, paragraph(LATE_PAYMENTS));
 }

@@ -17,7 +17,6 @@ const PAGE_ORDERS = 25;
 const FIRST_LINES = 2;
 const STATES = ["held", "confirmed", "cancelled", "expired"];
 const COLUMNS = [["Order", "main"], ["Status", "status"], ["Placed", "wide"], ["Customer", "wide"], ["Items", "wide"], ["Total", "number"]];
-const REFERENCE_PLACE = 4; // after the customer
 
 export const readOrder = (number) => callAs("read", pathTo`v1/orders/${number}`, having("number", "lines")).catch(noSuchOrder(number));
 export const customerLink = (customer) => (customer ? linkTo("orders", { q: customer }, customer) : "–");
@@ -35,12 +34,13 @@ function cells(order, titleOf) {
   return [link, orderBadge(order), dateTime(at, true), customerLink(customer), texts.join(", "), money(totalOf(lines))];
 }
 
-/** It has the column Reference only if one of the orders has a reference. */
-function orderTable(orders, titleOf) {
-  const rows = orders.map((order) => cells(order, titleOf));
-  if (!orders.some(({ reference }) => reference)) return table(COLUMNS, rows);
-  const withReference = (row, cell) => [...row.slice(0, REFERENCE_PLACE), cell, ...row.slice(REFERENCE_PLACE)];
-  return table(withReference(COLUMNS, ["Reference", "wide"]), rows.map((row, place) => withReference(row, orders[place].reference ?? "–")));
+/** A row of `cellsOf(order)` for each order. If one has a reference, that column follows Customer. */
+export function orderTable(columns, orders, cellsOf) {
+  const rows = orders.map(cellsOf);
+  if (!orders.some(({ reference }) => reference)) return table(columns, rows);
+  const after = columns.findIndex(([name]) => name === "Customer") + 1;
+  const withReference = (row, cell) => [...row.slice(0, after), cell, ...row.slice(after)];
+  return table(withReference(columns, ["Reference", "wide"]), rows.map((row, place) => withReference(row, orders[place].reference ?? "–")));
 }
 
 /** A filtered request scans a bounded range, so this reads on until the page is full. It passes each
@@ -102,7 +102,7 @@ export function ordersPage({ q = "", item = "", state = "", before }, signal) {
   const { titleOf, read: readTitles } = titleCache();
   const showOrders = async (orders) => {
     await readTitles(orders.flatMap(({ lines }) => lines.slice(0, FIRST_LINES).map((line) => line.item)));
-    patch(list, orderTable(orders, titleOf));
+    patch(list, orderTable(COLUMNS, orders, (order) => cells(order, titleOf)));
   };
   const showPart = async ({ orders, next }) => {
     if (orders.length) await showOrders(orders);

@@ -91,7 +91,7 @@ const COLUMNS = [
   ["Remaining", "number"], ["Revenue", "number"],
 ];
 
-/** `select(item)` makes the checkbox of a row. */
+/** `select(entry)` makes the checkbox of a row. */
 export function stockTable(entries, select) {
   const items = entries.map(({ item }) => item);
   const cells = (entry) => {
@@ -101,7 +101,7 @@ export function stockTable(entries, select) {
     const topic = item.topic !== model.cluster.edition && item.topic; // the default says nothing
     const facts = [hasNamesake(item, items) && item.item, topic].filter(Boolean).join(" · ");
     return [
-      make("div", { class: "named" }, select?.(item) ?? "", make("div", {}, itemLink(item), note(facts))),
+      make("div", { class: "named" }, select?.(entry) ?? "", make("div", {}, itemLink(item), note(facts))),
       [...badges(entry), note(status[2])],
       money(item.price),
       [orDash(split.sold), note(item.deducted_units && `${count(item.deducted_units)} deducted`), meter(entry)],

@@ -5,20 +5,26 @@ import { hasCapacity, isRoom, unitsIn } from "./capacity.js";
 import { inBatches } from "./guests.js";
 import { readEntries } from "./loading.js";
 import { quoted, someOf } from "./parts.js";
-import { isAfter, isBefore, isCurrent, isOpen } from "./stock.js";
+import { isAfter, isBefore, isCurrent } from "./stock.js";
 
 export const MAX_TYPES = 500;
 export const TOO_MANY = `This room has more than ${MAX_TYPES} ticket types. To open or close them all, download the items, edit the file and import it.`;
 
 async function findTypes(room, signal) {
-  const ids = [];
+  const items = [];
   let after = null;
   do {
     const page = await call(withQuery("v1/items", { uses: room, after }), having("items", "next"));
-    ids.push(...page.items.map(({ item }) => item));
+    items.push(...page.items);
     after = page.next;
-  } while (after && ids.length <= MAX_TYPES && !signal.aborted);
-  return ids.slice(0, MAX_TYPES + 1);
+  } while (after && items.length <= MAX_TYPES && !signal.aborted);
+  return items.slice(0, MAX_TYPES + 1);
+}
+
+/** Whether the `other` room has ticket types without a seat in `room`, and none of them is on sale now or later. */
+async function isClosed(other, room, signal) {
+  const types = (await findTypes(other, signal)).filter(({ uses }) => !unitsIn(uses, room));
+  return types.length > 0 && !types.some(isCurrent);
 }
 
 /** The rooms that a ticket admits to. Beside a room with a capacity, an item with a stock is goods, even if it is free. */
@@ -28,13 +34,22 @@ function roomsOf({ uses }, entries) {
 }
 
 /** The entries of the room's ticket types, of which it reads one more than `MAX_TYPES`, and of what they use.
- * Each also has its `rooms`. */
+ * Each also has its `rooms`, and a closed pass has the closed ones that it `awaits`, which may have been called off. */
 export async function readEvent(room, signal) {
   const entries = new Map();
-  for (const batch of inBatches(await findTypes(room, signal))) {
+  for (const batch of inBatches((await findTypes(room, signal)).map(({ item }) => item))) {
     for (const entry of await readEntries(batch)) entries.set(entry.item.item, entry);
   }
-  return [...entries.values()].map((entry) => ({ ...entry, rooms: roomsOf(entry.item, entries) }));
+  const closed = new Map([[room, false]]);
+  for (const entry of entries.values()) {
+    entry.rooms = roomsOf(entry.item, entries);
+    const others = isCurrent(entry.item) ? [] : entry.rooms;
+    for (const { item } of others) {
+      if (!closed.has(item)) closed.set(item, await isClosed(item, room, signal));
+    }
+    entry.awaits = others.filter(({ item }) => closed.get(item));
+  }
+  return [...entries.values()];
 }
 
 export const typesIn = (entries, room) => entries.filter(({ item }) => unitsIn(item.uses, room));
@@ -51,14 +66,21 @@ export function otherRooms(room, types) {
   });
 }
 
+/** Says which passes Open sale leaves closed, or is empty. */
+export function waitingPasses(types) {
+  const waiting = types.filter(({ awaits }) => awaits.length);
+  if (!waiting.length) return "";
+  const passes = someOf(waiting.map(({ item }) => quoted(item)));
+  const rooms = someOf([...new Set(waiting.flatMap(({ awaits }) => awaits.map(quoted)))]);
+  return `${passes} ${waiting.length === 1 ? "stays" : "stay"} closed until you open the sale of ${rooms}.`;
+}
+
 export const typesToClose = (types) => types.filter(({ item }) => isCurrent(item));
 
 /** The ticket types that Open sale `opens`. It `keepsTimes`, so that an early bird stays ended and a late one
- * scheduled, unless nothing would be on sale then. In a room that sells, a pass stays closed, because another
- * of its rooms has closed it. */
+ * scheduled, unless nothing would be on sale then. */
 export function typesToOpen(all) {
-  const own = all.filter(({ rooms }) => rooms.length <= 1);
-  const types = own.some(({ item }) => isOpen(item)) ? own : all;
+  const types = all.filter(({ awaits }) => !awaits.length);
   const unended = types.filter(({ item }) => !isAfter(item));
   const keepsTimes = unended.some(({ item }) => !isBefore(item));
   if (keepsTimes) return { opens: unended.filter(({ item }) => !item.on_sale), keepsTimes };
