@@ -49,7 +49,11 @@ def visit(page: Any, title: str) -> None:
 
 
 def filter_orders(page: Any, title: str, item: str) -> None:
-    """Type a title in capitals, and wait for the item's only order and its real title."""
+    """Type a wrong title and then the right one in capitals, and wait for its only order."""
+    click(page, "Orders", "link")
+    page.fill("#item", f"{title} (no such)")
+    click(page, "Search")
+    page.wait_for_selector("#item:invalid")
     page.fill("#item", title.upper())
     click(page, "Search")
     page.wait_for_url(f"**item={item}*")
@@ -102,10 +106,14 @@ def test_two_days_and_a_pass_need_no_id(
             ids[title] = shown_id(page)
         visit(page, sat)
         click(page, "Open sale")
-        says(page, "dialog .elsewhere", sun)
+        says(page, "dialog .waiting", sun)
         look("open")
         agree(page)
+        visit(page, sun)
+        click(page, "Open sale")
+        agree(page)
         assert on_sale(store, *ids.values()) == [False, False, True, True]
+        visit(page, sat)
         order(store, ids[day], 3)
         order(store, ids[both], 2)
         figures_are(page, Occupied="5", Revenue="190.00")
@@ -121,16 +129,13 @@ def test_two_days_and_a_pass_need_no_id(
         assert on_sale(store, *ids.values()) == [False, False, True, False]
         visit(page, sat)
         page.get_by_role("button", name="Close sale").wait_for()
-        look("mixed")
         page.click(".command summary")
         says(page, ".command .warning", sun)
         click(page, "Sale", "link")
         says(page, "#current a", day)
         look("sale")
-        click(page, "Orders", "link")
-        says(page, "tbody tr", both)
-        look("orders")
         filter_orders(page, day, ids[day])
+        look("orders")
 
 
 def test_derived_ids_are_valid_and_unused(browser: Browser, store: RunningStore) -> None:
@@ -192,8 +197,8 @@ def test_a_pass_opens_with_the_last_of_its_rooms(browser: Browser, store: Runnin
         says(page, "dialog .waiting", "second-day")
         agree(page)
         assert on_sale(store, "first", "second", "both") == [True, False, False]
-        page.wait_for_selector('button:text-is("Open sale")', state="hidden")
-        says(page, "main .elsewhere", "stays closed")
+        click(page, "Open sale")  # only the pass is left, so it is offered with a warning
+        says(page, "dialog .waiting.warning", "second-day")
         page.goto(f"{store.address}?view=item&id=second-day")
         click(page, "Open sale")
         agree(page)

@@ -74,6 +74,8 @@ def test_orders_are_filtered_by_item_and_state(browser: Browser, store: RunningS
         inspect(page, "orders-filtered")
         enter(page, item="a/b")
         press(page, "Search")
+        page.wait_for_selector("#item:invalid")
+        page.goto(f"{store.address}?view=orders&item=a/b")
         reaches(page, ".problem", "rejected")
 
 

@@ -12,7 +12,7 @@ import { idFinder } from "./new-id.js";
 import { field, integerInput, paragraph, quoted, warning } from "./parts.js";
 import { preview } from "./preview.js";
 import { isAfter, isBefore, isCurrent } from "./stock.js";
-import { MAX_TYPES, TOO_MANY, otherRooms, readEvent, typesIn, typesToClose, typesToOpen, waitingPasses } from "./ticket-types.js";
+import { MAX_TYPES, TOO_MANY, closedRooms, otherRooms, readEvent, typesIn, typesToClose, typesToOpen } from "./ticket-types.js";
 
 const MAX_RESTOCK = 1000000;
 const REAL_SIZE = "The number of seats that really exist, including sold and held ones.";
@@ -110,11 +110,11 @@ function switchTickets(room, signal, choose, [yes, doing, done], ...options) {
 
 export function openTickets(room, signal, unsaved) {
   const choose = (types) => {
-    const { opens, keepsTimes } = typesToOpen(types);
+    const { opens, waiting, keepsTimes } = typesToOpen(types);
     const waits = keepsTimes && types.some(({ item }) => isBefore(item) || isAfter(item));
     const note = waits && paragraph("Ticket types whose sale has ended or starts later keep their times.");
-    const passes = waitingPasses(types);
-    const notes = [note, passes && make("p", { class: "waiting" }, passes)];
+    const [left, risked] = [closedRooms(waiting, false), closedRooms(opens, true)];
+    const notes = [risked && make("p", { class: "waiting warning" }, risked), left && make("p", { class: "waiting" }, left), note];
     return { chosen: opens, valuesOf: keepsTimes ? () => ({ on_sale: true }) : opened, notes };
   };
   return switchTickets(room, signal, choose, OPEN, ...unsavedNotes(unsaved));

@@ -11,10 +11,11 @@ import { itemSuggestions } from "./item-fields.js";
 import { keepLoaded } from "./loading.js";
 import { go, linkTo, urlOf } from "./navigation.js";
 import { badge, button, empty, heading, pageHead, paragraph, searchForm, table } from "./parts.js";
-import { idsNamed, titleCache } from "./titles.js";
+import { idsNamed, isId, titleCache } from "./titles.js";
 
 const PAGE_ORDERS = 25;
 const FIRST_LINES = 2;
+const ITEM_HINT = "Enter one item's whole title, or ids separated by commas.";
 const STATES = ["held", "confirmed", "cancelled", "expired"];
 const COLUMNS = [["Order", "main"], ["Status", "status"], ["Placed", "wide"], ["Customer", "wide"], ["Items", "wide"], ["Total", "number"]];
 
@@ -74,29 +75,35 @@ function nothing({ customer, item, state }, before) {
   return empty(
     "No orders match",
     customer && paragraph("Enter an order number, or a customer's id exactly as your backend sends it."),
-    item && paragraph("Enter an item's whole title, or several ids separated by commas. A room's orders are in the guest list on its page."),
+    item && paragraph(`${ITEM_HINT} A room's orders are in the guest list on its page.`),
   );
 }
 
 /** Returns {root, showItem}. `showItem(title)` names the filter's item, unless the user has typed over it. */
 function filterForm({ customer, item, state }) {
   const { list, suggest } = itemSuggestions();
-  const typed = () => suggest(name.value);
-  const name = make("input", { type: "search", id: "item", placeholder: "Item", "aria-label": "Item", autocapitalize: "off", value: item, list: list.id, input: typed, focus: typed });
-  const chosen = async () => (name.value === name.defaultValue ? item : (await idsNamed(name.value.trim())).join());
+  const typed = () => {
+    name.setCustomValidity("");
+    suggest(name.value);
+  };
+  const name = make("input", { type: "search", id: "item", placeholder: "Item", "aria-label": "Item", autocapitalize: "off", value: item, list: list.id, input: typed, focus: () => suggest(name.value) });
   const showItem = (title) => {
     name.defaultValue = title;
   };
   const options = ["", ...STATES].map((value) => make("option", { value, selected: value === state && "" }, capitalized(value || "any state")));
   const states = make("select", { id: "state", "aria-label": "State", change: () => states.form.requestSubmit() }, ...options);
-  const search = async (q) => go(urlOf("orders", { q, item: await chosen(), state: states.value }));
+  const search = async (q) => {
+    const ids = name.value === name.defaultValue ? [item] : await idsNamed(name.value.trim());
+    name.setCustomValidity(ids ? "" : ITEM_HINT);
+    if (name.reportValidity()) go(urlOf("orders", { q, item: ids.join(), state: states.value }));
+  };
   return { root: searchForm("Order number or customer", customer, 128, search, name, list, states), showItem };
 }
 
 export function ordersPage({ q = "", item = "", state = "", before }, signal) {
   const [list, pages] = [make("div", {}, make("p", { class: "empty" }, "Loading orders…")), make("footer")];
   const filters = { customer: q, item, state };
-  const isOneItem = /^\w[\w.-]*$/.test(item);
+  const isOneItem = isId(item);
   const exporting = orderExport(filters, signal);
   const form = filterForm(filters);
   const { titleOf, read: readTitles } = titleCache();

@@ -7,7 +7,7 @@ import { guestList } from "./guests.js";
 import { linkTo } from "./navigation.js";
 import { card, warning } from "./parts.js";
 import { stockTable } from "./stock.js";
-import { MAX_TYPES, otherRooms, readEvent, TOO_MANY, typesIn, waitingPasses } from "./ticket-types.js";
+import { MAX_TYPES, otherRooms, readEvent, TOO_MANY, typesIn } from "./ticket-types.js";
 
 const REST_FACTOR = 10; // many ticket types take many requests, so they get a tenth of the time
 const MAX_REST_MS = 30000;
@@ -40,8 +40,7 @@ export function roomReport(id, signal) {
 
   function typesList() {
     if (!types.length) return [make("p", { class: "empty" }, "No ticket types yet")];
-    const text = [...elsewhere, waitingPasses(types)].join(" ").trim();
-    const passes = text ? [make("p", { class: "counted elsewhere" }, text)] : [];
+    const passes = elsewhere.length ? [make("p", { class: "counted elsewhere" }, elsewhere.join(" "))] : [];
     return [stockTable(types), ...passes, make("p", { class: "soft counted" }, COUNTED)];
   }
 

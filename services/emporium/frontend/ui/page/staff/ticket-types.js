@@ -21,12 +21,6 @@ async function findTypes(room, signal) {
   return items.slice(0, MAX_TYPES + 1);
 }
 
-/** Whether the `other` room has ticket types without a seat in `room`, and none of them is on sale now or later. */
-async function isClosed(other, room, signal) {
-  const types = (await findTypes(other, signal)).filter(({ uses }) => !unitsIn(uses, room));
-  return types.length > 0 && !types.some(isCurrent);
-}
-
 /** The rooms that a ticket admits to. Beside a room with a capacity, an item with a stock is goods, even if it is free. */
 function roomsOf({ uses }, entries) {
   const used = Object.keys(uses ?? {}).flatMap((id) => entries.get(id)?.item ?? []);
@@ -45,7 +39,7 @@ export async function readEvent(room, signal) {
     entry.rooms = roomsOf(entry.item, entries);
     const others = isCurrent(entry.item) ? [] : entry.rooms;
     for (const { item } of others) {
-      if (!closed.has(item)) closed.set(item, await isClosed(item, room, signal));
+      if (!closed.has(item)) closed.set(item, !(await findTypes(item, signal)).some(isCurrent));
     }
     entry.awaits = others.filter(({ item }) => closed.get(item));
   }
@@ -56,33 +50,46 @@ export const typesIn = (entries, room) => entries.filter(({ item }) => unitsIn(i
 
 export const admitsTo = ({ rooms }, room) => rooms.some(({ item }) => item === room);
 
-/** A sentence for each other room that some of the `types` admit to. */
-export function otherRooms(room, types) {
-  const others = new Map(types.flatMap(({ rooms }) => rooms).map((each) => [each.item, each]));
-  others.delete(room);
-  return [...others].map(([id, other]) => {
+/** For each room in `roomsIn(type)`, its name and those of its `types`, and whether that is only `one`. */
+function byRoom(types, roomsIn) {
+  const titles = new Map(types.flatMap(roomsIn).map((each) => [each.item, quoted(each)]));
+  return [...titles].map(([id, room]) => {
     const passes = types.filter((each) => admitsTo(each, id)).map(({ item }) => quoted(item));
-    return `${someOf(passes)} also ${passes.length === 1 ? "admits" : "admit"} to ${quoted(other)}.`;
+    return { room, passes: someOf(passes), one: passes.length === 1 };
   });
 }
 
-/** Says which passes Open sale leaves closed, or is empty. */
-export function waitingPasses(types) {
-  const waiting = types.filter(({ awaits }) => awaits.length);
-  if (!waiting.length) return "";
-  const passes = someOf(waiting.map(({ item }) => quoted(item)));
-  const rooms = someOf([...new Set(waiting.flatMap(({ awaits }) => awaits.map(quoted)))]);
-  return `${passes} ${waiting.length === 1 ? "stays" : "stay"} closed until you open the sale of ${rooms}.`;
+/** A sentence for each other room that some of the `types` admit to. */
+export function otherRooms(id, types) {
+  const others = byRoom(types, ({ rooms }) => rooms.filter(({ item }) => item !== id));
+  return others.map(({ room, passes, one }) => `${passes} also ${one ? "admits" : "admit"} to ${room}.`);
+}
+
+/** Names the closed rooms of these passes, and says that they stay closed or, if they are `opening`, what that does. */
+export function closedRooms(types, opening) {
+  const sentence = ({ room, passes, one }) => {
+    const effect = opening ? "would sell its seats" : `${one ? "stays" : "stay"} closed`;
+    return `Nothing is on sale for ${room}. ${passes} ${effect}.`;
+  };
+  const closed = byRoom(types, ({ awaits }) => awaits);
+  return closed.map(sentence).join(" ");
 }
 
 export const typesToClose = (types) => types.filter(({ item }) => isCurrent(item));
 
-/** The ticket types that Open sale `opens`. It `keepsTimes`, so that an early bird stays ended and a late one
+/** The ticket types that Open sale could open. It `keepsTimes`, so that an early bird stays ended and a late one
  * scheduled, unless nothing would be on sale then. */
-export function typesToOpen(all) {
-  const types = all.filter(({ awaits }) => !awaits.length);
+function closedTypes(types) {
   const unended = types.filter(({ item }) => !isAfter(item));
   const keepsTimes = unended.some(({ item }) => !isBefore(item));
   if (keepsTimes) return { opens: unended.filter(({ item }) => !item.on_sale), keepsTimes };
   return { opens: unended.length ? unended : types, keepsTimes };
+}
+
+/** Like `closedTypes`, but passes for a closed room are `waiting`, unless there is nothing else to open. */
+export function typesToOpen(types) {
+  const { opens, keepsTimes } = closedTypes(types);
+  const ready = opens.filter(({ awaits }) => !awaits.length);
+  if (!ready.length) return { opens, waiting: [], keepsTimes };
+  return { opens: ready, waiting: opens.filter(({ awaits }) => awaits.length), keepsTimes };
 }
