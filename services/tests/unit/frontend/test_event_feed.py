@@ -40,7 +40,7 @@ class Bench:
         self.changes = [ItemBatch("baseline", ITEMS)]
         self.failure = None
         self.hint = LedgerLength(1)
-        self.frontend = make_frontend()
+        self.frontend = make_frontend(request_timeout_ms=500)
         self.frontend.connections.rule = self._respond
         self.calls = self.frontend.connections.calls
         self.feed = EventFeed(FeedSource(self.frontend.cluster, 200, 200), 3, 0)
