@@ -67,7 +67,7 @@ up: $(LOCAL_READY) ## Run a local store in the foreground (LIKE=toy-store ARGS="
 
 .PHONY: designs
 designs: $(READY) ## Repeat the five designs' tests and experiments in one report (LIKE=toy-store: only one)
-	@$(RUN) -m emporium.cli._designs $(if $(LIKE),--like $(LIKE)) $(ARGS)
+	@$(RUN) -m emporium._cli.designs $(if $(LIKE),--like $(LIKE)) $(ARGS)
 
 .PHONY: shop
 shop: $(LOCAL_READY) ## Run the example ticket shop with fake payments (ARGS="--port 5050")
@@ -115,7 +115,7 @@ bench: $(READY) ## Measure failover and throughput; plots go to output/
 
 .PHONY: bench-shop
 bench-shop: $(READY) ## Send 1,000,000 visitors through the example shop's page (needs nginx)
-	@$(RUN) -m emporium.lab.bench._page_rush docs/ticket_sale $(ARGS)
+	@$(RUN) -m emporium._lab.bench.page_rush docs/ticket_sale $(ARGS)
 
 .PHONY: bench-routes
 bench-routes: $(READY) ## Compare the designs' purchase routes with /v1/orders (needs wrk)

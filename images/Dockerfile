@@ -53,41 +53,44 @@ COPY --from=packages /opt/emporium/packages /opt/emporium/packages
 # --- the rooms of the package: those of every role, then those of each ---
 FROM build AS rooms
 COPY services/emporium/__init__.py /opt/emporium/services/emporium/
-COPY services/emporium/replication/ /opt/emporium/services/emporium/replication/
 COPY services/emporium/compat/ /opt/emporium/services/emporium/compat/
 COPY services/emporium/contracts/ /opt/emporium/services/emporium/contracts/
-COPY services/emporium/ledger/ /opt/emporium/services/emporium/ledger/
-COPY services/emporium/ops/ /opt/emporium/services/emporium/ops/
+COPY services/emporium/_roles/__init__.py /opt/emporium/services/emporium/_roles/
+COPY services/emporium/_core/__init__.py /opt/emporium/services/emporium/_core/
+COPY services/emporium/_core/replication/ /opt/emporium/services/emporium/_core/replication/
+COPY services/emporium/_core/contracts/ /opt/emporium/services/emporium/_core/contracts/
+COPY services/emporium/_core/ledger/ /opt/emporium/services/emporium/_core/ledger/
+COPY services/emporium/_core/ops/ /opt/emporium/services/emporium/_core/ops/
 
 FROM rooms AS service-rooms
-COPY services/emporium/net/ /opt/emporium/services/emporium/net/
-COPY services/emporium/http/ /opt/emporium/services/emporium/http/
-COPY services/emporium/editions/ /opt/emporium/services/emporium/editions/
-COPY services/emporium/leases/ /opt/emporium/services/emporium/leases/
+COPY services/emporium/_core/net/ /opt/emporium/services/emporium/_core/net/
+COPY services/emporium/_core/http/ /opt/emporium/services/emporium/_core/http/
+COPY services/emporium/_roles/editions/ /opt/emporium/services/emporium/_roles/editions/
+COPY services/emporium/_core/leases/ /opt/emporium/services/emporium/_core/leases/
 
 FROM service-rooms AS replica-rooms
-COPY services/emporium/storage/ /opt/emporium/services/emporium/storage/
-COPY services/emporium/migrations/ /opt/emporium/services/emporium/migrations/
-COPY services/emporium/node/ /opt/emporium/services/emporium/node/
+COPY services/emporium/_core/storage/ /opt/emporium/services/emporium/_core/storage/
+COPY services/emporium/_core/migrations/ /opt/emporium/services/emporium/_core/migrations/
+COPY services/emporium/_core/node/ /opt/emporium/services/emporium/_core/node/
 
 # chmod keeps the code readable for the image's user when the checkout has a strict umask.
 FROM service-rooms AS frontend-rooms
-COPY services/emporium/frontend/ /opt/emporium/services/emporium/frontend/
+COPY services/emporium/_roles/frontend/ /opt/emporium/services/emporium/_roles/frontend/
 RUN PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked-hash \
       /opt/emporium/services && chmod -R a+rX /opt/emporium/services
 
 FROM service-rooms AS cache-rooms
-COPY services/emporium/cache/ /opt/emporium/services/emporium/cache/
+COPY services/emporium/_roles/cache/ /opt/emporium/services/emporium/_roles/cache/
 RUN PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked-hash \
       /opt/emporium/services && chmod -R a+rX /opt/emporium/services
 
 FROM replica-rooms AS catalog-rooms
-COPY services/emporium/catalog/ /opt/emporium/services/emporium/catalog/
+COPY services/emporium/_roles/catalog/ /opt/emporium/services/emporium/_roles/catalog/
 RUN PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked-hash \
       /opt/emporium/services && chmod -R a+rX /opt/emporium/services
 
 FROM replica-rooms AS order-rooms
-COPY services/emporium/order/ /opt/emporium/services/emporium/order/
+COPY services/emporium/_roles/order/ /opt/emporium/services/emporium/_roles/order/
 RUN PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked-hash \
       /opt/emporium/services && chmod -R a+rX /opt/emporium/services
 
@@ -139,16 +142,17 @@ COPY --from=client-packages /opt/emporium/packages /opt/emporium/packages
 
 FROM rooms AS client-rooms
 COPY services/emporium/client/ /opt/emporium/services/emporium/client/
-COPY services/emporium/lab/ /opt/emporium/services/emporium/lab/
+COPY services/emporium/_lab/ /opt/emporium/services/emporium/_lab/
 # What a backup reads journals with.
-COPY services/emporium/storage/ /opt/emporium/services/emporium/storage/
-COPY services/emporium/catalog/ /opt/emporium/services/emporium/catalog/
-COPY services/emporium/order/ /opt/emporium/services/emporium/order/
-COPY services/emporium/editions/ /opt/emporium/services/emporium/editions/
-COPY services/emporium/migrations/ /opt/emporium/services/emporium/migrations/
-COPY services/emporium/node/ /opt/emporium/services/emporium/node/
-COPY services/emporium/local/ /opt/emporium/services/emporium/local/
-COPY services/emporium/admin/ /opt/emporium/services/emporium/admin/
+COPY services/emporium/_core/storage/ /opt/emporium/services/emporium/_core/storage/
+COPY services/emporium/_roles/catalog/ /opt/emporium/services/emporium/_roles/catalog/
+COPY services/emporium/_roles/order/ /opt/emporium/services/emporium/_roles/order/
+COPY services/emporium/_roles/editions/ /opt/emporium/services/emporium/_roles/editions/
+COPY services/emporium/_core/migrations/ /opt/emporium/services/emporium/_core/migrations/
+COPY services/emporium/_core/node/ /opt/emporium/services/emporium/_core/node/
+COPY services/emporium/_tools/__init__.py /opt/emporium/services/emporium/_tools/
+COPY services/emporium/_tools/local/ /opt/emporium/services/emporium/_tools/local/
+COPY services/emporium/_tools/admin/ /opt/emporium/services/emporium/_tools/admin/
 RUN PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked-hash \
       /opt/emporium/services && chmod -R a+rX /opt/emporium/services
 

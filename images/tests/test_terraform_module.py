@@ -102,7 +102,7 @@ def test_only_image_inputs_change_the_plan(root, tf):
 
     steps = [line.split() for line in (ROOT / DOCKERFILE).read_text().splitlines()]
     copied = {root / step[1] for step in steps if step[:1] == ["COPY"]}
-    copied |= {root / DOCKERFILE, root / "services/emporium/order/__init__.py"}
+    copied |= {root / DOCKERFILE, root / "services/emporium/_roles/order/__init__.py"}
     for path in filter(os.path.isfile, copied):
         original = path.read_bytes()
         path.write_bytes(original + b"\n")

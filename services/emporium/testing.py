@@ -8,10 +8,10 @@ from contextlib import ExitStack, contextmanager
 from datetime import datetime
 from typing import Final, Self
 
-from emporium._testing import shop
-from emporium._testing.proxy import Loss, Proxy
+from emporium._core.ops.clock import SYSTEM
+from emporium._tools.testing import shop
+from emporium._tools.testing.proxy import Loss, Proxy
 from emporium.client.http_client import Client, Order
-from emporium.ops.clock import SYSTEM
 
 __all__ = ["TemporaryStore"]
 

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 import emporium
-from emporium._testing.plugin import emporium_store
+from emporium._tools.testing.plugin import emporium_store
 from emporium.client import _types, feed
 from emporium.testing import TemporaryStore
 

@@ -10,7 +10,7 @@ from emporium.client._operations import Operations, awaitable
 from emporium.client.feed import AsyncEventIterator
 
 if TYPE_CHECKING:
-    from emporium.client._async_transport import AsyncTransport
+    from emporium.client._transports.async_transport import AsyncTransport
 
 
 class AsyncClient(BaseClient["AsyncTransport"]):
@@ -67,7 +67,7 @@ class AsyncClient(BaseClient["AsyncTransport"]):
 
     def _new_transport(self, ca_file: str) -> AsyncTransport:
         try:
-            from emporium.client._async_transport import AsyncTransport  # noqa: PLC0415 (optional)
+            from emporium.client._transports.async_transport import AsyncTransport  # noqa: PLC0415 (optional)
         except ModuleNotFoundError as error:
             raise ModuleNotFoundError(
                 f"AsyncClient needs {error.name}: install your Emporium package with its extra,"

@@ -8,9 +8,10 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Generic, TypeVar
 
-from emporium.client import _start_frontend, _tls, addresses
+from emporium.client import _start_frontend, addresses
 from emporium.client._calls import DEADLINE_S, Shared
-from emporium.client._transport import Transport
+from emporium.client._transports import tls
+from emporium.client._transports.transport import Transport
 
 T = TypeVar("T", bound=Transport)
 
@@ -51,8 +52,8 @@ class BaseClient(Generic[T]):
         - `ca_file` is a PEM file with the only CAs to trust, and is read again if it changes.
           With it, `HOST:PORT` means HTTPS, and an `http://` URL is an error. Without it, the client
           trusts the public CAs, or `REQUESTS_CA_BUNDLE` or `CURL_CA_BUNDLE`."""
-        if trusted := _tls.chosen(ca_file):
-            _tls.verifying_context(trusted)
+        if trusted := tls.chosen(ca_file):
+            tls.verifying_context(trusted)
         given = [frontends] if isinstance(frontends, str) else frontends
         if not given:
             raise ValueError("frontends must contain at least one address")

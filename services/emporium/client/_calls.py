@@ -25,7 +25,7 @@ from requests.utils import get_environ_proxies, get_netrc_auth, select_proxy
 from emporium.client import _start_frontend, addresses, connection_errors, responses
 from emporium.client._backoff import MAX_RETRY_AFTER_S, PAUSE_S, pauses, retry_after_s
 from emporium.client._keys import key_text
-from emporium.client._transport import Transport, origin_of
+from emporium.client._transports.transport import Transport, origin_of
 from emporium.client.errors import CertificateError
 from emporium.client.responses import KEY_HEADER, HttpAnswer
 

@@ -11,6 +11,12 @@ from uuid import UUID
 
 import msgspec
 
+from emporium._core.contracts.rules.attributes import (
+    CART_ATTRIBUTES,
+    EDIT_ATTRIBUTES,
+    ITEM_ATTRIBUTES,
+)
+from emporium._core.ops.random_ids import new_request_id
 from emporium.client import outcomes, responses
 from emporium.client._attribute_fields import keywords, sent
 from emporium.client._calls import LOGGER, Call
@@ -44,8 +50,6 @@ from emporium.client.outcomes import (
     Unknown,
 )
 from emporium.client.responses import KEY_HEADER, HttpAnswer
-from emporium.contracts._rules.attributes import CART_ATTRIBUTES, EDIT_ATTRIBUTES, ITEM_ATTRIBUTES
-from emporium.ops.random_ids import new_request_id
 
 ReadLevel = Literal["linearizable", "primary", "local"]
 """The consistency of a read. See "Read levels" in docs/reference/http.md."""

@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 import requests
 
-from emporium.client import _tls
+from emporium.client._transports import tls
 from emporium.client.http_session import new_session
 
 LOCAL_DOMAINS: Final = (".localhost", ".svc", ".cluster.local")
@@ -20,7 +20,7 @@ LOCAL_DOMAINS: Final = (".localhost", ".svc", ".cluster.local")
 def base_url(address: str, ca_file: str | None = None) -> str:
     """The URL of a frontend given as HOST:PORT or as a URL, without a trailing slash. With a CA
     file, it is always HTTPS. Raises ValueError."""
-    ca_file = _tls.chosen(ca_file)
+    ca_file = tls.chosen(ca_file)
     scheme = "https" if ca_file else "http"
     url = address.strip() if "://" in address else f"{scheme}://{address.strip()}"
     try:
@@ -83,7 +83,7 @@ def direct_request(
     """Send a request that ignores proxy variables and .netrc. Use it for an address of the store
     itself or of its Kubernetes cluster."""
     options = request_options(direct=True) | more
-    if not (ca_file := _tls.chosen(ca_file)):
+    if not (ca_file := tls.chosen(ca_file)):
         return requests.request(method, url, timeout=timeout, **options)
     with new_session(ca_file) as session:
         return session.request(method, url, timeout=timeout, **options)

@@ -6,15 +6,15 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from emporium.client._attribute_fields import received, sent, with_fields
-from emporium.client._pickling import loads_old_pickles
-from emporium.client._types import Unavailability
-from emporium.client.errors import StoreError
-from emporium.contracts._rules.attributes import (
+from emporium._core.contracts.rules.attributes import (
     ITEM_ATTRIBUTES,
     LATER_SHOWN_ITEM_ATTRIBUTES,
     SHOWN_ITEM_ATTRIBUTES,
 )
+from emporium.client._attribute_fields import received, sent, with_fields
+from emporium.client._pickling import loads_old_pickles
+from emporium.client._types import Unavailability
+from emporium.client.errors import StoreError
 
 
 @loads_old_pickles

@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 import requests
 from urllib3.exceptions import ConnectTimeoutError, NewConnectionError, ProxyError
 
-from emporium.client._tls import Unverified
+from emporium.client._transports.tls import Unverified
 
 TIME_OUT, BROKEN = "time-out", "broken connection"
 TLS_FAILED = "TLS failed"

@@ -6,7 +6,6 @@ from typing import Self
 
 from emporium.client._backoff import MAX_RETRY_AFTER_S, PAUSE_S
 from emporium.client._base_client import BaseClient
-from emporium.client._blocking_transport import BlockingTransport
 from emporium.client._calls import (
     ANSWER_TIMEOUT_S,
     DEADLINE_S,
@@ -17,7 +16,8 @@ from emporium.client._calls import (
     Taken,
 )
 from emporium.client._operations import Operations, blocking
-from emporium.client._transport import CONNECT_TIMEOUT_S
+from emporium.client._transports.blocking_transport import BlockingTransport
+from emporium.client._transports.transport import CONNECT_TIMEOUT_S
 
 __all__ = [
     "ANSWER_TIMEOUT_S",

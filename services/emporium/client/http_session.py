@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import requests
 
-from emporium.client._connections import Adapter
+from emporium.client._transports.connections import Adapter
 
 
 def new_session(ca_file: str) -> requests.Session:

@@ -1,14 +1,14 @@
 """The frontend's field validators and schema helpers from earlier releases.
 
-The validators delegate to `frontend.api._bodies.fields`.
+The validators delegate to `frontend.api.bodies.fields`.
 """
 
 from __future__ import annotations
 
 from typing import Any
 
-from emporium.contracts._rules.limits import LINEARIZABLE
-from emporium.frontend.api._bodies import fields
+from emporium._core.contracts.rules.limits import LINEARIZABLE
+from emporium._roles.frontend.api.bodies import fields
 
 
 def topic(value: object) -> str:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from emporium.ops.errors import Corrupt
-from emporium.storage import backup
-from emporium.storage.journal_rows import Contents
+from emporium._core.ops.errors import Corrupt
+from emporium._core.storage import backup
+from emporium._core.storage.journal_rows import Contents
 
 
 def read_journal(path: Path) -> Contents:

@@ -12,11 +12,11 @@ from functools import partial
 from http import HTTPStatus
 from typing import Any
 
-from emporium.cli._selection.store_client import status_hint
-from emporium.cli._shared.console import Console
-from emporium.cli._shared.parser import CommandParser
-from emporium.cli._status.table import ProcessReport
-from emporium.cli.commands import CommandSet
+from emporium._cli.command_table import CommandSet
+from emporium._cli.selection.store_client import status_hint
+from emporium._cli.shared.console import Console
+from emporium._cli.shared.parser import CommandParser
+from emporium._cli.status.table import ProcessReport
 
 __all__ = [
     "_EDITIONS",

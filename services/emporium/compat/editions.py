@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from types import ModuleType
 
+from emporium._roles.editions import EditionError, bookstore, find_edition
+from emporium._roles.editions.files import read_items
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.edition import ConfiguredProcess
-from emporium.editions import EditionError, bookstore, find_edition
-from emporium.editions.files import read_items
 
 __all__ = ["EDITIONS", "NAME", "edition", "first_items", "items", "load_items", "processes"]
 

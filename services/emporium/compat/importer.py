@@ -1,9 +1,9 @@
 """An import hook that keeps the module paths and names of earlier releases importable.
 
-`aliases.py` lists the old paths, and `renames.py` the old names. The code calls both "released". An
-old path (an alias) yields the same module object as its current path (the target), so classes,
-exceptions and module state are shared. Targets are imported on demand, because each container image
-contains only some of the packages.
+`roots.py` maps old paths by a rule, `aliases.py` lists the others, and `renames.py` lists the old
+names. The code calls all of them "released". An old path (an alias) yields the same module object
+as its current path (the target), so classes, exceptions and module state are shared. Targets are
+imported on demand, because each container image contains only some of the packages.
 """
 
 from __future__ import annotations
@@ -13,17 +13,18 @@ import pkgutil
 import sys
 from collections.abc import Sequence
 from functools import partial
-from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
-from pathlib import Path
+from importlib.machinery import ModuleSpec, SourceFileLoader
 from types import CodeType, ModuleType
 from typing import Any
 
 from emporium.compat.aliases import MODULES, PACKAGES
 from emporium.compat.members import alias_keywords, alias_members, with_default_edition
+from emporium.compat.packages import MovedPackage
 from emporium.compat.renames import BUILDERS, KEYWORDS, MEMBERS, NAMES
+from emporium.compat.roots import current_path, is_released, locate
 
 _PREFIX = "emporium."
-_HANDLED = {*MODULES, *NAMES, *MEMBERS, *KEYWORDS, *BUILDERS}
+_RENAMED = {*NAMES, *MEMBERS, *KEYWORDS, *BUILDERS} - {*MODULES, *PACKAGES}
 
 
 class AliasFinder:
@@ -37,30 +38,28 @@ class AliasFinder:
         provide old names. Otherwise return None, so that Python imports it as usual."""
         if not name.startswith(_PREFIX):
             return None
-        released = name.removeprefix(_PREFIX)
-        if released in PACKAGES:
-            loader: Any = _PackageLoader()
-            return ModuleSpec(name, loader, is_package=True)
-        if released not in _HANDLED:
-            return None
-        first, *others = (_PREFIX + each for each in MODULES.get(released, (released,)))
-        # Search the target's directory without importing its parent packages. The global import
-        # lock is held here, so an import could deadlock.
-        directory = Path(__file__).parents[1].joinpath(*first.split(".")[1:-1])
-        found = PathFinder.find_spec(first, [str(directory)])
-        if found is None or found.origin is None:
-            return None
-        if first == name:
-            if isinstance(found.loader, SourceFileLoader):
-                found.loader = _RenamesLoader(name, found.origin)
+        path = name.removeprefix(_PREFIX)
+        if path in _RENAMED:
+            found = locate(path)
+            if found and isinstance(found.loader, SourceFileLoader):
+                found.loader = _RenamesLoader(name, found.loader.path)
             return found
-        loader = _AliasLoader(found, others)
-        spec = ModuleSpec(name, loader, origin=found.origin)
+        if path in PACKAGES:
+            loader: Any = _EmptyPackageLoader()
+            return ModuleSpec(name, loader, is_package=True)
+        if path not in MODULES and not is_released(path):
+            return None
+        first, *others = MODULES.get(path) or (current_path(path),)
+        if (found := locate(first)) is None:
+            return None
+        is_package = found.submodule_search_locations is not None
+        loader = (_MovedPackageLoader if is_package else _AliasLoader)(found, others)
+        spec = ModuleSpec(name, loader, origin=found.origin, is_package=is_package)
         spec.has_location = True
         return spec
 
 
-class _PackageLoader:
+class _EmptyPackageLoader:
     def create_module(self, _spec: ModuleSpec) -> None:
         return None
 
@@ -80,25 +79,23 @@ class _RenamesLoader(SourceFileLoader):
             alias_keywords(module, KEYWORDS[name])
         for cls, renames in MEMBERS.get(name, {}).items():
             alias_members(getattr(module, cls), renames)
-        if name in NAMES or name in MODULES:
-            _add_fallback(module, [_PREFIX + each for each in MODULES.get(name, ())[1:]])
+        if name in NAMES:
+            _add_fallback(module, ())
 
 
 class _AliasLoader:
     def __init__(self, target: ModuleSpec, others: Sequence[str]) -> None:
         self._name = target.name
         self._loader: Any = target.loader
-        self._others = others
+        self._others = [_PREFIX + each for each in others]
 
-    def create_module(self, _spec: ModuleSpec) -> None:
+    def create_module(self, _spec: ModuleSpec) -> ModuleType | None:
         return None
 
     def exec_module(self, module: ModuleType) -> None:
-        target = importlib.import_module(self._name)
+        target = self._import_target()
         if keywords := KEYWORDS.get(module.__name__.removeprefix(_PREFIX)):
             alias_keywords(target, keywords)
-        if self._others:
-            _add_fallback(target, self._others)
         # `module` is only a placeholder, but threads that are waiting for this import already hold
         # a reference to it. Forward their attribute lookups to the target.
         vars(module)["__getattr__"] = partial(getattr, target)
@@ -109,6 +106,24 @@ class _AliasLoader:
         """Return the target module's code, so that `python -m` works with the old path."""
         code: CodeType = self._loader.get_code(self._name)
         return code
+
+    def _import_target(self) -> ModuleType:
+        target = importlib.import_module(self._name)
+        if self._others:
+            _add_fallback(target, self._others)
+        return target
+
+
+class _MovedPackageLoader(_AliasLoader):
+    def create_module(self, spec: ModuleSpec) -> ModuleType:
+        return MovedPackage(spec.name, self._import_target())
+
+    def exec_module(self, module: ModuleType) -> None:
+        pass
+
+    def get_resource_reader(self, _name: str) -> Any:
+        """Give `importlib.resources` the files of the current package."""
+        return self._loader.get_resource_reader(self._name)
 
 
 def _add_fallback(module: ModuleType, sources: Sequence[str]) -> None:

@@ -10,9 +10,9 @@ from gunicorn.http import errors
 from gunicorn.http.message import Request
 from gunicorn.http.unreader import IterUnreader
 
+from emporium._core.contracts.messages.failures import RETRY_AFTER_MS
+from emporium._core.http.server.malformed import Form, RequestRefused, problem_parts, raw_response
 from emporium.compat.request_buffer import Head
-from emporium.contracts._messages.failures import RETRY_AFTER_MS
-from emporium.http._server.malformed import Form, RequestRefused, problem_parts, raw_response
 
 _STATUS: Final = (
     (errors.LimitRequestLine, HTTPStatus.REQUEST_URI_TOO_LONG),

@@ -6,9 +6,9 @@ import socket
 import time
 from typing import NamedTuple
 
-from emporium.lab.workload import generator
-from emporium.lab.workload.connection import READ_BYTES, encode, parse
-from emporium.lab.workload.generator import ManyClients, RequestSequence
+from emporium._lab.workload import generator
+from emporium._lab.workload.connection import READ_BYTES, encode, parse
+from emporium._lab.workload.generator import ManyClients, RequestSequence
 
 __all__ = ["GENERATOR_OF_MANY", "LoadAnswer", "LoadClient", "ManyClients", "main"]
 

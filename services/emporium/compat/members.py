@@ -92,6 +92,6 @@ def with_default_edition(build: Callable[..., Any]) -> Callable[..., Any]:
     def build_role(settings: object, *arguments: Any, **keywords: Any) -> Any:
         if arguments or keywords:
             return build(settings, *arguments, **keywords)
-        return pkgutil.resolve_name("emporium.editions.start:build")(settings)
+        return pkgutil.resolve_name("emporium._roles.editions.start:build")(settings)
 
     return build_role

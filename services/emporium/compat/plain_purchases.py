@@ -8,11 +8,18 @@ from __future__ import annotations
 import io
 from typing import TYPE_CHECKING, Final
 
-from emporium.frontend.api._routes.orders import FIELDS, PLACED, ROUTE, id_of, place, purchase_of
-from emporium.frontend.dependencies import FrontendDependencies
-from emporium.http._web import access, cross_site, documents, web
-from emporium.http._web.application import ReadyAnswer
-from emporium.ops import errors
+from emporium._core.http.web import access, cross_site, documents, web
+from emporium._core.http.web.application import ReadyAnswer
+from emporium._core.ops import errors
+from emporium._roles.frontend.api.routes.orders import (
+    FIELDS,
+    PLACED,
+    ROUTE,
+    id_of,
+    place,
+    purchase_of,
+)
+from emporium._roles.frontend.dependencies import FrontendDependencies
 
 if TYPE_CHECKING:
     from _typeshed.wsgi import WSGIEnvironment

@@ -1,4 +1,4 @@
-"""Report helpers and constants of earlier releases. Current reports use `lab.report.writer`."""
+"""Report helpers and constants of earlier releases. Current reports use `_lab.report.writer`."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ import json
 import textwrap
 from collections.abc import Mapping, Sequence
 
-from emporium.lab.report.results import Report
-from emporium.lab.report.scenarios import LONGEST_CELL
-from emporium.lab.report.writer import markdown_row as cell_row
+from emporium._lab.report.results import Report
+from emporium._lab.report.scenarios import LONGEST_CELL
+from emporium._lab.report.writer import markdown_row as cell_row
 
 __all__ = [
     "GOLDEN",

@@ -16,9 +16,9 @@ from collections.abc import Callable
 from enum import Enum
 from typing import Final, Protocol
 
-from emporium.http._server import batch_bodies
-from emporium.http._server.malformed import RequestRefused
-from emporium.http._server.request_limits import (
+from emporium._core.http.server import batch_bodies
+from emporium._core.http.server.malformed import RequestRefused
+from emporium._core.http.server.request_limits import (
     HEAD_BYTES,
     HEADER_BYTES,
     HEADER_FIELDS,

@@ -8,9 +8,9 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from emporium.admin._backup import store_backup
-from emporium.admin._backup.store_backup import ROLES, StoreBackup
-from emporium.local.folder import StoreFolder
+from emporium._tools.admin.backup import store_backup
+from emporium._tools.admin.backup.store_backup import ROLES, StoreBackup
+from emporium._tools.local.folder import StoreFolder
 
 
 def _silent(_progress: str) -> None:

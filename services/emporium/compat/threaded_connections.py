@@ -16,10 +16,10 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any, ClassVar, Final
 
+from emporium._core.http.overload.request_queue import QueuedRequest
+from emporium._core.http.web.feeds import Viewer
+from emporium._core.ops.clock import SYSTEM
 from emporium.compat.request_buffer import Parse, RequestBuffer
-from emporium.http._overload.request_queue import QueuedRequest
-from emporium.http._web.feeds import Viewer
-from emporium.ops.clock import SYSTEM
 
 READ_BYTES: Final = 16 * 1024
 SEND_BUFFER_BYTES: Final = 128 * 1024

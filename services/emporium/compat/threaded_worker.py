@@ -9,11 +9,11 @@ The worker also keeps slow clients from tying up threads. gunicorn blocks a thre
 sends its request, reads the response and closes the connection. Here, one polling thread does all
 of that without blocking. It buffers a request, submits it to the thread pool once it is complete,
 and sends any part of the response that could not be sent at once. Only then does the connection's
-next request start. The polling thread also writes the event streams (`http/_web/feeds.py`), whose
+next request start. The polling thread also writes the event streams (`http/web/feeds.py`), whose
 clients are called viewers. Connections that exceed their deadlines are closed.
 
 A request needs a concurrency permit before it calls another process. If no permit is free, it waits
-in a queue without holding a thread (`http/_overload/request_queue.py`).
+in a queue without holding a thread (`http/overload/request_queue.py`).
 """
 
 from __future__ import annotations
@@ -32,21 +32,21 @@ from typing import Any, ClassVar
 
 from gunicorn.workers.gthread import ThreadWorker
 
+from emporium._core.http.overload.request_queue import Line, Queued, QueuedRequest, serving
+from emporium._core.http.process.parent_death import die_with_parent
+from emporium._core.http.server.malformed import RequestRefused
+from emporium._core.http.server.request_threads import RequestThreads
+from emporium._core.http.web.documents import ERROR_FORM
+from emporium._core.http.web.feeds import Follows
+from emporium._core.ops import descriptors
+from emporium._core.ops.clock import SYSTEM
+from emporium._core.ops.errors import FatalError
+from emporium._core.ops.lifecycle import PROCESS, leave_at_once
+from emporium._core.ops.telemetry import logs
+from emporium._core.ops.telemetry.request_load import REQUEST_LOAD
 from emporium.compat.malformed import parse_head, write_problem
 from emporium.compat.request_buffer import BufferState
 from emporium.compat.threaded_connections import READ_BYTES, Connection
-from emporium.http._overload.request_queue import Line, Queued, QueuedRequest, serving
-from emporium.http._process.parent_death import die_with_parent
-from emporium.http._server.malformed import RequestRefused
-from emporium.http._server.request_threads import RequestThreads
-from emporium.http._web.documents import ERROR_FORM
-from emporium.http._web.feeds import Follows
-from emporium.ops import descriptors
-from emporium.ops.clock import SYSTEM
-from emporium.ops.errors import FatalError
-from emporium.ops.lifecycle import PROCESS, leave_at_once
-from emporium.ops.telemetry import logs
-from emporium.ops.telemetry.request_load import REQUEST_LOAD
 
 ARRIVAL_MS = 10_000.0
 """How long a request may take to arrive. The timer starts when the connection is accepted, and

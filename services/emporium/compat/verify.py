@@ -3,11 +3,11 @@ changed."""
 
 from __future__ import annotations
 
-from emporium.admin._inspect import verify
-from emporium.admin._inspect.digests import Digest
-from emporium.admin._inspect.findings import Finding
-from emporium.admin._inspect.replay import ReplicaLog
-from emporium.local.folder import StoreFolder
+from emporium._tools.admin.inspect import verify
+from emporium._tools.admin.inspect.digests import Digest
+from emporium._tools.admin.inspect.findings import Finding
+from emporium._tools.admin.inspect.replay import ReplicaLog
+from emporium._tools.local.folder import StoreFolder
 
 __all__ = ["books_agree", "read_logs"]
 

@@ -1,1 +1,1 @@
-"""The messages and interfaces between roles."""
+"""The interface that an edition implements (docs/teaching/editions.md)."""

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from emporium.contracts._rules.attributes import ItemAttributes
+from emporium._core.contracts.rules.attributes import ItemAttributes
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +28,7 @@ class InitialItem:
     title: str
     on_sale: bool = True
     limit_per_customer: int = 0  # 0: no limit
-    attributes: ItemAttributes | None = field(default=None, repr=False)  # see `_rules/extended.py`
+    attributes: ItemAttributes | None = field(default=None, repr=False)  # see `rules/extended.py`
 
 
 @dataclass(frozen=True, slots=True)

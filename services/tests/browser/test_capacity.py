@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from emporium.local.folder import StoreFolder
+from emporium._tools.local.folder import StoreFolder
 from tests.browser import test_staff
 from tests.browser.browsing import Browser, reaches, says
 from tests.browser.running_store import RunningStore

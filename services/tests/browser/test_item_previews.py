@@ -7,7 +7,7 @@ from typing import Any, get_args
 
 import pytest
 
-from emporium.contracts._preview.records import Kind
+from emporium._core.contracts.preview.records import Kind
 from tests.browser import test_staff, test_ticket_shop
 from tests.browser.browsing import CONFIRM, Browser, reaches, says
 from tests.browser.running_store import RunningStore

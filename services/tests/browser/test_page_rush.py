@@ -4,10 +4,10 @@ import sys
 
 import pytest
 
-from emporium.lab.bench._page_rush import sale
-from emporium.lab.bench._page_rush.servers import NGINX
-from emporium.lab.bench._page_rush.visitors import Arrivals
-from emporium.lab.workload._crowd import Size
+from emporium._lab.bench.page_rush import sale
+from emporium._lab.bench.page_rush.servers import NGINX
+from emporium._lab.bench.page_rush.visitors import Arrivals
+from emporium._lab.workload.crowd import Size
 from tests.support.ticket_shop import EXAMPLES
 
 

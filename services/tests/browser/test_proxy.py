@@ -10,9 +10,9 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from emporium.lab.bench._page_rush.servers import NGINX
-from emporium.lab.bench._page_rush.servers import nginx as serve
-from emporium.local import ports
+from emporium._lab.bench.page_rush.servers import NGINX
+from emporium._lab.bench.page_rush.servers import nginx as serve
+from emporium._tools.local import ports
 from tests.browser import browsing, staff
 from tests.browser.browsing import BUY, LIVE, Browser, ordered, says
 from tests.browser.running_store import SMALL, RunningStore

@@ -15,7 +15,7 @@ import psutil
 import pytest
 import requests
 
-from emporium.lab.bench._page_rush.servers import NGINX, shop_behind_nginx
+from emporium._lab.bench.page_rush.servers import NGINX, shop_behind_nginx
 from emporium.testing import TemporaryStore
 from tests.browser.browsing import PHONE, picture
 from tests.support.ticket_shop import EXAMPLES, TicketShop

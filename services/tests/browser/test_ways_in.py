@@ -3,8 +3,8 @@
 import pytest
 
 from emporium import Client
-from emporium.contracts._rules.attribute_kinds import NO_OWN_LIMIT, TimeKind
-from emporium.contracts._rules.attributes import ITEM_KINDS
+from emporium._core.contracts.rules.attribute_kinds import NO_OWN_LIMIT, TimeKind
+from emporium._core.contracts.rules.attributes import ITEM_KINDS
 from tests.browser import test_staff
 from tests.browser.staff import READY, REVIEWED, agree, choose_uses, describe_item, enter, press
 from tests.browser.test_staff import signed_in
@@ -13,7 +13,7 @@ from tests.ways_in.matrix import Matrix, NotWrittenError, Way, prepare
 from tests.ways_in.python_ways import text_of
 
 store = test_staff.store
-FIELDS = SERVICES / "emporium/frontend/ui/page/staff/item-fields.js"
+FIELDS = SERVICES / "emporium/_roles/frontend/ui/page/staff/item-fields.js"
 REJECTED = 'form footer [data-state="rejected"]'
 
 

@@ -2,12 +2,12 @@
 
 import pytest
 
-from emporium.admin._local_store.environment import preset_environment
-from emporium.contracts.roles import ROLES
-from emporium.editions import find_edition
-from emporium.editions._design_names import NUMBERS
-from emporium.editions.files import read_items
-from emporium.ops.config import settings
+from emporium._core.contracts.roles import ROLES
+from emporium._core.ops.config import settings
+from emporium._roles.editions import find_edition
+from emporium._roles.editions.design_names import NUMBERS
+from emporium._roles.editions.files import read_items
+from emporium._tools.admin.local_store.environment import preset_environment
 from tests.support import chart
 
 

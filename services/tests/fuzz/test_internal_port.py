@@ -17,20 +17,20 @@ from random import Random
 
 import pytest
 
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages.catalog_requests import (
     ChangeItem,
     ForwardChange,
     RegisterOrders,
     RequestTake,
 )
-from emporium.ledger.json_text import BadState
-from emporium.net import frames
-from emporium.net.frames import FrameError
-from emporium.replication import effects as fx
-from emporium.replication import messages as m
-from emporium.replication.log import LogBroken
-from emporium.replication.states import InvariantError
-from emporium.replication.wire import Unsupported
+from emporium._core.ledger.json_text import BadState
+from emporium._core.net import frames
+from emporium._core.net.frames import FrameError
+from emporium._core.replication import effects as fx
+from emporium._core.replication import messages as m
+from emporium._core.replication.log.log import LogBroken
+from emporium._core.replication.states import InvariantError
+from emporium._core.replication.wire import Unsupported
 from tests.fuzz.group import Group, Member
 from tests.fuzz.messages import Odd
 from tests.support.catalog_data import DATA

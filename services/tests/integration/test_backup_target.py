@@ -2,8 +2,8 @@
 
 import pytest
 
-from emporium.cli import main as cli
-from emporium.local.folder import StoreFolder
+from emporium._cli import main as cli
+from emporium._tools.local.folder import StoreFolder
 from tests.support import store_history, store_journals
 from tests.support.store_history import History, write_disks
 from tests.support.store_journals import logs_with, write_store

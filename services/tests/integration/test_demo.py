@@ -16,12 +16,12 @@ from pathlib import Path
 import psutil
 import pytest
 
-from emporium.cli import main as cli
-from emporium.cli._commands.lab import demo
-from emporium.lab.cluster.local import LocalCluster
-from emporium.local import _forks
-from emporium.local.launcher import Launcher
-from emporium.local.readiness import wait_until_answers
+from emporium._cli import main as cli
+from emporium._cli.commands.lab import demo
+from emporium._lab.cluster.local import LocalCluster
+from emporium._tools.local import forks
+from emporium._tools.local.launcher import Launcher
+from emporium._tools.local.readiness import wait_until_answers
 from tests.support.up_process import SERVICES
 from tests.support.waiting import eventually
 
@@ -85,7 +85,7 @@ def test_demo(mark, monkeypatch, tmp_path, capsys):
     assert code == 0, text
     assert f"kill -9 {smallest}" in text
     assert "\x1b" not in text
-    _forks.close_servers()  # as at the end of the program
+    forks.close_servers()  # as at the end of the program
     assert marked(mark) == []
     report = json.loads((tmp_path / "demo" / "demo.json").read_text())
     assert report["passed"] is True

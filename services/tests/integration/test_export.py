@@ -7,13 +7,13 @@ import shutil
 
 import pytest
 
-from emporium.admin._inspect import tables
-from emporium.catalog.state_machine import data_set
-from emporium.cli.main import main
+from emporium._cli.main import main
+from emporium._core.ops.files import JOURNAL
+from emporium._roles.catalog.state_machine import data_set
+from emporium._roles.editions.files import parse_items
+from emporium._tools.admin.inspect import tables
+from emporium._tools.local.folder import StoreFolder, write_json
 from emporium.contracts.activity import InitialItem
-from emporium.editions.files import parse_items
-from emporium.local.folder import StoreFolder, write_json
-from emporium.ops.files import JOURNAL
 from tests.support import store_journals as journals
 from tests.support.sampling import sampled
 

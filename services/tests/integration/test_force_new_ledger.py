@@ -5,19 +5,19 @@ import re
 
 import pytest
 
-from emporium.contracts._messages import shop_requests as shop
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.contracts.messages.catalog_requests import (
     OrdersRegistered,
     Register,
     RegisterOrders,
     StockTaken,
     TakeConflict,
 )
-from emporium.contracts._messages.events import BASELINE, ItemBatch, ItemState
-from emporium.ledger.event_feed import read_feed
-from emporium.local.folder import NOT_PULLED, StoreFolder
-from emporium.replication import wire
-from emporium.replication.messages import COMMAND, SetLevel
+from emporium._core.contracts.messages.events import BASELINE, ItemBatch, ItemState
+from emporium._core.ledger.event_feed import read_feed
+from emporium._core.replication import wire
+from emporium._core.replication.messages import COMMAND, SetLevel
+from emporium._tools.local.folder import NOT_PULLED, StoreFolder
 from tests.support.catalog_data import START, change
 from tests.support.forced_groups import force, new_catalog, recovered
 from tests.support.store_history import History, data_files, key, write_disk, write_disks

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from emporium.replication import levels
+from emporium._core.replication.feature_levels import levels
 from tests.support.staff_desk import Desk
 
 pytestmark = pytest.mark.acceptance

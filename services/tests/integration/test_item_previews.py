@@ -7,8 +7,8 @@ from collections import Counter
 
 import pytest
 
-from emporium.cli._shared import item_changes
-from emporium.contracts._rules.supply_rules import NO_OWN_LIMIT
+from emporium._cli.shared import item_changes
+from emporium._core.contracts.rules.supply_rules import NO_OWN_LIMIT
 from tests.support.sampling import sampled
 from tests.support.staff_desk import Desk
 

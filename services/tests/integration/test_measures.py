@@ -13,29 +13,17 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium.cli._commands.lab import bench, evaluate
-from emporium.cli._shared.console import Console
-from emporium.cli.main import build_parser
-from emporium.lab.bench import (
-    _archiving,
-    _call_counts,
-    _connections,
-    _mass_expiry,
-    cost_by_tier,
-    failover,
-    lasting_faults,
-    one_request,
-    overload,
-    process_costs,
-    scale,
-    systems_under_test,
-    throughput,
-    viewers,
-    wrk,
-    wrk_workloads,
-)
-from emporium.lab.bench.throughput import Effort
-from emporium.lab.workload import generator
+from emporium._cli.commands.lab import bench, evaluate
+from emporium._cli.main import build_parser
+from emporium._cli.shared.console import Console
+from emporium._lab.bench import systems_under_test, wrk, wrk_workloads
+from emporium._lab.bench.course import cost_by_tier
+from emporium._lab.bench.faults import failover, lasting_faults
+from emporium._lab.bench.large_stores import archiving, mass_expiry, scale
+from emporium._lab.bench.load import connections, overload, throughput, viewers
+from emporium._lab.bench.load.throughput import Effort
+from emporium._lab.bench.profiling import call_counts, one_request, process_costs
+from emporium._lab.workload import generator
 from tests.support.shared_store import repaired
 
 pytestmark = pytest.mark.slow
@@ -195,16 +183,16 @@ def test_bench_measures_lasting_faults_and_a_busy_machine(console, tmp_path, mon
 @pytest.mark.long
 def test_bench_measures_mass_expiry(monkeypatch):
     """The holds are open until the measurement begins."""
-    open_holds, epochs = [], _mass_expiry.epoch_sum
+    open_holds, epochs = [], mass_expiry.epoch_sum
 
     def count(cluster):
-        open_holds.append(_mass_expiry._open_holds(cluster))
+        open_holds.append(mass_expiry._open_holds(cluster))
         return epochs(cluster)
 
-    monkeypatch.setattr(_mass_expiry, "epoch_sum", count)
-    monkeypatch.setattr(_mass_expiry, "QUICK", (400, 45))
-    monkeypatch.setattr(_mass_expiry, "HOLDS_PER_CUSTOMER", (4,))
-    found = {each.name: each.value for each in _mass_expiry.measure(print, quick=True)}
+    monkeypatch.setattr(mass_expiry, "epoch_sum", count)
+    monkeypatch.setattr(mass_expiry, "QUICK", (400, 45))
+    monkeypatch.setattr(mass_expiry, "HOLDS_PER_CUSTOMER", (4,))
+    found = {each.name: each.value for each in mass_expiry.measure(print, quick=True)}
     assert open_holds == [400, 0]
     assert found["4 per customer: throughput before"] > 0
 
@@ -213,9 +201,9 @@ def test_bench_measures_mass_expiry(monkeypatch):
 @pytest.mark.skipif(not shutil.which("wrk"), reason="requires wrk")
 def test_bench_measures_many_connections(monkeypatch):
     """Ratios refer to the smallest number of connections."""
-    monkeypatch.setattr(_connections, "CONNECTIONS", (4, 16))
-    monkeypatch.setattr(_connections, "SECONDS", 2)
-    found = {each.name: each.value for each in _connections.measure(print, quick=True)}
+    monkeypatch.setattr(connections, "CONNECTIONS", (4, 16))
+    monkeypatch.setattr(connections, "SECONDS", 2)
+    found = {each.name: each.value for each in connections.measure(print, quick=True)}
     ratio = found["16 connections: throughput"] / found["4 connections: throughput"]
     assert found["16 connections: relative throughput"] == pytest.approx(ratio)
 
@@ -235,7 +223,7 @@ def test_the_hold_workload_writes_no_audit_lines():
 @pytest.mark.skipif(not shutil.which("wrk"), reason="requires wrk")
 def test_checkouts_are_profiled_at_a_limited_rate():
     """The load creates its own items."""
-    load = _call_counts.Load(wrk_workloads.CHECKOUT, 4, 2, "off", rate=5)
+    load = call_counts.Load(wrk_workloads.CHECKOUT, 4, 2, "off", rate=5)
     with systems_under_test.store(1, "off") as store:
         load.warm_up(store, 1)
         result = load.run(store, 2)
@@ -276,8 +264,8 @@ def test_bench_measures_a_store_that_has_sold_a_lot(
 @pytest.mark.skipif(not shutil.which("wrk"), reason="requires wrk")
 def test_bench_measures_the_archive(monkeypatch, tmp_path):
     """It leaves no object in the target."""
-    monkeypatch.setattr(_archiving, "SECONDS", 2)
-    figures = _archiving.measure(print, quick=True, target=str(tmp_path))
+    monkeypatch.setattr(archiving, "SECONDS", 2)
+    figures = archiving.measure(print, quick=True, target=str(tmp_path))
     found = {each.name: each.value for each in figures}
     assert found["archiver CPU time"] > 0 and found["10,000 orders: restore"] > 0
     assert not list(tmp_path.rglob("*.gz"))

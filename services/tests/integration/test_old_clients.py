@@ -9,7 +9,7 @@ import sys
 import pytest
 import requests
 
-from emporium.lab.cluster.local import LocalCluster
+from emporium._lab.cluster.local import LocalCluster
 from emporium.testing import TemporaryStore
 from emporium_tools.releases import checkout
 from tests.support.in_process import run_here

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 import requests
 
-from emporium.editions import find_edition
-from emporium.lab.cluster.local import LocalCluster
+from emporium._lab.cluster.local import LocalCluster
+from emporium._roles.editions import find_edition
 from tests.support.waiting import eventually
 
 pytestmark = pytest.mark.local
@@ -20,7 +20,7 @@ from flask import Blueprint
 
 from emporium.contracts.activity import InitialItem, ItemUpdated
 from emporium.contracts.edition import Edition
-from emporium.http._web import web
+from emporium.http import web
 from emporium.ops import errors
 
 

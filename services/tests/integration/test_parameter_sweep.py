@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from emporium import editions
-from emporium.cli._commands.lab.sweep import run_parameter_sweep
-from emporium.cli._shared.console import Console
-from emporium.cli.main import build_parser
-from emporium.lab.bench import parameter_sweep
+from emporium._cli.commands.lab.sweep import run_parameter_sweep
+from emporium._cli.main import build_parser
+from emporium._cli.shared.console import Console
+from emporium._lab.bench.course import parameter_sweep
+from emporium._roles import editions
 
 pytestmark = [pytest.mark.slow, pytest.mark.local]
 

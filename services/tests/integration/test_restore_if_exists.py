@@ -6,15 +6,15 @@ from unittest import mock
 
 import pytest
 
-from emporium.admin._archive import presence, restore_replica
-from emporium.admin._archive.archiver import IDLE_MARK_MS
-from emporium.admin._backup import store_backup
-from emporium.admin._backup.object_store import open_target
-from emporium.cli.main import main
-from emporium.local.errors import LocalError
-from emporium.local.folder import StoreFolder, read_store
-from emporium.storage.data_folder import DataFolder, set_aside
-from emporium.storage.restore import placed_backup
+from emporium._cli.main import main
+from emporium._core.storage.data_folder import DataFolder, set_aside
+from emporium._core.storage.restore import placed_backup
+from emporium._tools.admin.archive import presence, restore_replica
+from emporium._tools.admin.archive.archiver import IDLE_MARK_MS
+from emporium._tools.admin.backup import store_backup
+from emporium._tools.admin.backup.object_store import open_target
+from emporium._tools.local.errors import LocalError
+from emporium._tools.local.folder import StoreFolder, read_store
 from tests.integration.test_cut_ledgers import replacement_in_a_full_hall
 from tests.support import s3_server
 from tests.support.archived_shop import HOUR, START, Shop, damage, restored

@@ -7,11 +7,11 @@ import json
 
 import pytest
 
-from emporium.cli._commands.lab import bench
-from emporium.cli._shared.console import Console
-from emporium.cli.main import build_parser
-from emporium.lab.bench import _rush
-from emporium.lab.workload._crowd import Size
+from emporium._cli.commands.lab import bench
+from emporium._cli.main import build_parser
+from emporium._cli.shared.console import Console
+from emporium._lab.bench.rush import rush
+from emporium._lab.workload.crowd import Size
 
 pytestmark = [pytest.mark.local, pytest.mark.slow]
 
@@ -22,7 +22,7 @@ def test_a_small_rush_sells_every_ticket_through_a_leader_kill(
 ) -> None:
     """Every check passes and every figure is measured, although checkouts are abandoned."""
     size = Size(buyers=600, connections=40, tickets=60, items=100, browsers=2, hold_s=2)
-    monkeypatch.setattr(_rush, "QUICK", size)
+    monkeypatch.setattr(rush, "QUICK", size)
     path = tmp_path / "bench.json"
     options = ["bench", "rush", "--quick", "--json", str(path), "--plots", str(tmp_path)]
     options += ["--ticket-types", "3", "--dashboards", "2", *flags]
@@ -31,7 +31,7 @@ def test_a_small_rush_sells_every_ticket_through_a_leader_kill(
     (result,) = json.loads(path.read_text("utf-8"))["rush"]
     assert result["checks"] and all(each["passed"] for each in result["checks"])
     figures = result["figures"]
-    assert set(figures) == set(_rush.FIGURES) and None not in figures.values()
+    assert set(figures) == set(rush.FIGURES) and None not in figures.values()
     assert figures["abandoned"] and figures["searches"] and figures["dashboard_updates"]
     assert result["answers"][-1][1] == buyers
     assert (tmp_path / "rush.svg").exists()

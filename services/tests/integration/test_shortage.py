@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from emporium.ops import descriptors
-from emporium.ops.errors import FatalError
+from emporium._core.ops import descriptors
+from emporium._core.ops.errors import FatalError
 from tests.integration.test_serve import Served, served
 from tests.support.sampling import sampled
 from tests.support.waiting import eventually

@@ -3,8 +3,8 @@
 import pytest
 
 from emporium import NO_OWN_LIMIT
-from emporium.catalog._items import item_writes
-from emporium.frontend.api._routes import items
+from emporium._roles.catalog.items import item_writes
+from emporium._roles.frontend.api.routes import items
 from tests.integration import test_item_previews
 from tests.support.frontend import TOKEN
 from tests.support.staff_desk import Desk

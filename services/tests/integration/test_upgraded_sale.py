@@ -11,9 +11,9 @@ import pytest
 import requests
 
 from emporium import Client
-from emporium.frontend.api._bodies.fields import MOST_ORDERS
-from emporium.lab.cluster.local import LocalCluster
-from emporium.local.folder import StoreFolder
+from emporium._lab.cluster.local import LocalCluster
+from emporium._roles.frontend.api.bodies.fields import MOST_ORDERS
+from emporium._tools.local.folder import StoreFolder
 from emporium_tools.releases import checkout
 from tests.support.in_process import run_here
 from tests.support.ticket_shop import TicketShop, customer_of, kill_leader, seats_over_time

@@ -28,6 +28,6 @@ def read(path: Path = FILE) -> dict[str, str]:
     return reasons
 
 
-def stale(reasons: dict[str, str], room: str, present: set[str]) -> list[str]:
-    """The room's accepted faults that its files don't have any more."""
-    return [key for key in reasons if key.startswith(f"{room}/") and key not in present]
+def stale(reasons: dict[str, str], package: str, present: set[str]) -> list[str]:
+    """The package's accepted faults that its files don't have any more."""
+    return [key for key in reasons if key.startswith(f"{package}/") and key not in present]

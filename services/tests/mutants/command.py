@@ -27,7 +27,7 @@ from tests.mutants import accepted
 from tests.mutants.measures import Measure, measured
 from tests.mutants.mutations import Mutant, mutants_of
 from tests.mutants.planting import NotPlantableError, plant
-from tests.mutants.witnesses import ROOMS, Witness, sources, tests, witnesses
+from tests.mutants.witnesses import PACKAGES, Witness, sources, tests, witnesses
 from tests.support.repository import SERVICES
 
 ENOUGH_PERCENT = 95.0
@@ -148,19 +148,20 @@ def say(text: str) -> None:
 def main(arguments: Sequence[str]) -> int:
     """The command's exit code: 0 when enough faults were seen and every accepted one is there."""
     parser = argparse.ArgumentParser(prog="python -m tests.mutants", description=__doc__)
-    parser.add_argument("room", choices=ROOMS)
+    parser.add_argument("package", choices=PACKAGES)
     parser.add_argument("--sample", default="100", help="how many faults, or all (default 100)")
     parser.add_argument("--seed", type=int, default=1, help="of the sample (default 1)")
     parser.add_argument("--part", default="", help="only files whose path has this text")
     options = parser.parse_args(arguments)
-    files = {file: mutants_of(SERVICES / "emporium" / file, file) for file in sources(options.room)}
+    package = PACKAGES[options.package]
+    files = {file: mutants_of(SERVICES / "emporium" / file, file) for file in sources(package)}
     every = [(tree, mutant) for tree, mutants in files.values() for mutant in mutants]
     reasons = accepted.read()
-    stale = accepted.stale(reasons, options.room, {mutant.key for _, mutant in every})
+    stale = accepted.stale(reasons, package, {mutant.key for _, mutant in every})
     open_ones = [one for one in every if one[1].key not in reasons and options.part in one[1].file]
     size = len(open_ones) if options.sample == "all" else min(int(options.sample), len(open_ones))
     chosen = random.Random(options.seed).sample(open_ones, size)
-    say(f"{options.room}: {len(every)} faults, {len(open_ones)} of them to choose from")
+    say(f"{options.package}: {len(every)} faults, {len(open_ones)} of them to choose from")
     trial = Trial(chosen)
     collecting = [
         "-q",

@@ -19,7 +19,13 @@ from tests.simulation.run import run_seed
 from tests.support.repository import SERVICES
 
 SEEDS = range(1, 41)
-ROOMS = ("replication", "leases", "catalog", "order", "cache")
+PACKAGES = {
+    "replication": "_core/replication",
+    "leases": "_core/leases",
+    "catalog": "_roles/catalog",
+    "order": "_roles/order",
+    "cache": "_roles/cache",
+}
 NOT_PURE = ("app.py", "wsgi.py", "client.py")  # adapters, threads: tested over HTTP, by processes
 PARTS = (
     "applier both_services cache* campaign_timer catalog* core* election first_start follower"
@@ -47,10 +53,10 @@ def tests() -> list[str]:
     return sorted(str(path) for path in found if not path.stem.endswith("_routes"))
 
 
-def sources(room: str) -> list[str]:
-    """The room's pure files, below services/emporium."""
+def sources(package: str) -> list[str]:
+    """A package's pure files, below services/emporium."""
     folder = SERVICES / "emporium"
-    paths = sorted((folder / room).rglob("*.py"))
+    paths = sorted((folder / package).rglob("*.py"))
     pure = [path for path in paths if path.name not in (*NOT_PURE, "__init__.py")]
     return [str(path.relative_to(folder)) for path in pure]
 

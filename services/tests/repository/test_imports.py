@@ -7,18 +7,19 @@ import sys
 
 import pytest
 
+from emporium._core.contracts.messages.events import Part
+from emporium._core.replication.wire import Record
 from emporium.compat.aliases import MODULES
 from emporium.compat.renames import NAMES
-from emporium.contracts._messages.events import Part
-from emporium.replication.wire import Record
 from tests.support import repository
 from tests.support.repository import modules, package_modules, refuse, shown
 
 ROLES = ("catalog", "order", "cache", "frontend")
 ENTRY_POINTS = re.compile(
     r"(.*\.)?(__init__|__main__|conftest|wsgi)|.*\.test_[a-z0-9_]+"
-    r"|emporium\.cli\._commands\.[\w.]+"  # loaded by name from the command table
-    rf"|emporium\.editions\.[a-z0-9_]+\.routes_({'|'.join(ROLES)})"
+    r"|emporium\._cli\.commands\.[\w.]+"  # loaded by name from the command table
+    r"|emporium\._core\.http\.serve"  # started under its documented path, as are the jobs
+    rf"|emporium\._roles\.editions\.[a-z0-9_]+\.routes_({'|'.join(ROLES)})"
 )
 
 

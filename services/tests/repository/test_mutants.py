@@ -9,13 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from emporium.replication.voters import majority
+from emporium._core.replication.membership.voters import majority
 from tests.mutants import accepted, command
 from tests.mutants.command import CAUGHT, ENDLESS, in_child, limit_time
 from tests.mutants.measures import measures_of
 from tests.mutants.mutations import Mutant, mutants_of
 from tests.mutants.planting import plant
-from tests.mutants.witnesses import PATTERNS, ROOMS, Witness, sources
+from tests.mutants.witnesses import PACKAGES, PATTERNS, Witness, sources
 from tests.support.parts import Parts
 from tests.support.repository import SERVICES
 
@@ -38,7 +38,7 @@ def mutants_in(folder: Path, text: str) -> list[Mutant]:
     """The mutants of a text."""
     path = folder / "thing.py"
     path.write_text(text, encoding="utf-8")
-    return mutants_of(path, "room/thing.py")[1]
+    return mutants_of(path, "package/thing.py")[1]
 
 
 def test_faults_of_a_small_property(tmp_path: Path) -> None:
@@ -74,7 +74,10 @@ def test_a_key_does_not_depend_on_the_place(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     ("file", "function"),
-    [("replication/voters.py", "majority"), ("replication/state.py", "ReplicaState.transferring")],
+    [
+        ("_core/replication/membership/voters.py", "majority"),
+        ("_core/replication/state.py", "ReplicaState.transferring"),
+    ],
 )
 def test_a_planted_fault_changes_loaded_code(file: str, function: str) -> None:
     """In a child process, a function and a property behave differently for all their users."""
@@ -126,7 +129,7 @@ def test_a_fault_that_waits_for_ever_is_caught(monkeypatch: pytest.MonkeyPatch) 
 
 def test_a_fault_meets_the_witnesses_that_run_its_statement() -> None:
     """A witness that only calls `majority` has nothing to say about other functions."""
-    file = "replication/voters.py"
+    file = "_core/replication/membership/voters.py"
     mutants = mutants_of(SERVICES / "emporium" / file, file)[1]
 
     def reached() -> int:
@@ -141,20 +144,20 @@ def test_a_fault_meets_the_witnesses_that_run_its_statement() -> None:
 def test_every_accepted_fault_has_a_reason_and_is_there() -> None:
     """A key without a fault in the current code is stale."""
     reasons = accepted.read()
-    for room in ROOMS:
+    for package in PACKAGES.values():
         present = {
             mutant.key
-            for file in sources(room)
+            for file in sources(package)
             for mutant in mutants_of(SERVICES / "emporium" / file, file)[1]
         }
-        assert accepted.stale(reasons, room, present) == []
+        assert accepted.stale(reasons, package, present) == []
 
 
 def test_an_accepted_fault_without_a_reason_is_refused(tmp_path: Path) -> None:
     """The error has the key; a repeated key is refused, too."""
     path = tmp_path / "accepted.txt"
-    path.write_text("room/a.py f: x => y\n", encoding="utf-8")
-    with pytest.raises(ValueError, match=r"no reason below room/a\.py"):
+    path.write_text("package/a.py f: x => y\n", encoding="utf-8")
+    with pytest.raises(ValueError, match=r"no reason below package/a\.py"):
         accepted.read(path)
     path.write_text("k\n    why\nk\n    why\n", encoding="utf-8")
     with pytest.raises(ValueError, match="3: there twice: k"):

@@ -9,11 +9,12 @@ from types import SimpleNamespace
 
 import pytest
 
+from emporium._core.ops.errors import SettingsError
+from emporium._roles.order import wsgi
+from emporium._tools.local import layout
 from emporium.compat.aliases import MODULES
+from emporium.compat.packages import MovedPackage
 from emporium.compat.renames import NAMES
-from emporium.local import layout
-from emporium.ops.errors import SettingsError
-from emporium.order import wsgi
 from emporium_tools.releases import checkout
 from tests.support.sampling import sampled
 
@@ -68,8 +69,9 @@ def test_an_alias_is_its_target():
     """Patching a module under its released path affects the product."""
     for released, (target, *_) in MODULES.items():
         module = importlib.import_module(f"emporium.{released}")
-        assert module is importlib.import_module(f"emporium.{target}")
-        assert module.__spec__.name == f"emporium.{target}"
+        if not isinstance(module, MovedPackage):
+            assert module is importlib.import_module(f"emporium.{target}")
+            assert module.__spec__.name == f"emporium.{target}"
 
 
 @pytest.mark.parametrize(

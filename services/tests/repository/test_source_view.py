@@ -28,15 +28,15 @@ class Given(Module):
 
 def given() -> Module:
     """The module `catalog/rule.py`, which exists only here."""
-    return Given(SERVICES / "emporium" / "catalog" / "rule.py")
+    return Given(SERVICES / "emporium/_roles/catalog" / "rule.py")
 
 
 def test_a_module_knows_its_name_and_room() -> None:
     """Both follow from its path."""
-    assert given().name == "emporium.catalog.rule"
-    assert given().room == "catalog"
-    assert Module(SERVICES / "emporium" / "order" / "__init__.py").name == "emporium.order"
-    assert Module(SERVICES / "tests" / "conftest.py").room == ""
+    assert given().name == "emporium._roles.catalog.rule"
+    assert given().part == "catalog"
+    assert Module(SERVICES / "emporium/_cli/__init__.py").name == "emporium._cli"
+    assert Module(SERVICES / "tests" / "conftest.py").part == ""
 
 
 def test_imports_are_full_names() -> None:
@@ -46,10 +46,10 @@ def test_imports_are_full_names() -> None:
         "os.path",
         "datetime",
         "datetime.datetime",
-        "emporium.catalog",
-        "emporium.catalog.wire",
-        "emporium.ops",
-        "emporium.ops.errors",
+        "emporium._roles.catalog",
+        "emporium._roles.catalog.wire",
+        "emporium._roles.ops",
+        "emporium._roles.ops.errors",
     ]
 
 

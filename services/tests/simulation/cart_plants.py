@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from emporium.catalog._idempotency.overflow import Overflow
+from emporium._roles.catalog.idempotency.overflow import Overflow
 from tests.simulation.planting import Plant
 from tests.simulation.plants import PLANTS
 
@@ -42,4 +42,6 @@ CART_PLANTS = (
 def concerns_orders(plant):
     """Whether the bug is in code that an order passes, rather than in consensus or the cache."""
     owner = getattr(plant.owner, "__module__", plant.owner.__name__)
-    return owner.startswith(("emporium.order", "emporium.catalog")) or plant.rule.startswith("3.")
+    return owner.startswith(
+        ("emporium._roles.order", "emporium._roles.catalog")
+    ) or plant.rule.startswith("3.")

@@ -6,8 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from emporium.client.orders import BUY, READ, RESTOCK, SELL
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages.catalog_requests import (
     ChangeItem,
     ItemChanged,
     ItemFound,
@@ -15,7 +14,7 @@ from emporium.contracts._messages.catalog_requests import (
     ItemView,
     Sale,
 )
-from emporium.contracts._messages.order_requests import (
+from emporium._core.contracts.messages.order_requests import (
     OrderFound,
     OrderMissing,
     OrderRecorded,
@@ -24,10 +23,11 @@ from emporium.contracts._messages.order_requests import (
     PurchaseFound,
     PurchaseRefused,
 )
-from emporium.contracts._messages.shop_requests import OrderResult, PlaceOrder, Rejection
-from emporium.contracts._rules.plain_purchases import as_cart
-from emporium.lab.checkers.history import OK, REFUSED, UNKNOWN, Operation
-from emporium.ops.errors import EmporiumError
+from emporium._core.contracts.messages.shop_requests import OrderResult, PlaceOrder, Rejection
+from emporium._core.contracts.rules.plain_purchases import as_cart
+from emporium._core.ops.errors import EmporiumError
+from emporium._lab.checkers.history import OK, REFUSED, UNKNOWN, Operation
+from emporium.client.orders import BUY, READ, RESTOCK, SELL
 from tests.simulation.frontend import Frontend
 from tests.simulation.plan import ITEMS
 from tests.simulation.world import NANOSECONDS, SimulationFailure, World

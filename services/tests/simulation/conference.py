@@ -5,18 +5,18 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from emporium.contracts._messages import shop_requests as shop
-from emporium.contracts._messages.catalog_requests import Order
-from emporium.contracts._messages.events import CANCELLED, CONFIRMED, HELD
-from emporium.contracts._messages.offers import Offers, ReadOffers
-from emporium.contracts._rules.extended import (
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.contracts.messages.catalog_requests import Order
+from emporium._core.contracts.messages.events import CANCELLED, CONFIRMED, HELD
+from emporium._core.contracts.messages.offers import Offers, ReadOffers
+from emporium._core.contracts.rules.extended import (
     batch_of,
     editing,
     order_attributes,
     with_item_values,
     with_later,
 )
-from emporium.frontend.api._routes.availability import availability
+from emporium._roles.frontend.api.routes.availability import availability
 from tests.simulation.clock import WALL_START_MS
 from tests.simulation.shoppers import ACTIONS, CUSTOMERS, PROBED_ITEM, Shopper
 

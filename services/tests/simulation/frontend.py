@@ -6,10 +6,10 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Protocol
 
-from emporium.contracts._health.leaders import NO_REPLICA
-from emporium.contracts._messages import shop_requests as shop
-from emporium.contracts._messages.cache_requests import item_key, topic_key
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.health.leaders import NO_REPLICA
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.contracts.messages.cache_requests import item_key, topic_key
+from emporium._core.contracts.messages.catalog_requests import (
     ChangeItem,
     ItemChanged,
     ItemFound,
@@ -21,8 +21,8 @@ from emporium.contracts._messages.catalog_requests import (
     TakeConflict,
     TakeRefused,
 )
-from emporium.contracts._messages.offers import ReadOffers
-from emporium.contracts._messages.order_requests import (
+from emporium._core.contracts.messages.offers import ReadOffers
+from emporium._core.contracts.messages.order_requests import (
     FindPurchase,
     OrderFound,
     OrderMissing,
@@ -33,10 +33,10 @@ from emporium.contracts._messages.order_requests import (
     PurchaseRefused,
     ReadOrder,
 )
-from emporium.frontend.routing.tries import MOST_TRIES, Tries
-from emporium.frontend.routing.view import ClusterChange, ObservedLeader
-from emporium.ops import errors
-from emporium.replication import levels
+from emporium._core.ops import errors
+from emporium._core.replication.feature_levels import levels
+from emporium._roles.frontend.routing.tries import MOST_TRIES, Tries
+from emporium._roles.frontend.routing.view import ClusterChange, ObservedLeader
 from tests.simulation.holders import Cache, CacheClient, Process
 
 if TYPE_CHECKING:

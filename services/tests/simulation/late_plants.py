@@ -8,22 +8,22 @@ from typing import Any
 
 from msgspec import structs
 
-from emporium.catalog import state_machine
-from emporium.catalog.service import CatalogService
-from emporium.contracts._messages.catalog_requests import TakeRefused
-from emporium.contracts._messages.shop_requests import Rejection
-from emporium.frontend.routing.tries import Tries
-from emporium.leases.holder import LeaseHolder
-from emporium.leases.manager import LeaseManager
-from emporium.replication._pieces import Batch
-from emporium.replication.applier import Applier
-from emporium.replication.election import Election
-from emporium.replication.events import TimeoutNowReceived
-from emporium.replication.messages import ReturnLease
-from emporium.replication.reads import Reads
-from emporium.replication.replicator import Replicator
-from emporium.replication.transfer import LeadershipTransfer
-from emporium.storage.memory_journal import MemoryJournal
+from emporium._core.contracts.messages.catalog_requests import TakeRefused
+from emporium._core.contracts.messages.shop_requests import Rejection
+from emporium._core.leases.holder import LeaseHolder
+from emporium._core.leases.manager import LeaseManager
+from emporium._core.replication.election.election import Election
+from emporium._core.replication.election.transfer import LeadershipTransfer
+from emporium._core.replication.events import TimeoutNowReceived
+from emporium._core.replication.log.applier import Applier
+from emporium._core.replication.log.replicator import Replicator
+from emporium._core.replication.messages import ReturnLease
+from emporium._core.replication.reads.reads import Reads
+from emporium._core.replication.snapshots.pieces import Batch
+from emporium._core.storage.memory_journal import MemoryJournal
+from emporium._roles.catalog import state_machine
+from emporium._roles.catalog.service import CatalogService
+from emporium._roles.frontend.routing.tries import Tries
 from tests.simulation.planting import Plant
 
 

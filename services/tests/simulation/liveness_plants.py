@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from emporium.frontend.routing.view import ClusterView
-from emporium.replication.transfer import LeadershipTransfer
+from emporium._core.replication.election.transfer import LeadershipTransfer
+from emporium._roles.frontend.routing.view import ClusterView
 from tests.simulation.planting import Plant, always
 
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
-from emporium.replication import effects as fx
-from emporium.replication.election import Election
-from emporium.replication.events import TimeoutNowReceived
-from emporium.replication.follower import Follower
-from emporium.replication.leadership import Leadership
-from emporium.replication.policies.raft import Raft
-from emporium.replication.states import State
+from emporium._core.replication import effects as fx
+from emporium._core.replication.election.election import Election
+from emporium._core.replication.election.policies.raft import Raft
+from emporium._core.replication.events import TimeoutNowReceived
+from emporium._core.replication.log.follower import Follower
+from emporium._core.replication.log.leadership import Leadership
+from emporium._core.replication.states import State
 from tests.simulation.planting import Plant, always
 
 YES, EQUAL, NO_REASON = True, 0.0, ""

@@ -12,11 +12,11 @@ from __future__ import annotations
 from collections import deque
 from typing import TYPE_CHECKING
 
-from emporium.contracts._health.leaders import NO_REPLICA
-from emporium.frontend.routing.picker import Picker
-from emporium.replication import effects as fx
-from emporium.replication.messages import Nominate
-from emporium.replication.policies import policy_of
+from emporium._core.contracts.health.leaders import NO_REPLICA
+from emporium._core.replication import effects as fx
+from emporium._core.replication.election.policies import policy_of
+from emporium._core.replication.messages import Nominate
+from emporium._roles.frontend.routing.picker import Picker
 from tests.simulation.holders import Process
 
 if TYPE_CHECKING:

@@ -4,9 +4,9 @@ import itertools
 
 import pytest
 
-from emporium.contracts._messages import shop_requests as shop
-from emporium.contracts._messages.catalog_requests import ItemFound
-from emporium.replication.messages import ChooseLeader
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.contracts.messages.catalog_requests import ItemFound
+from emporium._core.replication.messages import ChooseLeader
 from tests.simulation.plan import MODES
 from tests.simulation.small_shop import Shop
 

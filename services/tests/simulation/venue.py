@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from emporium.contracts._messages import shop_requests as shop
-from emporium.contracts._messages.events import ItemState
-from emporium.contracts._rules.extended import batch_of, editing, with_item_values, with_later
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.contracts.messages.events import ItemState
+from emporium._core.contracts.rules.extended import batch_of, editing, with_item_values, with_later
 from tests.simulation.clients import TOPICS
 from tests.simulation.conference import TICKETS, Attendee
 

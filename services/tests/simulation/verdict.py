@@ -5,17 +5,21 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
-from emporium.admin._inspect.digests import AutomaticRestock, Digest
-from emporium.admin._inspect.findings import Finding
+from emporium._core.contracts.messages.catalog_requests import Sale
+from emporium._core.contracts.messages.events import HELD
+from emporium._core.contracts.messages.order_requests import (
+    OrderRecorded,
+    Purchase,
+    PurchaseRefused,
+)
+from emporium._core.contracts.rules.used_items import used_lines
+from emporium._core.ledger.order_book import OrderBook
+from emporium._core.ledger.records import order_change_of, order_of
+from emporium._core.replication.settings import DRIFT
+from emporium._lab.checkers import conservation, linearizability
+from emporium._tools.admin.inspect.digests import AutomaticRestock, Digest
+from emporium._tools.admin.inspect.findings import Finding
 from emporium.client.orders import Line, Order
-from emporium.contracts._messages.catalog_requests import Sale
-from emporium.contracts._messages.events import HELD
-from emporium.contracts._messages.order_requests import OrderRecorded, Purchase, PurchaseRefused
-from emporium.contracts._rules.used_items import used_lines
-from emporium.lab.checkers import conservation, linearizability
-from emporium.ledger.order_book import OrderBook
-from emporium.ledger.records import order_change_of, order_of
-from emporium.replication.settings import DRIFT
 from tests.simulation.clock import WALL_START_MS
 from tests.simulation.plan import ITEMS
 from tests.simulation.replica import Replica

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
-from emporium.replication.election import Election
-from emporium.replication.membership import Membership
-from emporium.replication.messages import ChangeVoters
-from emporium.replication.voters import Voters, majority
+from emporium._core.replication.election.election import Election
+from emporium._core.replication.membership.membership import Membership
+from emporium._core.replication.membership.voters import Voters, majority
+from emporium._core.replication.messages import ChangeVoters
 from tests.simulation.replica import Replica
 from tests.simulation.scripts import Script, _cut, _mend, _opened, _state, follow
 

@@ -2,12 +2,12 @@
 
 from msgspec.structs import asdict, replace
 
-from emporium.contracts._messages import reports
-from emporium.contracts._messages import shop_requests as shop
-from emporium.contracts._messages.catalog_requests import ItemDetails, ItemFound, Order
-from emporium.contracts._messages.events import EVENTS_LEVEL, Line
-from emporium.contracts._messages.offers import ReadOffers, offers_of
-from emporium.replication.messages import LevelHeartbeat
+from emporium._core.contracts.messages import reports
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.contracts.messages.catalog_requests import ItemDetails, ItemFound, Order
+from emporium._core.contracts.messages.events import EVENTS_LEVEL, Line
+from emporium._core.contracts.messages.offers import ReadOffers, offers_of
+from emporium._core.replication.messages import LevelHeartbeat
 from tests.support.fake_store import STAMP, FakeStore
 from tests.support.fakes import heartbeat
 from tests.support.frontend import make_frontend

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import json
 
-from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages.catalog_requests import (
     BUY,
     Change,
     ChangeItem,
@@ -16,7 +15,8 @@ from emporium.contracts._messages.catalog_requests import (
     Take,
     TakeStock,
 )
-from emporium.replication import wire
+from emporium._core.replication import wire
+from emporium._roles.catalog.state_machine import CatalogState
 
 START = 1_700_000_000_000  # a stamp
 FAR = START + 10**9

@@ -41,13 +41,13 @@ from copy import deepcopy
 from dataclasses import dataclass, field
 from typing import Any
 
-from emporium.leases.manager import LeaseManager
-from emporium.replication import effects as fx
-from emporium.replication import messages as m
-from emporium.replication._halting import Halt
-from emporium.replication.core import Core
-from emporium.replication.settings import CoreSettings
-from emporium.storage.memory_journal import MemoryJournal, open_memory
+from emporium._core.leases.manager import LeaseManager
+from emporium._core.replication import effects as fx
+from emporium._core.replication import messages as m
+from emporium._core.replication.core import Core
+from emporium._core.replication.log.halting import Halt
+from emporium._core.replication.settings import CoreSettings
+from emporium._core.storage.memory_journal import MemoryJournal, open_memory
 from tests.support.core_script_words import Words
 
 SETTINGS = {"heartbeat_interval_ms": 100.0, "failure_timeout_ms": 400.0, "lease_ms": 0.0}

@@ -9,10 +9,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
-from emporium.editions.activity import line_of
-from emporium.node.node import GroupMember, Service, Timed
-from emporium.replication._proofs import HasProofs, Proofs
-from emporium.replication.effects import (
+from emporium._core.node.node import GroupMember, Service, Timed
+from emporium._core.replication.effects import (
     DONE,
     READY,
     UNKNOWN,
@@ -23,8 +21,10 @@ from emporium.replication.effects import (
     Request,
     Seen,
 )
-from emporium.replication.messages import Heartbeat
-from emporium.replication.state_machine import Outcome
+from emporium._core.replication.messages import Heartbeat
+from emporium._core.replication.snapshots.proofs import HasProofs, Proofs
+from emporium._core.replication.state_machine import Outcome
+from emporium._roles.editions.activity import line_of
 
 
 class Machine(Protocol):

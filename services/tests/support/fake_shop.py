@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 from werkzeug import Request, Response
 
-from emporium.contracts._messages.catalog_requests import ItemView
+from emporium._core.contracts.messages.catalog_requests import ItemView
 from tests.support.fake_server import forward, json_response, serve
 from tests.support.fake_store import INDEX, FakeStore
 from tests.support.frontend import make_frontend

@@ -16,14 +16,14 @@ from collections.abc import Iterable
 
 from msgspec.structs import replace
 
-from emporium.contracts._messages.cache_requests import (
+from emporium._core.contracts.messages.cache_requests import (
     CacheMiss,
     LookupCache,
     PutCache,
     SearchCache,
     Stored,
 )
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages.catalog_requests import (
     AskDigest,
     AskLedgerLength,
     ChangeItem,
@@ -40,10 +40,10 @@ from emporium.contracts._messages.catalog_requests import (
     TakeConflict,
     TakeRefused,
 )
-from emporium.contracts._messages.failures import LevelTooLow, Malformed
-from emporium.contracts._messages.fault_requests import ChangeFaults, FaultsInForce
-from emporium.contracts._messages.offers import ReadOffers
-from emporium.contracts._messages.order_requests import (
+from emporium._core.contracts.messages.failures import LevelTooLow, Malformed
+from emporium._core.contracts.messages.fault_requests import ChangeFaults, FaultsInForce
+from emporium._core.contracts.messages.offers import ReadOffers
+from emporium._core.contracts.messages.order_requests import (
     AskOrderDigest,
     FindPurchase,
     OrderDigest,
@@ -58,21 +58,16 @@ from emporium.contracts._messages.order_requests import (
     PurchaseRefused,
     ReadOrder,
 )
-from emporium.contracts._messages.reports import (
+from emporium._core.contracts.messages.reports import (
     ListNewest,
     ListUsers,
     ReadFigures,
     ReadHistory,
     ReadSales,
 )
-from emporium.contracts._messages.shop_requests import ShopRecord
-from emporium.contracts._rules.extended import LevelProbe
-from emporium.replication.messages import (
-    NOT_READY,
-    ChangeRefused,
-    ChooseLeader,
-    LeaderChosen,
-)
+from emporium._core.contracts.messages.shop_requests import ShopRecord
+from emporium._core.contracts.rules.extended import LevelProbe
+from emporium._core.replication.messages import NOT_READY, ChangeRefused, ChooseLeader, LeaderChosen
 
 STAMP = 1_700_000_000_000
 PAGE_ORDERS = 256

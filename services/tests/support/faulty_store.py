@@ -14,10 +14,10 @@ from pathlib import Path
 
 import requests
 
-from emporium.local.folder import StoreFolder
-from emporium.local.launcher import Launcher
-from emporium.local.readiness import status_of
-from emporium.ops.files import replace_file
+from emporium._core.ops.files import replace_file
+from emporium._tools.local.folder import StoreFolder
+from emporium._tools.local.launcher import Launcher
+from emporium._tools.local.readiness import status_of
 from tests.support.up_process import SERVICES, Up, config_text
 from tests.support.waiting import eventually
 

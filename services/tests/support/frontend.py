@@ -9,31 +9,31 @@ from unittest.mock import patch
 import pytest
 from flask.testing import FlaskClient
 
+from emporium._core.http.overload.rates import PurchaseRate
+from emporium._core.http.overload.request_queue import RequestPermits
+from emporium._core.http.web import web
+from emporium._core.http.web.feeds import Feed
+from emporium._core.ops.clock import ManualClock
+from emporium._roles.editions import find_edition
+from emporium._roles.frontend.api.openapi import document as openapi
+from emporium._roles.frontend.api.routes.cluster_events import Live
+from emporium._roles.frontend.api.routes.response_cache import ResponseCache
+from emporium._roles.frontend.app import create_app
+from emporium._roles.frontend.dependencies import FrontendDependencies
+from emporium._roles.frontend.monitor.audit import Auditor
+from emporium._roles.frontend.monitor.checks import Checks
+from emporium._roles.frontend.monitor.controls import Controls
+from emporium._roles.frontend.monitor.fault_watch import FaultWatch
+from emporium._roles.frontend.monitor.observer import HEARING_MS, ClusterObserver, NoPeers
+from emporium._roles.frontend.monitor.peers import Peers
+from emporium._roles.frontend.monitor.sales_meter import SalesMeter
+from emporium._roles.frontend.routing.cluster_client import ClusterClient
+from emporium._roles.frontend.routing.copies import Copies, NoCopies
+from emporium._roles.frontend.routing.purchasing import Writer
+from emporium._roles.frontend.routing.reading import Reader
+from emporium._roles.frontend.routing.view import ClusterView
+from emporium._roles.frontend.wsgi import _loop_lines
 from emporium.contracts.edition import COURSE
-from emporium.editions import find_edition
-from emporium.frontend.api._openapi import document as openapi
-from emporium.frontend.api._routes.cluster_events import Live
-from emporium.frontend.api._routes.response_cache import ResponseCache
-from emporium.frontend.app import create_app
-from emporium.frontend.dependencies import FrontendDependencies
-from emporium.frontend.monitor.audit import Auditor
-from emporium.frontend.monitor.checks import Checks
-from emporium.frontend.monitor.controls import Controls
-from emporium.frontend.monitor.fault_watch import FaultWatch
-from emporium.frontend.monitor.observer import HEARING_MS, ClusterObserver, NoPeers
-from emporium.frontend.monitor.peers import Peers
-from emporium.frontend.monitor.sales_meter import SalesMeter
-from emporium.frontend.routing.cluster_client import ClusterClient
-from emporium.frontend.routing.copies import Copies, NoCopies
-from emporium.frontend.routing.purchasing import Writer
-from emporium.frontend.routing.reading import Reader
-from emporium.frontend.routing.view import ClusterView
-from emporium.frontend.wsgi import _loop_lines
-from emporium.http._overload.rates import PurchaseRate
-from emporium.http._overload.request_queue import RequestPermits
-from emporium.http._web import web
-from emporium.http._web.feeds import Feed
-from emporium.ops.clock import ManualClock
 from tests.support.contract import CheckedClient
 from tests.support.fake_store import FakeStore
 from tests.support.fakes import FakeConnections, FakeSupervisor

@@ -8,9 +8,9 @@ import re
 import threading
 from typing import Any
 
-from emporium.contracts.roles import GROUPS
-from emporium.lab.cluster import fault_injection
-from emporium.lab.cluster.port import KILL, LOSE_DISK, FaultInjectionError, MemberStatus
+from emporium._core.contracts.roles import GROUPS
+from emporium._lab.cluster import fault_injection
+from emporium._lab.cluster.port import KILL, LOSE_DISK, FaultInjectionError, MemberStatus
 from tests.support.fake_cluster import FakeCluster
 from tests.support.fake_replicas import Process, ReplicatedStore
 

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from emporium.http import serve
-from emporium.node import row_copying
-from emporium.ops.files import sync_file
+from emporium._core.http import serve
+from emporium._core.node import row_copying
+from emporium._core.ops.files import sync_file
 
 _synced = list[Path]()
 

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import json
 
-from emporium.admin._backup.store_backup import StoreBackup
-from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._messages.catalog_requests import BUY, Sale
-from emporium.contracts._messages.order_requests import RecordSales
-from emporium.ledger.sales import next_chain, row_for_new_group
-from emporium.order.state_machine import OrderState
-from emporium.replication import wire
-from emporium.storage.backup import Backup
+from emporium._core.contracts.messages.catalog_requests import BUY, Sale
+from emporium._core.contracts.messages.order_requests import RecordSales
+from emporium._core.ledger.sales import next_chain, row_for_new_group
+from emporium._core.replication import wire
+from emporium._core.storage.backup import Backup
+from emporium._roles.catalog.state_machine import CatalogState
+from emporium._roles.order.state_machine import OrderState
+from emporium._tools.admin.backup.store_backup import StoreBackup
 
 ITEM = "4"
 STOCK = 1_000_000

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from emporium.leases.manager import LeaseManager
-from emporium.replication import effects as fx
-from emporium.replication import messages as m
-from emporium.replication.core import Core
-from emporium.replication.settings import CoreSettings
-from emporium.replication.state_machine import Outcome
+from emporium._core.leases.manager import LeaseManager
+from emporium._core.replication import effects as fx
+from emporium._core.replication import messages as m
+from emporium._core.replication.core import Core
+from emporium._core.replication.settings import CoreSettings
+from emporium._core.replication.state_machine import Outcome
 from tests.support.core_script import WALL_MS
 from tests.support.core_script_words import Words
 

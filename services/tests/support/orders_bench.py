@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from msgspec.structs import astuple, replace
 
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages.catalog_requests import (
     BUY,
     LedgerPart,
     OrdersRegistered,
@@ -20,18 +20,22 @@ from emporium.contracts._messages.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
-from emporium.contracts._messages.order_requests import OrderRecorded, Purchase, PurchaseRefused
-from emporium.contracts._messages.shop_requests import (
+from emporium._core.contracts.messages.order_requests import (
+    OrderRecorded,
+    Purchase,
+    PurchaseRefused,
+)
+from emporium._core.contracts.messages.shop_requests import (
     OrderResult,
     PlaceOrder,
     Rejection,
     SubmitOrder,
 )
-from emporium.contracts._rules.plain_purchases import as_cart
-from emporium.ledger.records import order_of
-from emporium.order.service import OrderService
-from emporium.order.state_machine import OrderState
-from emporium.replication.effects import Call
+from emporium._core.contracts.rules.plain_purchases import as_cart
+from emporium._core.ledger.records import order_of
+from emporium._core.replication.effects import Call
+from emporium._roles.order.service import OrderService
+from emporium._roles.order.state_machine import OrderState
 from tests.support.catalog_data import FAR, START, sales_of
 from tests.support.fake_context import FakeContext, Replica, Said, heartbeat
 

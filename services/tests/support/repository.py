@@ -22,7 +22,7 @@ SKIPPED: Final = frozenset(
     " __pycache__ build data dist node_modules output".split()
 )
 # ... but these are ours in spite of their names.
-KEPT: Final = frozenset({SERVICES / PACKAGE / "editions" / "bookstore" / "data"})
+KEPT: Final = frozenset({SERVICES / PACKAGE / "_roles/editions/bookstore/data"})
 BINARY: Final = frozenset({".png", ".jpg", ".gif", ".ico", ".tgz", ".gz", ".db", ".pdf", ".lock"})
 
 
@@ -100,10 +100,12 @@ class Module:
         return ".".join(parts[:-1] if parts[-1] == "__init__" else parts)
 
     @property
-    def room(self) -> str:
-        """The part of the package: replication, runtime, catalog ...; empty outside of it."""
-        parts = self.name.split(".")
-        return parts[1] if parts[0] == PACKAGE and len(parts) > 1 else ""
+    def part(self) -> str:
+        """The part of the package, such as replication, catalog or _lab; empty outside of it."""
+        package, *below = self.name.split(".")
+        if package != PACKAGE or not below:
+            return ""
+        return below[1] if below[0] in {"_core", "_roles", "_tools"} and below[1:] else below[0]
 
     @property
     def file(self) -> str:
@@ -192,10 +194,10 @@ def modules() -> tuple[Module, ...]:
     return tuple(Module(path) for path in files(".py"))
 
 
-def package_modules(*rooms: str) -> list[Module]:
-    """The files of the package, all or those of some rooms."""
+def package_modules(*parts: str) -> list[Module]:
+    """The files of the package, all or those of some parts."""
     ours = [module for module in modules() if module.name.split(".")[0] == PACKAGE]
-    return [module for module in ours if not rooms or module.room in rooms]
+    return [module for module in ours if not parts or module.part in parts]
 
 
 _LINK: Final = re.compile(r"(?<!\\)!?\[[^\]]*\]\(\s*<?([^)\s>]+)>?(?:\s+\"[^\"]*\")?\s*\)")

@@ -10,7 +10,7 @@ import sys
 from contextlib import ExitStack, closing
 
 import emporium
-from emporium.lab.cluster.local import LocalCluster
+from emporium.lab.cluster.local import LocalCluster  # a path that release 0.6.0 has too
 
 COUNTS = {"frontend": 1, "catalog": 1, "order": 1}
 ITEMS = "init,1,500,10,books,a book\ninit,2,0,10,books,sold out\ninit,3,1,10,books,the last\n"

@@ -4,10 +4,10 @@ import csv
 import io
 from contextlib import contextmanager, nullcontext
 
-from emporium.admin._importing.item_export import exported_pages
-from emporium.cli._commands.shop import edit_item, import_items, items
-from emporium.frontend.monitor.audit import FRESH_MS
-from emporium.replication import levels
+from emporium._cli.commands.shop import edit_item, import_items, items
+from emporium._core.replication.feature_levels import levels
+from emporium._roles.frontend.monitor.audit import FRESH_MS
+from emporium._tools.admin.importing.item_export import exported_pages
 from tests.integration.test_season import WiredStore
 from tests.support.frontend import TOKEN
 from tests.support.wired_frontend import WiredFrontend

@@ -5,17 +5,18 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 
-from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.contracts._messages import shop_requests as shop
-from emporium.contracts._messages.catalog_requests import Register, RegisterOrders
-from emporium.contracts._messages.events import EVENTS_LEVEL, ItemState
-from emporium.contracts._messages.order_requests import RecordSales
-from emporium.local.folder import StoreFolder, write_json
-from emporium.ops.files import JOURNAL
-from emporium.replication import levels, wire
-from emporium.replication.effects import Persist
-from emporium.replication.messages import COMMAND, NOOP, Entry, SetLevel
-from emporium.storage.journal import Journal
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.contracts.messages.catalog_requests import Register, RegisterOrders
+from emporium._core.contracts.messages.events import EVENTS_LEVEL, ItemState
+from emporium._core.contracts.messages.order_requests import RecordSales
+from emporium._core.ops.files import JOURNAL
+from emporium._core.replication import wire
+from emporium._core.replication.effects import Persist
+from emporium._core.replication.feature_levels import levels
+from emporium._core.replication.messages import COMMAND, NOOP, Entry, SetLevel
+from emporium._core.storage.journal import Journal
+from emporium._roles.catalog.state_machine import CatalogState, data_set
+from emporium._tools.local.folder import StoreFolder, write_json
 from tests.support import catalog_data
 from tests.support.catalog_data import FAR, START
 from tests.support.paired_states import numbered_items

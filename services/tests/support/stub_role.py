@@ -18,14 +18,14 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
 
-from emporium.http import serve
-from emporium.http._overload.request_queue import RequestPermits
-from emporium.http._process import asgi_worker
-from emporium.http._server.connection_table import Timeouts
-from emporium.ops import errors
-from emporium.ops.coroutines import run_blocking
-from emporium.ops.lifecycle import PROCESS, leave_at_once
-from emporium.ops.telemetry import logs
+from emporium._core.http import serve
+from emporium._core.http.overload.request_queue import RequestPermits
+from emporium._core.http.process import asgi_worker
+from emporium._core.http.server.connection_table import Timeouts
+from emporium._core.ops import errors
+from emporium._core.ops.coroutines import run_blocking
+from emporium._core.ops.lifecycle import PROCESS, leave_at_once
+from emporium._core.ops.telemetry import logs
 
 Start = Callable[[str, list[tuple[str, str]]], object]
 

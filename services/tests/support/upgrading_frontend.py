@@ -2,7 +2,7 @@
 
 from msgspec.structs import asdict
 
-from emporium.replication.messages import LevelChecked, LevelHeartbeat
+from emporium._core.replication.messages import LevelChecked, LevelHeartbeat
 from tests.support.fakes import heartbeat
 from tests.support.frontend import OPERATOR, make_frontend
 

@@ -2,12 +2,13 @@
 
 from msgspec.structs import asdict
 
-from emporium.cache.service import CacheService
-from emporium.frontend.routing.copies import CacheServer, NoCopies, OwnCopies
-from emporium.leases.client import CacheClient
-from emporium.leases.holder import LeaseHolder
-from emporium.replication import levels, wire
-from emporium.replication.messages import Granted, Invalidate, LevelHeartbeat
+from emporium._core.leases.client import CacheClient
+from emporium._core.leases.holder import LeaseHolder
+from emporium._core.replication import wire
+from emporium._core.replication.feature_levels import levels
+from emporium._core.replication.messages import Granted, Invalidate, LevelHeartbeat
+from emporium._roles.cache.service import CacheService
+from emporium._roles.frontend.routing.copies import CacheServer, NoCopies, OwnCopies
 from tests.support.fakes import FakeConnections, heartbeat
 from tests.support.frontend import make_frontend
 from tests.support.wired_shop import WiredShop

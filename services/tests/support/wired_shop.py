@@ -2,15 +2,16 @@
 
 from itertools import count
 
-from emporium.catalog.service import CatalogService
-from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.contracts._messages import shop_requests as shop
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.replication import wire
+from emporium._core.replication.effects import Call
+from emporium._core.replication.feature_levels import levels
+from emporium._core.replication.messages import SetLevel
+from emporium._roles.catalog.service import CatalogService
+from emporium._roles.catalog.state_machine import CatalogState, data_set
+from emporium._roles.order.service import OrderService
+from emporium._roles.order.state_machine import OrderState
 from emporium.contracts.activity import InitialItem
-from emporium.order.service import OrderService
-from emporium.order.state_machine import OrderState
-from emporium.replication import levels, wire
-from emporium.replication.effects import Call
-from emporium.replication.messages import SetLevel
 from tests.support.fake_context import Replica, heartbeat
 
 ITEMS = (InitialItem("a", 5, 100, "x", "A"), InitialItem("b", 1, 250, "y", "B"))

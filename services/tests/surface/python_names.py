@@ -20,7 +20,8 @@ def definitions(package):
     """Each entry of `collect` with its kind, as in `of_file`."""
     for path in package.rglob("*.py"):
         parts = path.relative_to(package.parent).with_suffix("").parts
-        if not any(part[0] == "_" and part not in {"__init__", PROGRAM} for part in parts):
+        is_private = any(part[0] == "_" and part not in {"__init__", PROGRAM} for part in parts)
+        if not is_private and parts[1] != "compat":  # which is reached through released paths
             yield from of_file(path, ".".join(parts).removesuffix(".__init__"))
 
 

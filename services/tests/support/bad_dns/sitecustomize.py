@@ -9,7 +9,7 @@ import socket
 import time
 from pathlib import Path
 
-from emporium.net import _absences
+from emporium._core.net import absences
 
 FILE = Path(os.environ["BAD_DNS"])
 real_getaddrinfo = socket.getaddrinfo
@@ -30,4 +30,4 @@ def _getaddrinfo(host, port, family=0, type=0, proto=0, flags=0):  # noqa: A002
 
 
 socket.getaddrinfo = _getaddrinfo
-_absences.PATIENCE_MS = 3_000.0
+absences.PATIENCE_MS = 3_000.0

@@ -1,1 +1,1 @@
-"""Tests of `emporium.admin`."""
+"""Tests of `emporium._tools.admin`."""

@@ -11,14 +11,14 @@ from unittest.mock import Mock
 import pytest
 from msgspec.structs import replace
 
-from emporium.admin._archive import bases, layout, source
-from emporium.admin._archive.source import NoLeader
-from emporium.admin._archive.verify import verify_archive
-from emporium.admin._backup.object_store import StorageError, open_target
-from emporium.catalog._replica import archive_feed
-from emporium.contracts._messages.events import ItemState
-from emporium.contracts._messages.shop_requests import CreateItems, EditItems, ItemEdit
-from emporium.local.errors import LocalError
+from emporium._core.contracts.messages.events import ItemState
+from emporium._core.contracts.messages.shop_requests import CreateItems, EditItems, ItemEdit
+from emporium._roles.catalog.replica import archive_feed
+from emporium._tools.admin.archive import bases, layout, source
+from emporium._tools.admin.archive.source import NoLeader
+from emporium._tools.admin.archive.verify import verify_archive
+from emporium._tools.admin.backup.object_store import StorageError, open_target
+from emporium._tools.local.errors import LocalError
 from tests.support import s3_server
 from tests.support.archived_shop import DAMAGE, HOUR, START, Shop, contents, damage, restored
 
@@ -648,7 +648,7 @@ def test_a_branch_is_continued_after_the_first_is_moved_away(objects, restore):
 
 def test_waiting_for_a_new_store_is_no_failure(objects, monkeypatch):
     """A failure raises an alert for 15 minutes, and archivers usually start before the catalog."""
-    monkeypatch.setattr("emporium.admin._archive.archiver.LATE_S", 0)
+    monkeypatch.setattr("emporium._tools.admin.archive.archiver.LATE_S", 0)
     shop = Shop()
     read = Mock(wraps=shop.read)
     monkeypatch.setattr(shop, "read", read)

@@ -2,9 +2,9 @@
 
 import pytest
 
-from emporium.admin._archive.choice import Survey
-from emporium.admin._backup.object_store import open_target
-from emporium.local.errors import LocalError
+from emporium._tools.admin.archive.choice import Survey
+from emporium._tools.admin.backup.object_store import open_target
+from emporium._tools.local.errors import LocalError
 from tests.support.archived_shop import HOUR, START, Shop, contents, damage, restored
 
 YEAR = 365 * 24 * HOUR

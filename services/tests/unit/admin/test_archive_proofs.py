@@ -7,12 +7,12 @@ from unittest.mock import Mock
 
 import pytest
 
-from emporium.admin._archive import gap, proofs, restore_replica
-from emporium.admin._archive.layout import History
-from emporium.admin._archive.verify import verify_archive
-from emporium.admin._backup.object_store import StorageError, open_target
-from emporium.contracts._messages.missing_orders import ARCHIVE
-from emporium.storage._proofs_file import read_proofs
+from emporium._core.contracts.messages.missing_orders import ARCHIVE
+from emporium._core.storage.proofs_file import read_proofs
+from emporium._tools.admin.archive import gap, proofs, restore_replica
+from emporium._tools.admin.archive.layout import History
+from emporium._tools.admin.archive.verify import verify_archive
+from emporium._tools.admin.backup.object_store import StorageError, open_target
 from tests.support.archived_shop import HOUR, START, Shop, damage, restored
 from tests.support.waiting import eventually
 

@@ -11,12 +11,12 @@ from pathlib import Path
 
 import pytest
 
-from emporium.admin._archive import source
-from emporium.admin._archive.archiver import MAINTENANCE_S
-from emporium.admin._archive.verify import verify_archive
-from emporium.admin._backup.object_store import Objects, StorageError
-from emporium.catalog._replica import archive_feed
-from emporium.local.errors import LocalError
+from emporium._roles.catalog.replica import archive_feed
+from emporium._tools.admin.archive import source
+from emporium._tools.admin.archive.archiver import MAINTENANCE_S
+from emporium._tools.admin.archive.verify import verify_archive
+from emporium._tools.admin.backup.object_store import Objects, StorageError
+from emporium._tools.local.errors import LocalError
 from tests.support.archived_shop import HOUR, START, Shop, contents, damage, restored
 from tests.support.sampling import sampled
 

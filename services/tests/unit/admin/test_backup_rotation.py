@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from emporium.admin._backup.rotation import Position, read_ledger
-from emporium.admin._backup.store_backup import back_up
-from emporium.admin.backup_job import keep_newest, move_to_bucket
-from emporium.local.folder import StoreFolder, read_store
+from emporium._tools.admin.backup.rotation import Position, read_ledger
+from emporium._tools.admin.backup.store_backup import back_up
+from emporium._tools.admin.backup_job import keep_newest, move_to_bucket
+from emporium._tools.local.folder import StoreFolder, read_store
 from tests.support import store_journals
 
 STORE = "shop"

@@ -6,19 +6,19 @@ from dataclasses import replace
 
 import pytest
 
-from emporium.admin._backup.store_backup import restore
-from emporium.admin._inspect import order_history
-from emporium.admin._inspect.tables import table_of
-from emporium.contracts._messages.events import EVENTS_LEVEL
-from emporium.contracts._messages.shop_requests import SettleOrder
-from emporium.editions import find_edition
-from emporium.ledger._row_pages import records_of, rows_for_new_group
-from emporium.ledger.sales import row_of
-from emporium.local.errors import LocalError
-from emporium.local.folder import StoreFolder
-from emporium.replication import levels
-from emporium.replication.messages import SetLevel
-from emporium.replication.wire import Unsupported
+from emporium._core.contracts.messages.events import EVENTS_LEVEL
+from emporium._core.contracts.messages.shop_requests import SettleOrder
+from emporium._core.ledger.row_pages import records_of, rows_for_new_group
+from emporium._core.ledger.sales import row_of
+from emporium._core.replication.feature_levels import levels
+from emporium._core.replication.messages import SetLevel
+from emporium._core.replication.wire import Unsupported
+from emporium._roles.editions import find_edition
+from emporium._tools.admin.backup.store_backup import restore
+from emporium._tools.admin.inspect import order_history
+from emporium._tools.admin.inspect.tables import table_of
+from emporium._tools.local.errors import LocalError
+from emporium._tools.local.folder import StoreFolder
 from tests.support.catalog_data import sales_of
 from tests.support.large_store import large_backup
 from tests.support.store_history import History, data_files, key, write_disks

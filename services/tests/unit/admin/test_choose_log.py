@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.admin._inspect.replay import ReplicaLog, choose_log
-from emporium.local.errors import LocalError
-from emporium.replication import messages as m
-from emporium.replication.bootstrap import bootstrap_entry
-from emporium.replication.log import Log
-from emporium.replication.settings import CoreSettings
-from emporium.replication.voters import addition
-from emporium.storage.backup import JournalReport
-from emporium.storage.journal_rows import Contents, JournalState
+from emporium._core.replication import messages as m
+from emporium._core.replication.log.log import Log
+from emporium._core.replication.membership.bootstrap import bootstrap_entry
+from emporium._core.replication.membership.voters import addition
+from emporium._core.replication.settings import CoreSettings
+from emporium._core.storage.backup import JournalReport
+from emporium._core.storage.journal_rows import Contents, JournalState
+from emporium._tools.admin.inspect.replay import ReplicaLog, choose_log
+from emporium._tools.local.errors import LocalError
 
 BOOTSTRAP = bootstrap_entry(CoreSettings("order", 0, (0, 1, 2)), {0: "i0", 1: "i1", 2: "i2"})
 

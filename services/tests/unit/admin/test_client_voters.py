@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 import requests
 
-from emporium.admin import voters
-from emporium.admin._public_ports import PublicPorts
-from emporium.admin.voters import Group, VoterChangeError
-from emporium.ops.config import settings
+from emporium._core.ops.config import settings
+from emporium._tools.admin import voters
+from emporium._tools.admin.public_ports import PublicPorts
+from emporium._tools.admin.voters import Group, VoterChangeError
 
 Answer = tuple[int, dict[str, Any]]
 GROUP = ("a:1", "b:1", "c:1")

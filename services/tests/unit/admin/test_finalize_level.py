@@ -2,9 +2,9 @@
 
 import pytest
 
-from emporium.admin import upgrade
+from emporium._core.replication.feature_levels.levels import NEWEST
+from emporium._tools.admin import upgrade
 from emporium.client.responses import HttpAnswer
-from emporium.replication.levels import NEWEST
 from tests.support.frontend import OPERATOR
 from tests.support.upgrading_frontend import upgrading_frontend
 

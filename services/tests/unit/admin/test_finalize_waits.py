@@ -5,9 +5,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium.admin import upgrade
+from emporium._core.replication.feature_levels.levels import NEWEST
+from emporium._tools.admin import upgrade
 from emporium.client.responses import PROBLEM_TYPE, HttpAnswer
-from emporium.replication.levels import NEWEST
 
 
 def problem(status, slug, detail):

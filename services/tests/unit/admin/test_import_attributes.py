@@ -7,12 +7,12 @@ from dataclasses import replace
 import pytest
 
 from emporium import ReadItem
-from emporium.admin._importing.import_plan import plan_import
-from emporium.contracts._rules.extended import item_values
-from emporium.editions.files import FileError, items_as_lines, parse_items
-from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ItemFile, ReadOptions
-from emporium.local.errors import LocalError
+from emporium._core.contracts.rules.extended import item_values
+from emporium._roles.editions.files import FileError, items_as_lines, parse_items
+from emporium._roles.editions.item_files import reader
+from emporium._roles.editions.item_files.drafts import ItemFile, ReadOptions
+from emporium._tools.admin.importing.import_plan import plan_import
+from emporium._tools.local.errors import LocalError
 
 TEN = "2030-05-04T10:00:00+02:00"
 HALL = ReadItem("hall", "hall", "", 0, 9, 1, cached=False)

@@ -7,11 +7,11 @@ from dataclasses import replace
 import pytest
 
 from emporium import ReadItem, RejectedError, StoreError
-from emporium.admin._importing.item_import import ItemImport
-from emporium.cli._commands.shop import import_items
-from emporium.cli.main import main
-from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ReadOptions
+from emporium._cli.commands.shop import import_items
+from emporium._cli.main import main
+from emporium._roles.editions.item_files import reader
+from emporium._roles.editions.item_files.drafts import ReadOptions
+from emporium._tools.admin.importing.item_import import ItemImport
 
 
 class FakeStore:

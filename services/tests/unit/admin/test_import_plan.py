@@ -5,11 +5,11 @@ from dataclasses import replace
 import pytest
 
 from emporium import ReadItem
-from emporium.admin._importing import import_plan
-from emporium.editions.files import FileError, items_as_lines, parse_items
-from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ReadOptions
-from emporium.local.errors import LocalError
+from emporium._roles.editions.files import FileError, items_as_lines, parse_items
+from emporium._roles.editions.item_files import reader
+from emporium._roles.editions.item_files.drafts import ReadOptions
+from emporium._tools.admin.importing import import_plan
+from emporium._tools.local.errors import LocalError
 
 KITE = ReadItem(
     "k", "Kite ", "", 500, 7, 1, cached=False, held=3, on_sale=False, limit_per_customer=2

@@ -9,11 +9,11 @@ import pytest
 from werkzeug import Response
 from werkzeug.serving import make_server
 
-from emporium.admin import backup_job
-from emporium.admin._archive import target_check
-from emporium.admin._archive.target_check import check_target
-from emporium.admin._backup import object_store
-from emporium.admin._backup.object_store import StorageError, open_target
+from emporium._tools.admin import backup_job
+from emporium._tools.admin.archive import target_check
+from emporium._tools.admin.archive.target_check import check_target
+from emporium._tools.admin.backup import object_store
+from emporium._tools.admin.backup.object_store import StorageError, open_target
 from tests.support.fake_s3 import FakeS3, error
 
 KEYS = "[default]\naws_access_key_id={}\naws_secret_access_key=test\n"

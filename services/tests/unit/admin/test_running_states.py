@@ -6,9 +6,9 @@ import dataclasses
 
 import pytest
 
-from emporium.admin._inspect.digests import Digest
-from emporium.admin._inspect.verify import RunningStates
-from emporium.ledger.compared_states import item_errors
+from emporium._core.ledger.compared_states import item_errors
+from emporium._tools.admin.inspect.digests import Digest
+from emporium._tools.admin.inspect.verify import RunningStates
 
 
 def state(name: str, sales: int, **other: object) -> Digest:

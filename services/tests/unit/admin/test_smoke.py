@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from emporium.admin import smoke
+from emporium._tools.admin import smoke
 
 
 def cluster(**changes: Any) -> dict[str, Any]:

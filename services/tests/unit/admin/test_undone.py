@@ -4,10 +4,10 @@ import re
 
 import pytest
 
-from emporium.admin._archive.undone import ADVICE, REPLACED, undone_changes
-from emporium.contracts._messages.events import CANCELLED, CONFIRMED
-from emporium.contracts._messages.shop_requests import CartLine, PlaceOrder, SettleOrder
-from emporium.contracts._rules.extended import with_later
+from emporium._core.contracts.messages.events import CANCELLED, CONFIRMED
+from emporium._core.contracts.messages.shop_requests import CartLine, PlaceOrder, SettleOrder
+from emporium._core.contracts.rules.extended import with_later
+from emporium._tools.admin.archive.undone import ADVICE, REPLACED, undone_changes
 from tests.support.archived_shop import HOUR, Shop
 
 

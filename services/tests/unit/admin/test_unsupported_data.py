@@ -10,19 +10,19 @@ from dataclasses import replace
 
 import pytest
 
-from emporium.admin._backup.store_backup import read_store_backup, write_store_backup
-from emporium.cli._commands.maintenance.group import ACCEPT
-from emporium.cli.main import main
-from emporium.ledger.sales import keys_of_rows
-from emporium.local.folder import StoreFolder
-from emporium.ops.files import JOURNAL
-from emporium.replication.unsupported import TITLE
-from emporium.replication.wire import Unsupported
-from emporium.storage.backup import digest_of_body
-from emporium.storage.data_folder import INTACT, DataFolder
-from emporium.storage.journal_rows import checksum
-from emporium.storage.row_copy import RowCopy, RowSource
-from emporium.storage.row_table import row_checksum
+from emporium._cli.commands.maintenance.group import ACCEPT
+from emporium._cli.main import main
+from emporium._core.ledger.sales import keys_of_rows
+from emporium._core.ops.files import JOURNAL
+from emporium._core.replication.feature_levels.unsupported import TITLE
+from emporium._core.replication.wire import Unsupported
+from emporium._core.storage.backup import digest_of_body
+from emporium._core.storage.data_folder import INTACT, DataFolder
+from emporium._core.storage.journal_rows import checksum
+from emporium._core.storage.row_copy import RowCopy, RowSource
+from emporium._core.storage.row_table import row_checksum
+from emporium._tools.admin.backup.store_backup import read_store_backup, write_store_backup
+from emporium._tools.local.folder import StoreFolder
 from tests.support.store_journals import (
     bring_to_disk,
     extend,

@@ -1,1 +1,1 @@
-"""Tests of `emporium.cache`."""
+"""Tests of `emporium._roles.cache`."""

@@ -7,9 +7,7 @@ from typing import Any
 import pytest
 from flask.testing import FlaskClient
 
-from emporium.cache.app import CacheDependencies, create_app
-from emporium.cache.service import CacheService
-from emporium.contracts._messages.cache_requests import (
+from emporium._core.contracts.messages.cache_requests import (
     CacheHit,
     CacheMiss,
     LookupCache,
@@ -17,15 +15,17 @@ from emporium.contracts._messages.cache_requests import (
     SearchCache,
     Stored,
 )
-from emporium.contracts._messages.catalog_requests import ItemFound, ItemList, ItemView
-from emporium.contracts._messages.failures import Malformed
-from emporium.editions import find_edition
-from emporium.editions.activity import line_of
-from emporium.http._web import web
-from emporium.leases.client import CacheClient
-from emporium.leases.holder import LeaseHolder
-from emporium.ops.clock import ManualClock
-from emporium.replication.messages import Invalidate, Invalidated, Renew, ReturnLease
+from emporium._core.contracts.messages.catalog_requests import ItemFound, ItemList, ItemView
+from emporium._core.contracts.messages.failures import Malformed
+from emporium._core.http.web import web
+from emporium._core.leases.client import CacheClient
+from emporium._core.leases.holder import LeaseHolder
+from emporium._core.ops.clock import ManualClock
+from emporium._core.replication.messages import Invalidate, Invalidated, Renew, ReturnLease
+from emporium._roles.cache.app import CacheDependencies, create_app
+from emporium._roles.cache.service import CacheService
+from emporium._roles.editions import find_edition
+from emporium._roles.editions.activity import line_of
 from tests.support.fake_store import FakeStore
 from tests.support.fakes import FakeConnections, give_lease
 from tests.support.frontend import OPERATOR, TOKEN

@@ -1,1 +1,1 @@
-"""Tests of `emporium.catalog`."""
+"""Tests of `emporium._roles.catalog`."""

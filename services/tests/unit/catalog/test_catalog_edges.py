@@ -7,12 +7,7 @@ from unittest.mock import ANY
 
 import pytest
 
-from emporium.catalog._idempotency.outcomes import Outcomes
-from emporium.catalog._idempotency.refusals import COST_BYTES, KEEP_MS
-from emporium.catalog._items.inventory import LIST_BYTES, Inventory, view_of
-from emporium.catalog.service import CatalogService
-from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages.catalog_requests import (
     SELL,
     AskLedgerLength,
     ChangeItem,
@@ -27,10 +22,15 @@ from emporium.contracts._messages.catalog_requests import (
     RequestTake,
     TakeFenced,
 )
-from emporium.contracts._messages.failures import Malformed, NotLeader, Overloaded
-from emporium.contracts._rules import limits
-from emporium.ledger.json_text import BadState
-from emporium.replication import wire
+from emporium._core.contracts.messages.failures import Malformed, NotLeader, Overloaded
+from emporium._core.contracts.rules import limits
+from emporium._core.ledger.json_text import BadState
+from emporium._core.replication import wire
+from emporium._roles.catalog.idempotency.outcomes import Outcomes
+from emporium._roles.catalog.idempotency.refusals import COST_BYTES, KEEP_MS
+from emporium._roles.catalog.items.inventory import LIST_BYTES, Inventory, view_of
+from emporium._roles.catalog.service import CatalogService
+from emporium._roles.catalog.state_machine import CatalogState, data_set
 from tests.support.catalog_data import DATA, START, change, open_catalog, register, take, take_stock
 from tests.support.fake_context import FakeContext, Replica
 

@@ -8,12 +8,12 @@ from typing import Any
 import pytest
 from flask.testing import FlaskClient
 
-from emporium.contracts._messages.catalog_requests import AskDigest, StateDigest
-from emporium.contracts._messages.failures import NotLeader, Unavailable
+from emporium._core.contracts.messages.catalog_requests import AskDigest, StateDigest
+from emporium._core.contracts.messages.failures import NotLeader, Unavailable
+from emporium._core.http.web import web
+from emporium._core.node.app import ReplicaDependencies, create_app
+from emporium._roles.editions import find_edition
 from emporium.contracts.activity import FaultHookCalled
-from emporium.editions import find_edition
-from emporium.http._web import web
-from emporium.node.app import ReplicaDependencies, create_app
 from tests.support.fake_store import FakeStore
 from tests.support.fakes import FakeReplica
 from tests.support.frontend import OPERATOR, TOKEN

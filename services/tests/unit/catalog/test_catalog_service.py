@@ -9,11 +9,7 @@ from unittest.mock import ANY
 
 import pytest
 
-from emporium.catalog._idempotency.refusals import COST_BYTES, KEEP_MS
-from emporium.catalog._replica.ledger_feed import FOLLOWERS_LIMIT
-from emporium.catalog.service import OPEN_LIMIT, CatalogService
-from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages.catalog_requests import (
     SELL,
     AskDigest,
     ChangeItem,
@@ -39,17 +35,17 @@ from emporium.contracts._messages.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
-from emporium.contracts._messages.failures import (
+from emporium._core.contracts.messages.failures import (
     Malformed,
     NotLeader,
     OutcomeUnknown,
     Overloaded,
     Unavailable,
 )
-from emporium.contracts._messages.shop_requests import EditItems, ItemEdit
-from emporium.contracts._rules.limits import FOLLOWED_MS, FOLLOWED_SALES
-from emporium.replication import wire
-from emporium.replication.effects import (
+from emporium._core.contracts.messages.shop_requests import EditItems, ItemEdit
+from emporium._core.contracts.rules.limits import FOLLOWED_MS, FOLLOWED_SALES
+from emporium._core.replication import wire
+from emporium._core.replication.effects import (
     NOT_LEADER,
     OVERLOADED,
     TOO_LARGE,
@@ -57,6 +53,10 @@ from emporium.replication.effects import (
     CallReply,
     Request,
 )
+from emporium._roles.catalog.idempotency.refusals import COST_BYTES, KEEP_MS
+from emporium._roles.catalog.replica.ledger_feed import FOLLOWERS_LIMIT
+from emporium._roles.catalog.service import OPEN_LIMIT, CatalogService
+from emporium._roles.catalog.state_machine import CatalogState
 from tests.support.catalog_data import ORDERS, START, open_catalog, take_stock
 from tests.support.fake_context import FakeContext, Replica, Said
 

@@ -8,10 +8,7 @@ from typing import Any
 
 import pytest
 
-from emporium.catalog._idempotency.refusals import KEEP_MS
-from emporium.catalog._items.inventory import BrokenInventory
-from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages.catalog_requests import (
     SELL,
     ItemChanged,
     ItemMissing,
@@ -23,13 +20,16 @@ from emporium.contracts._messages.catalog_requests import (
     TakeFenced,
     TakeRefused,
 )
-from emporium.contracts._messages.failures import Malformed
-from emporium.editions.activity import line_of
-from emporium.ledger.json_text import BadState
-from emporium.ledger.sales import BrokenLedger, Ledger, next_chain
-from emporium.replication import wire
-from emporium.replication.state_machine import Outcome
-from emporium.replication.wire import Unsupported
+from emporium._core.contracts.messages.failures import Malformed
+from emporium._core.ledger.json_text import BadState
+from emporium._core.ledger.sales import BrokenLedger, Ledger, next_chain
+from emporium._core.replication import wire
+from emporium._core.replication.state_machine import Outcome
+from emporium._core.replication.wire import Unsupported
+from emporium._roles.catalog.idempotency.refusals import KEEP_MS
+from emporium._roles.catalog.items.inventory import BrokenInventory
+from emporium._roles.catalog.state_machine import CatalogState
+from emporium._roles.editions.activity import line_of
 from tests.support.catalog_data import (
     DATA,
     FAR,

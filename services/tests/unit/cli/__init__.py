@@ -1,1 +1,1 @@
-"""Tests of `emporium.cli`."""
+"""Tests of `emporium._cli`."""

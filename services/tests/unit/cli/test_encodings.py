@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from emporium.cli import main as cli
-from emporium.cli.commands import MODULE_OF
-from emporium.ops import terminal
+from emporium._cli import main as cli
+from emporium._cli.command_table import MODULE_OF
+from emporium._core.ops import terminal
 from tests.support.sampling import sampled
 
 COMMANDS = [

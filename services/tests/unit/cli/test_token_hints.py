@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium.http._web.documents import problem_document
+from emporium._core.http.web.documents import problem_document
 from tests.support.gateway import gateway, respond
 
 CLUSTER = {"edition": "shop", "price_decimals": 2}

@@ -42,7 +42,7 @@ class Stalled:
 @pytest.fixture
 def stalled(shop, monkeypatch):
     """A running Stalled, for clients with one connection."""
-    monkeypatch.setattr("emporium.client._async_transport.MAX_CONNECTIONS", 1)
+    monkeypatch.setattr("emporium.client._transports.async_transport.MAX_CONNECTIONS", 1)
     made = Stalled(shop)
     with serve(made) as made.url:
         yield made

@@ -11,7 +11,7 @@ import pytest
 from werkzeug import Request, Response
 
 from emporium import Client, NoAnswerError, Recorded
-from emporium.admin import smoke
+from emporium._tools.admin import smoke
 from emporium.client.addresses import direct_request, frontends, is_local
 from tests.support.frontend import OPERATOR, TOKEN, Frontend
 from tests.support.gateway import Step, forward, gateway
@@ -107,7 +107,7 @@ def test_no_module_sends_requests_with_the_default_environment() -> None:
     names = {"urllib.request.urlopen", *(f"requests.{verb}" for verb in verbs)}
     importers = [each for each in package_modules() if IMPORT.search(each.path.read_text("utf-8"))]
     users = {each.name for each in importers for call in each.calls() if call.name in names}
-    allowed = ("addresses", "http_session", "_blocking_transport")
+    allowed = ("addresses", "http_session", "_transports.blocking_transport")
     assert users == {f"emporium.client.{name}" for name in allowed}
 
 

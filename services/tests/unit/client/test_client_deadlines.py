@@ -14,7 +14,8 @@ from werkzeug import Request, Response
 
 from emporium import Client, NoAnswerError, Recorded, StoreError, Unknown
 from emporium import Client as BlockingClient
-from emporium.client import _calls, _connections
+from emporium.client import _calls
+from emporium.client._transports import connections
 from tests.support.fake_server import json_response, serve
 from tests.support.frontend import TOKEN, Frontend
 from tests.support.gateway import forward, gateway, respond
@@ -137,7 +138,7 @@ def test_nothing_is_sent_after_a_late_connect(monkeypatch: pytest.MonkeyPatch) -
 
 def test_the_callers_own_timeout_is_not_retried(monkeypatch: pytest.MonkeyPatch) -> None:
     """A signal handler raises it while the client waits."""
-    monkeypatch.setattr(_connections, "wait_for_read", Mock(side_effect=TimeoutError("alarm")))
+    monkeypatch.setattr(connections, "wait_for_read", Mock(side_effect=TimeoutError("alarm")))
     with (
         socket.create_server(("127.0.0.1", 0)) as silent,
         BlockingClient(f"127.0.0.1:{silent.getsockname()[1]}", deadline_s=0) as client,

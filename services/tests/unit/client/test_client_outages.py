@@ -12,7 +12,7 @@ from werkzeug import Response
 from emporium import Client, NoAnswerError, Recorded, StoreError, Unknown
 from emporium import Client as BlockingClient
 from emporium.client import _calls, feed
-from emporium.client._blocking_transport import BlockingTransport
+from emporium.client._transports.blocking_transport import BlockingTransport
 from tests.support.fake_server import json_response, serve
 from tests.support.gateway import forward, gateway, respond
 

@@ -13,13 +13,13 @@ import requests
 
 import emporium
 from emporium import Client, StoreError, Unknown
-from emporium.admin._archive.source import CatalogLeader, NoLeader
-from emporium.admin._public_ports import PublicPorts
-from emporium.cli.main import main
+from emporium._cli.main import main
+from emporium._core.contracts.messages.archive import ReadRows
+from emporium._core.ops.config.settings import Address
+from emporium._core.ops.config.token_files import archive_token
+from emporium._tools.admin.archive.source import CatalogLeader, NoLeader
+from emporium._tools.admin.public_ports import PublicPorts
 from emporium.client.addresses import direct_request
-from emporium.contracts._messages.archive import ReadRows
-from emporium.ops.config._token_files import archive_token
-from emporium.ops.config.settings import Address
 from tests.support.certificates import Authority, needs_openssl
 from tests.support.sampling import sampled
 

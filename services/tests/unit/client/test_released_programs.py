@@ -13,7 +13,7 @@ from werkzeug import Response
 
 import emporium
 from emporium.client import http_session
-from emporium.client._blocking_transport import BlockingTransport
+from emporium.client._transports.blocking_transport import BlockingTransport
 from emporium.client.addresses import request_options
 from emporium_tools.releases import checkout
 from tests.support.gateway import forward, gateway, respond

@@ -10,7 +10,7 @@ import pytest
 
 from emporium import AsyncClient, Client, NoAnswerError
 from emporium import Client as BlockingClient
-from emporium.client import _connections
+from emporium.client._transports import connections as connections_module
 from tests.support.fake_server import forward, json_response, serve
 from tests.support.waiting import eventually
 from tests.unit.client.test_client_carts import HELD
@@ -77,7 +77,7 @@ def test_calls_that_fail_together_move_the_client_on_once(server):
 @pytest.mark.parametrize("kept", [0, 2])
 def test_idle_connections_are_bounded(server, monkeypatch, kept):
     """`close` lets the requests in flight finish, and keeps none of their connections."""
-    monkeypatch.setattr(_connections, "MAX_IDLE", 2)
+    monkeypatch.setattr(connections_module, "MAX_IDLE", 2)
     with BlockingClient(server.url, **PATIENT) as client:
         calls = server.hold(client, 6)
         if not kept:
@@ -160,6 +160,6 @@ def test_a_thousand_orders_share_connections_and_start_no_thread(monkeypatch):
 def test_a_missing_extra_is_named(monkeypatch):
     """The constructor fails, before any call."""
     monkeypatch.setitem(sys.modules, "aiohttp", None)
-    monkeypatch.delitem(sys.modules, "emporium.client._async_transport", raising=False)
+    monkeypatch.delitem(sys.modules, "emporium.client._transports.async_transport", raising=False)
     with pytest.raises(ImportError, match=r"\[async\]"):
         AsyncClient("127.0.0.1:1")

@@ -1,1 +1,1 @@
-"""Tests of `emporium.contracts`."""
+"""Tests of `emporium._core.contracts`."""

@@ -1,1 +1,1 @@
-"""Tests of `emporium.editions`."""
+"""Tests of `emporium._roles.editions`."""

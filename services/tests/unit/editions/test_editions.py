@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.editions import OURS, EditionError, find_edition
-from emporium.editions.files import (
+from emporium._roles.catalog.state_machine import CatalogState, data_set
+from emporium._roles.editions import OURS, EditionError, find_edition
+from emporium._roles.editions.files import (
     MOST_ITEMS,
     FileError,
     items_as_lines,
@@ -22,7 +22,7 @@ from emporium.editions.files import (
     read_config,
     read_items,
 )
-from emporium.editions.money import cents_as_text, text_as_cents
+from emporium._roles.editions.money import cents_as_text, text_as_cents
 
 LINE = "init,1,3,10,distributed systems,A title, with a comma"
 
@@ -186,7 +186,7 @@ def test_a_bad_line_is_named_with_its_number(text: str, said: str) -> None:
 def test_too_many_items_are_refused(monkeypatch) -> None:
     """The data set has to fit into one entry."""
     assert MOST_ITEMS == 100_000
-    monkeypatch.setattr("emporium.editions.item_files.reader.MAX_ITEMS", 3)
+    monkeypatch.setattr("emporium._roles.editions.item_files.reader.MAX_ITEMS", 3)
     lines = [f"init,{number},1,1,t,x\n" for number in range(4)]
     assert len(parse_items("".join(lines[:3]))) == 3
     with pytest.raises(FileError, match=":4: "):

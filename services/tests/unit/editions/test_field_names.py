@@ -5,9 +5,9 @@ import re
 
 import pytest
 
-from emporium.cli._shared.attribute_options import add_options
-from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
-from emporium.editions.item_files.columns import checked_choices
+from emporium._cli.shared.attribute_options import add_options
+from emporium._core.contracts.rules.attributes import ITEM_ATTRIBUTES
+from emporium._roles.editions.item_files.columns.columns import checked_choices
 from tests.unit.editions.test_item_accounting import CELLS, PACKAGE
 from tests.unit.editions.test_item_decisions import parsed
 
@@ -25,7 +25,7 @@ def form_labels():
     made = re.compile(
         r'\b(?:simple|number|time|flag)\("([^"]+)"(?:(?:[^"\n]|"input")*[:,] "(\w+)")?'
     )
-    for path in (PACKAGE / "frontend/ui/page/staff").glob("*.js"):
+    for path in (PACKAGE / "_roles/frontend/ui/page/staff").glob("*.js"):
         script = path.read_text("utf-8")
         for label, name in made.findall(script):
             field = name or label.lower()

@@ -6,8 +6,8 @@ import re
 
 import pytest
 
-from emporium.contracts._messages.catalog_requests import QueryTopic
-from emporium.contracts._messages.failures import OutcomeUnknown
+from emporium._core.contracts.messages.catalog_requests import QueryTopic
+from emporium._core.contracts.messages.failures import OutcomeUnknown
 from tests.support.frontend import Frontend, in_vain
 from tests.unit.frontend.api.test_frontend_v1 import is_problem
 

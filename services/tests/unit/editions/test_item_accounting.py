@@ -8,13 +8,13 @@ from pathlib import Path
 import pytest
 
 import emporium
-from emporium.cli._shared.console import Console
-from emporium.cli._shared.shop_output import print_items
-from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES
-from emporium.contracts._rules.extended import item_values
-from emporium.editions.files import FileError, items_as_lines, read_items
-from emporium.editions.item_files.columns import FIELDS
-from emporium.ledger.tables import ITEM_COLUMNS
+from emporium._cli.shared.console import Console
+from emporium._cli.shared.shop_output import print_items
+from emporium._core.contracts.rules.attributes import ITEM_ATTRIBUTES
+from emporium._core.contracts.rules.extended import item_values
+from emporium._core.ledger.tables import ITEM_COLUMNS
+from emporium._roles.editions.files import FileError, items_as_lines, read_items
+from emporium._roles.editions.item_files.columns.columns import FIELDS
 from tests.unit.editions.test_item_decisions import error_of, parsed, values
 
 PACKAGE = Path(emporium.__file__).parent
@@ -153,7 +153,7 @@ def test_prices_are_rounded_on_request():
 
 def test_reading_stops_at_the_row_limit(monkeypatch):
     """The unclosed quotation mark after it is never reached."""
-    monkeypatch.setattr("emporium.editions.item_files.sheet.MAX_ROWS", 3)
+    monkeypatch.setattr("emporium._roles.editions.item_files.formats.sheet.MAX_ROWS", 3)
     assert len(parsed("sku,price\na,1\n\nb,1").items) == 2
     assert error_of('sku,price\na,1\nb,1\nc,1\n"d,1\n').startswith("f:4: ")
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from emporium.editions.files import FileError, items_as_lines, parse_items
-from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ReadOptions
+from emporium._roles.editions.files import FileError, items_as_lines, parse_items
+from emporium._roles.editions.item_files import reader
+from emporium._roles.editions.item_files.drafts import ReadOptions
 
 
 def parsed(text, **options):

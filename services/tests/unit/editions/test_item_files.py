@@ -6,12 +6,12 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
+from emporium._core.ledger.tables import item_lines
+from emporium._roles.editions.files import FileError, items_as_lines, parse_items, read_items
+from emporium._roles.editions.item_files import reader
+from emporium._roles.editions.item_files.drafts import ReadOptions
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.csv_table import Table
-from emporium.editions.files import FileError, items_as_lines, parse_items, read_items
-from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ReadOptions
-from emporium.ledger.tables import item_lines
 
 KITE = InitialItem("Kite", 4, 950, "items", "Kite")
 HEADER = "name,price,stock\n"

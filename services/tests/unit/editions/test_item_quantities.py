@@ -2,11 +2,11 @@
 
 import pytest
 
-from emporium.contracts._rules.extended import item_values
-from emporium.contracts._rules.supply_rules import NO_OWN_LIMIT
-from emporium.editions.files import FileError, items_as_lines, parse_items
-from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ReadOptions
+from emporium._core.contracts.rules.extended import item_values
+from emporium._core.contracts.rules.supply_rules import NO_OWN_LIMIT
+from emporium._roles.editions.files import FileError, items_as_lines, parse_items
+from emporium._roles.editions.item_files import reader
+from emporium._roles.editions.item_files.drafts import ReadOptions
 
 LATER = "2040-01-01T10:00:00Z"
 

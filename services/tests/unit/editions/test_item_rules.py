@@ -4,9 +4,9 @@ from datetime import datetime
 
 import pytest
 
-from emporium.editions.files import FileError
-from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ReadOptions
+from emporium._roles.editions.files import FileError
+from emporium._roles.editions.item_files import reader
+from emporium._roles.editions.item_files.drafts import ReadOptions
 from tests.unit.editions.test_item_accounting import TIME, rules
 from tests.unit.editions.test_item_decisions import error_of, parsed, values
 from tests.unit.editions.test_workbooks import ods

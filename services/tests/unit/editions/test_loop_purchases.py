@@ -6,13 +6,13 @@ from contextlib import ExitStack
 import flask
 import pytest
 
-from emporium.contracts._messages.order_requests import OrderMissing, Purchase, PurchaseRefused
-from emporium.editions.bookstore import Bookstore, routes_common
-from emporium.editions.market import routes_requests
-from emporium.editions.market.dialects import TOYS
-from emporium.frontend.wsgi import LOOP_PERMITS
-from emporium.http._web import web
-from emporium.ops import errors
+from emporium._core.contracts.messages.order_requests import OrderMissing, Purchase, PurchaseRefused
+from emporium._core.http.web import web
+from emporium._core.ops import errors
+from emporium._roles.editions.bookstore import Bookstore, routes_common
+from emporium._roles.editions.market import routes_requests
+from emporium._roles.editions.market.dialects import TOYS
+from emporium._roles.frontend.wsgi import LOOP_PERMITS
 from tests.support.frontend import MAX_WAITING, make_frontend
 from tests.support.loop_server import THREADS, Server
 from tests.unit.frontend.api.test_loop_routes import JSON, KEY, ORDER, purchases, request

@@ -9,9 +9,9 @@ from unittest.mock import ANY
 import pytest
 from msgspec.structs import replace
 
-from emporium.contracts._messages.failures import OutcomeUnknown, Overloaded
-from emporium.editions.market.dialects import DIALECTS
-from emporium.editions.market.routes_requests import FORM
+from emporium._core.contracts.messages.failures import OutcomeUnknown, Overloaded
+from emporium._roles.editions.market.dialects import DIALECTS
+from emporium._roles.editions.market.routes_requests import FORM
 from tests.support.frontend import OPERATOR, Frontend, make_frontend
 
 KEY = "k" * 16

@@ -8,19 +8,19 @@ import pytest
 from flask.testing import FlaskClient
 from msgspec.structs import replace
 
-from emporium.contracts._messages.cache_requests import CopiesDropped, DropCopies
-from emporium.contracts._messages.catalog_requests import ItemFound, Order, QueryItem
-from emporium.contracts._messages.events import Line
-from emporium.contracts._messages.order_requests import OrderPage
-from emporium.editions import find_edition
-from emporium.editions.market.dialects import DIALECTS
-from emporium.editions.market.routes_requests import MESSAGES
-from emporium.frontend.routing.copies import CacheServer, OwnCopies
-from emporium.http._web import web
-from emporium.leases.client import CacheClient
-from emporium.leases.holder import LeaseHolder
-from emporium.node.app import ReplicaDependencies, create_app
-from emporium.ops.clock import SYSTEM
+from emporium._core.contracts.messages.cache_requests import CopiesDropped, DropCopies
+from emporium._core.contracts.messages.catalog_requests import ItemFound, Order, QueryItem
+from emporium._core.contracts.messages.events import Line
+from emporium._core.contracts.messages.order_requests import OrderPage
+from emporium._core.http.web import web
+from emporium._core.leases.client import CacheClient
+from emporium._core.leases.holder import LeaseHolder
+from emporium._core.node.app import ReplicaDependencies, create_app
+from emporium._core.ops.clock import SYSTEM
+from emporium._roles.editions import find_edition
+from emporium._roles.editions.market.dialects import DIALECTS
+from emporium._roles.editions.market.routes_requests import MESSAGES
+from emporium._roles.frontend.routing.copies import CacheServer, OwnCopies
 from tests.support.fake_store import FakeStore
 from tests.support.fakes import FakeReplica, give_lease
 from tests.support.frontend import OPERATOR, TOKEN, make_frontend

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from emporium._roles.editions.files import FileError, items_as_lines
+from emporium._roles.editions.item_files import reader
+from emporium._roles.editions.item_files.drafts import ItemFile, ReadOptions
 from emporium.contracts.activity import InitialItem
-from emporium.editions.files import FileError, items_as_lines
-from emporium.editions.item_files import reader
-from emporium.editions.item_files.drafts import ItemFile, ReadOptions
 
 SETTING = "--price-decimals"
 

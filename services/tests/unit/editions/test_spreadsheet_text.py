@@ -8,14 +8,14 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from emporium.contracts._messages.cache_requests import SearchCache
-from emporium.contracts._messages.catalog_requests import QueryTopic
+from emporium._core.contracts.messages.cache_requests import SearchCache
+from emporium._core.contracts.messages.catalog_requests import QueryTopic
+from emporium._core.ledger.tables import for_spreadsheet, from_spreadsheet, item_lines
+from emporium._lab.report.writer import write_csv
+from emporium._roles.editions.activity import line_of
+from emporium._roles.editions.files import items_as_lines, parse_items
 from emporium.contracts.activity import InitialItem
 from emporium.contracts.csv_table import Table, csv_lines
-from emporium.editions.activity import line_of
-from emporium.editions.files import items_as_lines, parse_items
-from emporium.lab.report.writer import write_csv
-from emporium.ledger.tables import for_spreadsheet, from_spreadsheet, item_lines
 
 TABLE = Table("catalog.csv", ("name", "price", "stock", "title", "topic"))
 TEXTS = st.text("a01 ,;|\"'=+-@.", min_size=1, max_size=8).filter(lambda t: t == t.strip())

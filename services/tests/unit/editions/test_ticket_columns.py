@@ -2,8 +2,8 @@
 
 import pytest
 
-from emporium.contracts._rules.supply_rules import NO_OWN_LIMIT
-from emporium.editions.files import parse_items
+from emporium._core.contracts.rules.supply_rules import NO_OWN_LIMIT
+from emporium._roles.editions.files import parse_items
 from tests.unit.editions.test_item_accounting import STAMP, TIME, rules
 from tests.unit.editions.test_item_decisions import error_of, parsed, values
 

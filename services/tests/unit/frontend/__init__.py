@@ -1,1 +1,1 @@
-"""Tests of `emporium.frontend`."""
+"""Tests of `emporium._roles.frontend`."""

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.contracts._messages.frontend_reports import FrontendReport, ShowHistory
-from emporium.frontend.monitor.checks import Verdict
-from emporium.frontend.monitor.history import WINDOW_MS, ObservedChange
-from emporium.frontend.monitor.observer import REPORT_MS, ClusterObserver
-from emporium.frontend.monitor.peers import Peers
-from emporium.frontend.monitor.sales_meter import SalesMeter
-from emporium.frontend.routing.cluster_client import ClusterClient
-from emporium.frontend.routing.view import ClusterView
-from emporium.ops.clock import ManualClock
-from emporium.ops.errors import Unreachable
+from emporium._core.contracts.messages.frontend_reports import FrontendReport, ShowHistory
+from emporium._core.ops.clock import ManualClock
+from emporium._core.ops.errors import Unreachable
+from emporium._roles.frontend.monitor.checks import Verdict
+from emporium._roles.frontend.monitor.history import WINDOW_MS, ObservedChange
+from emporium._roles.frontend.monitor.observer import REPORT_MS, ClusterObserver
+from emporium._roles.frontend.monitor.peers import Peers
+from emporium._roles.frontend.monitor.sales_meter import SalesMeter
+from emporium._roles.frontend.routing.cluster_client import ClusterClient
+from emporium._roles.frontend.routing.view import ClusterView
 from tests.support.fake_store import FakeStore
 from tests.support.fakes import FakeConnections
 

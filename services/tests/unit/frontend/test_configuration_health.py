@@ -4,14 +4,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium.frontend.monitor.divergence import Divergence
-from emporium.frontend.monitor.fault_watch import FaultWatch
-from emporium.frontend.monitor.health import assess
-from emporium.net.frames import Peer
-from emporium.node import _gauges
-from emporium.ops import _watched_files
-from emporium.ops.clock import ManualClock
-from emporium.replication import wire
+from emporium._core.net.frames import Peer
+from emporium._core.node import gauges
+from emporium._core.ops import watched_files
+from emporium._core.ops.clock import ManualClock
+from emporium._core.replication import wire
+from emporium._roles.frontend.monitor.divergence import Divergence
+from emporium._roles.frontend.monitor.fault_watch import FaultWatch
+from emporium._roles.frontend.monitor.health import assess
 
 THREE, FIVE = range(3), range(5)
 
@@ -21,7 +21,7 @@ def run(shop, monkeypatch):
     """Lets the order replicas report for some seconds. The frontend has three addresses."""
     clock = ManualClock()
     watch = FaultWatch(lambda _: None, 1_000, clock)
-    monkeypatch.setattr(_watched_files, "problems", dict)
+    monkeypatch.setattr(watched_files, "problems", dict)
 
     def run(seconds, voters, running=THREE, **more):
         status = {"role": "order", "commit": 1, "caught_up": True, **more}
@@ -29,7 +29,7 @@ def run(shop, monkeypatch):
         sent = []
         streams = [SimpleNamespace(peer=Peer("order", each)) for each in running]
         streams.append(SimpleNamespace(peer=Peer("frontend", 4), version=10, send=sent.append))
-        _gauges.report(status, streams)
+        gauges.report(status, streams)
         for _ in range(seconds):
             clock.advance(1_000)
             for replica in {*running} & {*THREE}:
@@ -67,7 +67,7 @@ def test_a_learner_is_reported_only_after_the_rollout(run):
 
 def test_failed_reloads_are_reported_without_their_cause(run, shop, monkeypatch):
     """Anyone can read the health."""
-    monkeypatch.setattr(_watched_files, "problems", lambda: {"tokens": "alice", "intact": ""})
+    monkeypatch.setattr(watched_files, "problems", lambda: {"tokens": "alice", "intact": ""})
     assert ("reload_failed", "order-1") in run(1, THREE)
     (own,) = shop.client.get("/v1/cluster").json["health"]["problems"]
     assert own["processes"] == ["frontend-0"]

@@ -8,8 +8,8 @@ from collections.abc import Callable
 import pytest
 from flask.testing import FlaskClient
 
-from emporium.http._web import cross_site, web
-from emporium.ops.config.settings import read
+from emporium._core.http.web import cross_site, web
+from emporium._core.ops.config.settings import read
 from tests.support.frontend import OPERATOR, make_frontend
 from tests.unit.cache import test_cache_routes as test_cache
 from tests.unit.catalog import test_catalog_routes as test_catalog

@@ -2,15 +2,15 @@
 
 import pytest
 
-from emporium.catalog.service import CatalogService
-from emporium.contracts._messages.catalog_requests import AskDigest
-from emporium.frontend.monitor.audit import Auditor
-from emporium.frontend.monitor.checks import LATE_MS, Checks
-from emporium.frontend.monitor.divergence import DivergenceMonitor
-from emporium.frontend.routing.copies import NoCopies
-from emporium.frontend.routing.reading import Reader
-from emporium.http._overload.request_queue import RequestPermits
-from emporium.ops.errors import NotServing
+from emporium._core.contracts.messages.catalog_requests import AskDigest
+from emporium._core.http.overload.request_queue import RequestPermits
+from emporium._core.ops.errors import NotServing
+from emporium._roles.catalog.service import CatalogService
+from emporium._roles.frontend.monitor.audit import Auditor
+from emporium._roles.frontend.monitor.checks import LATE_MS, Checks
+from emporium._roles.frontend.monitor.divergence import DivergenceMonitor
+from emporium._roles.frontend.routing.copies import NoCopies
+from emporium._roles.frontend.routing.reading import Reader
 from tests.support.catalog_data import change, open_catalog
 from tests.support.fake_context import Replica
 from tests.support.frontend import PATIENT_MS, make_frontend
@@ -121,7 +121,7 @@ def test_an_older_release_is_sent_one_query_that_it_knows(group, corrupt):
 @pytest.mark.parametrize(("limit", "counts"), [(3, (1, 1, 2)), (2, (0, 0, 0))])
 def test_unchanged_and_large_catalogs_are_not_audited(group, monkeypatch, limit, counts):
     """An audit transfers all items from every replica."""
-    monkeypatch.setattr("emporium.frontend.monitor.checks.MAX_AUDITED_ITEMS", limit)
+    monkeypatch.setattr("emporium._roles.frontend.monitor.checks.MAX_AUDITED_ITEMS", limit)
     shop = make_frontend()
     reader = Reader(shop.cluster, NoCopies(), RequestPermits(4).line(), PATIENT_MS, 100.0)
     checks = Checks(reader, Auditor(shop.cluster, shop.clock), shop.clock, group.monitor)

@@ -5,23 +5,23 @@ from unittest.mock import patch
 
 import pytest
 
-from emporium.contracts._messages.catalog_requests import LedgerLength, LedgerPart
-from emporium.contracts._messages.events import ItemBatch, ItemState, Line, OrderChange
-from emporium.contracts._messages.failures import LevelTooLow, Unavailable
-from emporium.contracts._messages.ledger_rows import LedgerRows
-from emporium.contracts._messages.shop_requests import (
+from emporium._core.contracts.messages.catalog_requests import LedgerLength, LedgerPart
+from emporium._core.contracts.messages.events import ItemBatch, ItemState, Line, OrderChange
+from emporium._core.contracts.messages.failures import LevelTooLow, Unavailable
+from emporium._core.contracts.messages.ledger_rows import LedgerRows
+from emporium._core.contracts.messages.shop_requests import (
     AwaitFeed,
     CursorInvalid,
     FeedEntry,
     FeedPage,
     ReadFeed,
 )
-from emporium.frontend.events.cursors import Cursor, CursorGone
-from emporium.frontend.events.feed import EventFeed
-from emporium.frontend.events.source import FeedSource
-from emporium.ledger import event_keys
-from emporium.ops import errors
-from emporium.ops.coroutines import run_blocking
+from emporium._core.ledger import event_keys
+from emporium._core.ops import errors
+from emporium._core.ops.coroutines import run_blocking
+from emporium._roles.frontend.events.cursors import Cursor, CursorGone
+from emporium._roles.frontend.events.feed import EventFeed
+from emporium._roles.frontend.events.source import FeedSource
 from tests.support.frontend import OPERATOR, make_frontend
 from tests.support.loop_server import Loop
 from tests.support.wired_shop import WiredShop, cart, edit

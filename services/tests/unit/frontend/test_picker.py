@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from emporium.frontend.routing.cluster_client import ClusterClient
-from emporium.frontend.routing.picker import Picker
-from emporium.frontend.routing.view import ClusterView
-from emporium.replication.messages import Nominate
+from emporium._core.replication.messages import Nominate
+from emporium._roles.frontend.routing.cluster_client import ClusterClient
+from emporium._roles.frontend.routing.picker import Picker
+from emporium._roles.frontend.routing.view import ClusterView
 from tests.support.fake_store import FakeStore
 from tests.support.fakes import FakeConnections
 from tests.unit.frontend.test_view import ADDRESSES, TIMEOUT, full_view, heartbeat

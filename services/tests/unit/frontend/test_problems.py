@@ -12,24 +12,24 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium.admin import smoke
-from emporium.cli import main as cli
-from emporium.cli._status import table
+from emporium._cli import main as cli
+from emporium._cli.status import table
+from emporium._core.contracts.health.absence import Absence
+from emporium._core.contracts.health.kinds import SEVERITY
+from emporium._core.contracts.messages.archive import ROLLED_BACK
+from emporium._core.contracts.messages.bugs import EntryFailed
+from emporium._core.net import absences
+from emporium._core.net.frames import Peer
+from emporium._core.node import gauges
+from emporium._core.ops import watched_files
+from emporium._core.ops.telemetry.problem_metrics import ProblemCollector
+from emporium._core.replication import wire
+from emporium._roles.frontend.api.bodies import cluster_document
+from emporium._roles.frontend.monitor.divergence import Divergence
+from emporium._roles.frontend.routing.diagnosis import Problem
+from emporium._tools.admin import smoke
+from emporium._tools.local.launcher import Launcher
 from emporium.client.http_client import Client
-from emporium.contracts._health.absence import Absence
-from emporium.contracts._health.kinds import SEVERITY
-from emporium.contracts._messages.archive import ROLLED_BACK
-from emporium.contracts._messages.bugs import EntryFailed
-from emporium.frontend.api._bodies import cluster_document
-from emporium.frontend.monitor.divergence import Divergence
-from emporium.frontend.routing.diagnosis import Problem
-from emporium.local.launcher import Launcher
-from emporium.net import _absences
-from emporium.net.frames import Peer
-from emporium.node import _gauges
-from emporium.ops import _watched_files
-from emporium.ops.telemetry.problem_metrics import ProblemCollector
-from emporium.replication import wire
 from tests.support.fakes import FakeConnections
 from tests.support.frontend import make_frontend
 
@@ -53,8 +53,8 @@ class Store:
     def __init__(self, monkeypatch, capsys, changes):
         self.capsys = capsys
         monkeypatch.setattr(FakeConnections, "heartbeat_all", lambda _: None)
-        monkeypatch.setattr(_watched_files, "problems", dict)
-        monkeypatch.setattr(_absences, "current", lambda: changes.get("absent", {}))
+        monkeypatch.setattr(watched_files, "problems", dict)
+        monkeypatch.setattr(absences, "current", lambda: changes.get("absent", {}))
         self.shop = shop = make_frontend()
         self.statuses = {name: self.status_of(name, changes) for name in CATALOG + ORDER}
         for name in filter(self.statuses.get, self.statuses):
@@ -103,7 +103,7 @@ class Store:
             for each in self.having("starting")
             if each.startswith(who[0])
         ]
-        _gauges.report(own, [frontend, *peers])
+        gauges.report(own, [frontend, *peers])
         for record in sent:
             for receive in self.shop.connections.message:
                 receive(*who, wire.decode(wire.encode(record)))

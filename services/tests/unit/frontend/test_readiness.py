@@ -4,9 +4,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from emporium.frontend.monitor._readiness import DegradedReport, Readiness
-from emporium.frontend.monitor.peers import Peers
-from emporium.ops.clock import SYSTEM
+from emporium._core.ops.clock import SYSTEM
+from emporium._roles.frontend.monitor.peers import Peers
+from emporium._roles.frontend.monitor.readiness import DegradedReport, Readiness
 
 
 @pytest.mark.parametrize(
@@ -15,7 +15,9 @@ from emporium.ops.clock import SYSTEM
 )
 def test_a_majority_of_frontends_stays(monkeypatch, minimum, heard, ready):
     """The frontends that an autoscaler may start do not count."""
-    monkeypatch.setattr("emporium.frontend.monitor._readiness.PROCESS", Mock(shutting_down=False))
+    monkeypatch.setattr(
+        "emporium._roles.frontend.monitor.readiness.PROCESS", Mock(shutting_down=False)
+    )
     cluster, peers = Mock(), Peers(0, ("address",) * 5, 600_000.0, minimum)
     readiness = Readiness(cluster, peers)
     readiness.observe()

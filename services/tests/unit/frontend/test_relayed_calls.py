@@ -2,11 +2,11 @@
 
 import pytest
 
-from emporium.contracts._messages.order_requests import ReadOrder
-from emporium.frontend.monitor.controls import Controls
-from emporium.frontend.monitor.upgrade import Upgrade
-from emporium.frontend.routing.cluster_client import ClusterClient
-from emporium.ops import errors
+from emporium._core.contracts.messages.order_requests import ReadOrder
+from emporium._core.ops import errors
+from emporium._roles.frontend.monitor.controls import Controls
+from emporium._roles.frontend.monitor.upgrade import Upgrade
+from emporium._roles.frontend.routing.cluster_client import ClusterClient
 from tests.simulation.small_shop import Shop
 from tests.support.frontend import FakeConnections, FakeStore
 

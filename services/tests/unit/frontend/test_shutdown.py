@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.ops import errors
-from emporium.ops.lifecycle import PROCESS
+from emporium._core.ops import errors
+from emporium._core.ops.lifecycle import PROCESS
 from tests.support.frontend import Frontend, make_frontend
 
 ATTEMPTS = 5

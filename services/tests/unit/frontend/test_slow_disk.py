@@ -6,16 +6,16 @@ from typing import Any
 
 import pytest
 
-from emporium.contracts._messages.fault_requests import (
+from emporium._core.contracts.messages.fault_requests import (
     MAX_DISK_DELAY_MS,
     DiskAndLinkFaults,
     FaultsInForce,
     SlowDisk,
 )
-from emporium.frontend.monitor.fault_watch import FaultWatch
-from emporium.frontend.routing.cluster_client import ClusterClient
-from emporium.ops.clock import ManualClock
-from emporium.ops.errors import Abandoned
+from emporium._core.ops.clock import ManualClock
+from emporium._core.ops.errors import Abandoned
+from emporium._roles.frontend.monitor.fault_watch import FaultWatch
+from emporium._roles.frontend.routing.cluster_client import ClusterClient
 from tests.support.frontend import Frontend
 from tests.unit.frontend.api.test_controls import post
 

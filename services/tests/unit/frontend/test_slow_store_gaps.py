@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.frontend.routing.cluster_client import ClusterClient
+from emporium._roles.frontend.routing.cluster_client import ClusterClient
 from tests.unit.frontend.test_cluster_history import World
 
 

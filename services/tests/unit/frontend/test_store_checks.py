@@ -10,11 +10,11 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from emporium.contracts._messages.catalog_requests import StateDigest
-from emporium.contracts._messages.order_requests import OrderDigest, OrderPage, Purchase
-from emporium.frontend.monitor.audit import FRESH_MS
-from emporium.frontend.monitor.checks import LATE_MS
-from emporium.ops.errors import NotServing
+from emporium._core.contracts.messages.catalog_requests import StateDigest
+from emporium._core.contracts.messages.order_requests import OrderDigest, OrderPage, Purchase
+from emporium._core.ops.errors import NotServing
+from emporium._roles.frontend.monitor.audit import FRESH_MS
+from emporium._roles.frontend.monitor.checks import LATE_MS
 from tests.support.frontend import Frontend, make_frontend
 
 
@@ -79,7 +79,7 @@ def test_a_ledger_that_is_read_anew_has_lost_nothing_meanwhile(
     shop = sold(50)
     shop.clock.advance(LATE_MS + 1)
     before = shop.checks.verdict
-    monkeypatch.setattr("emporium.frontend.monitor.checks.MOST_PAGES", 2)
+    monkeypatch.setattr("emporium._roles.frontend.monitor.checks.MOST_PAGES", 2)
     monkeypatch.setattr("tests.support.fake_store.PAGE_ORDERS", 20)
     shop.store.sales[:] = [replace(sale, chain="other") for sale in shop.store.sales]
     with pytest.raises(NotServing):

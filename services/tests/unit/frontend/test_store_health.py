@@ -3,12 +3,12 @@
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from emporium.frontend.monitor.divergence import Divergence
-from emporium.frontend.monitor.health import assess
-from emporium.frontend.routing.diagnosis import LINK_DOWN, SLOW_DISK, SLOW_LINK, Problem
-from emporium.frontend.routing.view import ClusterChange, ObservedLeader
-from emporium.ops.telemetry.metrics import FrontendMetrics
-from emporium.ops.telemetry.problem_metrics import ProblemCollector
+from emporium._core.ops.telemetry.metrics import FrontendMetrics
+from emporium._core.ops.telemetry.problem_metrics import ProblemCollector
+from emporium._roles.frontend.monitor.divergence import Divergence
+from emporium._roles.frontend.monitor.health import assess
+from emporium._roles.frontend.routing.diagnosis import LINK_DOWN, SLOW_DISK, SLOW_LINK, Problem
+from emporium._roles.frontend.routing.view import ClusterChange, ObservedLeader
 
 PROBLEMS = (
     Problem(LINK_DOWN, ("catalog-0", "order-0")),

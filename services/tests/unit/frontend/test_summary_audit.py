@@ -6,13 +6,13 @@ from http.client import IncompleteRead
 import pytest
 from flask import Flask
 
-from emporium.catalog._replica import audit_queries as catalog_queries
-from emporium.contracts._messages.audit_requests import AskSummary, CopyDigest
-from emporium.frontend.monitor.audit import Auditor
-from emporium.frontend.monitor.checks import LATE_MS
-from emporium.http._web.digest_response import digest_response
-from emporium.order import audit_queries as order_queries
-from emporium.replication import wire
+from emporium._core.contracts.messages.audit_requests import AskSummary, CopyDigest
+from emporium._core.http.web.digest_response import digest_response
+from emporium._core.replication import wire
+from emporium._roles.catalog.replica import audit_queries as catalog_queries
+from emporium._roles.frontend.monitor.audit import Auditor
+from emporium._roles.frontend.monitor.checks import LATE_MS
+from emporium._roles.order import audit_queries as order_queries
 from tests.support.frontend import make_frontend
 from tests.support.loop_server import Server
 from tests.support.paired_states import PairedStates
@@ -66,7 +66,7 @@ def store(request):
 
 def test_a_sound_store_passes(store, monkeypatch):
     """Without a limit, the response has the items of all pages."""
-    monkeypatch.setattr("emporium.catalog._items.inventory.MAX_PAGE_ITEMS", 2)
+    monkeypatch.setattr("emporium._roles.catalog.items.inventory.MAX_PAGE_ITEMS", 2)
     audit = store.audit().json
     assert (audit["good"], audit["item_count"], audit["next"]) == (True, 5, None)
     assert [item["held"] for item in audit["items"]] == [0, 0, 2, 2, 0]
@@ -101,7 +101,7 @@ def test_items_are_paged(cached):
 @pytest.mark.parametrize("role", ["catalog", "order"])
 def test_the_digest_route_returns_all_pages(monkeypatch, role):
     """Its items are JSON text, under both released names."""
-    monkeypatch.setattr("emporium.ledger.columns.PAGE_RECORDS", 2)
+    monkeypatch.setattr("emporium._core.ledger.columns.PAGE_RECORDS", 2)
     pair = Store().pairs[0]
     with Flask(__name__).test_request_context():
         found = digest_response(lambda query: respond(pair, role, query), CopyDigest()).json
@@ -119,7 +119,7 @@ def served(monkeypatch):
     store = Store()
     with Server(store.shop.client.application) as server:
         server.store, server.whole = store, store.audit("?limit=5").data
-        monkeypatch.setattr("emporium.frontend.api._bodies.audit_response.MAX_PAGE_ITEMS", 2)
+        monkeypatch.setattr("emporium._roles.frontend.api.bodies.audit_response.MAX_PAGE_ITEMS", 2)
         yield server
 
 
@@ -160,7 +160,7 @@ def test_an_audit_that_fails_halfway_is_visibly_incomplete(served):
 
 def test_concurrent_long_audits_are_limited(served, monkeypatch):
     """Pages stay available, and a client that leaves frees its slot."""
-    monkeypatch.setattr("emporium.http._server.long_bodies.MAX_BODIES", 1)
+    monkeypatch.setattr("emporium._core.http.server.long_bodies.MAX_BODIES", 1)
     client = stalled(served)
     assert served.ask(AUDIT).status == 503
     assert served.ask(AUDIT.replace(b"audit", b"audit?limit=5")).status == 200

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.contracts._health.leaders import NO_REPLICA
-from emporium.frontend.routing.tries import LONGEST_PAUSE_MS, Tries
-from emporium.frontend.routing.view import ObservedLeader
-from emporium.ops import errors
+from emporium._core.contracts.health.leaders import NO_REPLICA
+from emporium._core.ops import errors
+from emporium._roles.frontend.routing.tries import LONGEST_PAUSE_MS, Tries
+from emporium._roles.frontend.routing.view import ObservedLeader
 
 
 class View:

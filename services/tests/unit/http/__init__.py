@@ -1,1 +1,1 @@
-"""Tests of `emporium.http`."""
+"""Tests of `emporium._core.http`."""

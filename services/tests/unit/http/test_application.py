@@ -2,8 +2,8 @@
 
 from flask import url_for
 
-from emporium.http._web import web
-from emporium.http._web.application import make_app
+from emporium._core.http.web import web
+from emporium._core.http.web.application import make_app
 
 
 def test_an_edition_can_build_the_urls_of_its_routes():

@@ -8,9 +8,9 @@ from collections.abc import Iterator
 
 import pytest
 
+from emporium._core.ops.clock import ManualClock
 from emporium.compat import threaded_connections as connections
 from emporium.compat.threaded_connections import ClientSocket
-from emporium.ops.clock import ManualClock
 
 ANSWER = b"x" * 5_000_000
 

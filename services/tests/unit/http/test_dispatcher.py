@@ -2,10 +2,10 @@
 
 from uvicorn import Config
 
-from emporium.http._overload.lanes import ROOM
-from emporium.http._server.dispatcher import LARGE_BODY_BYTES, PROMPT_REJECTIONS
-from emporium.http._web.loop_routes import LOOP_ROUTES
-from emporium.http._web.replies import Reply
+from emporium._core.http.overload.lanes import ROOM
+from emporium._core.http.server.dispatcher import LARGE_BODY_BYTES, PROMPT_REJECTIONS
+from emporium._core.http.web.loop_routes import LOOP_ROUTES
+from emporium._core.http.web.replies import Reply
 from tests.support.loop_server import Echo, Server
 
 GET = b"GET / HTTP/1.1\r\n\r\n"

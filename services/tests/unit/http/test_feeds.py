@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.http._web.feeds import LOOKING_MS, REMEMBERED_FACTS, Feed
-from emporium.ops.clock import ManualClock
-from emporium.ops.errors import Overloaded
+from emporium._core.http.web.feeds import LOOKING_MS, REMEMBERED_FACTS, Feed
+from emporium._core.ops.clock import ManualClock
+from emporium._core.ops.errors import Overloaded
 
 
 def feed(most: int = 2, facts: int = 3) -> Feed:

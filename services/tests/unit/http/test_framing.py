@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from emporium.http._server.request_limits import HEAD_BYTES
+from emporium._core.http.server.request_limits import HEAD_BYTES
 from tests.support.framings import LONGEST_BODY, framing, parsed, served
 from tests.support.loop_server import Server
 from tests.support.sampling import sampled

@@ -6,9 +6,9 @@ import ssl
 
 import pytest
 
-from emporium.http._server import connection_table
-from emporium.http._server.connection_table import HANDSHAKE_GRACE_MS, HTTPS_WEIGHT, Timeouts
-from emporium.http._server.listener import Listener
+from emporium._core.http.server import connection_table
+from emporium._core.http.server.connection_table import HANDSHAKE_GRACE_MS, HTTPS_WEIGHT, Timeouts
+from emporium._core.http.server.listener import Listener
 from tests.support.certificates import needs_openssl
 from tests.support.loop_server import Client, Server, TlsClient, tls_pair
 

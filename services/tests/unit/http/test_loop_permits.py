@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from emporium.http._overload.request_queue import RequestPermits
-from emporium.ops.errors import Overloaded
+from emporium._core.http.overload.request_queue import RequestPermits
+from emporium._core.ops.errors import Overloaded
 from tests.support.loop_server import Loop
 
 

@@ -5,8 +5,8 @@ import threading
 
 import pytest
 
-from emporium.http._server.connection import UNREAD_BYTES
-from emporium.http._server.connection_table import State, Timeouts
+from emporium._core.http.server.connection import UNREAD_BYTES
+from emporium._core.http.server.connection_table import State, Timeouts
 from tests.support.frontend import make_frontend
 from tests.support.loop_server import SCHEMES, Echo, Server
 

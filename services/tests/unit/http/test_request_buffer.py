@@ -8,10 +8,10 @@ from http import HTTPStatus
 
 import pytest
 
+from emporium._core.http.server import batch_bodies
+from emporium._core.http.server.malformed import LONGEST_DETAIL, RequestRefused
 from emporium.compat import malformed
 from emporium.compat.request_buffer import BufferState, RequestBuffer
-from emporium.http._server import batch_bodies
-from emporium.http._server.malformed import LONGEST_DETAIL, RequestRefused
 from tests.support.framings import CFG, CLIENT, framing, gathered, parsed
 from tests.unit.http.test_framing import CHUNKED, GET, POST
 

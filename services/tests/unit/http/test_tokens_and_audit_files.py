@@ -8,16 +8,16 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from emporium.admin._token_stores import TokenFile
-from emporium.cli.main import main
-from emporium.frontend.api._bodies import fields
-from emporium.http._web import audit_fields, shared_tokens
-from emporium.http._web.application import make_app
-from emporium.http._web.limits import Limits
-from emporium.http._web.named_tokens import NamedTokens
-from emporium.http._web.validation import field_names
-from emporium.ops import _watched_files
-from emporium.ops.telemetry._audit_log import BULK_RECORDS, LINE, MAX_SUMS, AuditLog
+from emporium._cli.main import main
+from emporium._core.http.web import audit_fields, shared_tokens
+from emporium._core.http.web.application import make_app
+from emporium._core.http.web.limits import Limits
+from emporium._core.http.web.named_tokens import NamedTokens
+from emporium._core.http.web.validation import field_names
+from emporium._core.ops import watched_files
+from emporium._core.ops.telemetry.audit_log import BULK_RECORDS, LINE, MAX_SUMS, AuditLog
+from emporium._roles.frontend.api.bodies import fields
+from emporium._tools.admin.token_stores import TokenFile
 
 ANN, BOB = f"ann manage {'a' * 64}\n", f"bob read {'b' * 64}\n"
 
@@ -56,18 +56,18 @@ def test_a_broken_file_applies_its_valid_lines(path, bad):
     tokens = NamedTokens(str(path))
     path.write_text(BOB + bad)
     assert names(tokens) == {"bob"}
-    problem = _watched_files.problems()["tokens"]
+    problem = watched_files.problems()["tokens"]
     assert "line 2" in problem
     assert "pasted" not in problem
     assert token(path, "list") == 1
     restarted = NamedTokens(str(path))
-    assert (names(restarted), _watched_files.problems()["tokens"]) == ({"bob"}, problem)
+    assert (names(restarted), watched_files.problems()["tokens"]) == ({"bob"}, problem)
     status = token(path, "revoke", "bob")
     assert names(restarted) == set()
-    assert status == bool(_watched_files.problems()["tokens"])
+    assert status == bool(watched_files.problems()["tokens"])
     path.unlink()
     assert names(tokens) == names(restarted) == set()
-    assert not _watched_files.problems()["tokens"]
+    assert not watched_files.problems()["tokens"]
 
 
 @pytest.mark.parametrize(

@@ -3,9 +3,9 @@
 import gc
 import sys
 
-from emporium.http._web import web
-from emporium.http._web.application import make_app
-from emporium.http._web.loop_routes import LoopRoutes
+from emporium._core.http.web import web
+from emporium._core.http.web.application import make_app
+from emporium._core.http.web.loop_routes import LoopRoutes
 
 
 def test_a_long_path_or_query_is_not_kept():

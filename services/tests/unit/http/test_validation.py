@@ -6,11 +6,11 @@ import pytest
 from jsonschema import Draft202012Validator
 from msgspec import UNSET, Meta, Struct, UnsetType, defstruct
 
-from emporium.frontend.api._bodies import fields
-from emporium.frontend.api._openapi import json_schemas
-from emporium.http._web import web
-from emporium.http._web.validation import convert
-from emporium.ops.errors import BadRequest
+from emporium._core.http.web import web
+from emporium._core.http.web.validation import convert
+from emporium._core.ops.errors import BadRequest
+from emporium._roles.frontend.api.bodies import fields
+from emporium._roles.frontend.api.openapi import json_schemas
 
 
 class Cart(Struct, forbid_unknown_fields=True):

@@ -1,1 +1,1 @@
-"""Tests of `emporium.lab`."""
+"""Tests of `emporium._lab`."""

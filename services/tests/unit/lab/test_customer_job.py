@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from emporium.lab.report.results import BEGIN, END
-from emporium.lab.workload import customer_job
+from emporium._lab.report.results import BEGIN, END
+from emporium._lab.workload import customer_job
 from tests.support.fake_shop import FakeShop
 from tests.support.fake_store import LOSE
 

@@ -10,29 +10,29 @@ from pathlib import Path
 
 import pytest
 
-from emporium.admin._inspect.findings import Finding
-from emporium.cli._commands.lab import scenarios
-from emporium.cli._designs import steps
-from emporium.cli._designs.__main__ import main, run
-from emporium.cli._designs.plan import DESIGNS, Design
-from emporium.cli._designs.steps import Outcome, Step
-from emporium.cli._shared.console import Console
-from emporium.cli._shared.design_layout import DesignLayout
-from emporium.cli._up.arguments import requested_store
-from emporium.cli.main import build_parser
-from emporium.editions._design_names import NUMBERS
-from emporium.lab.bench.cost_by_tier import Cell, CopyLifetime, Evaluation
-from emporium.lab.bench.parameter_sweep import (
+from emporium._cli.commands.lab import scenarios
+from emporium._cli.designs import steps
+from emporium._cli.designs.__main__ import main, run
+from emporium._cli.designs.plan import DESIGNS, Design
+from emporium._cli.designs.steps import Outcome, Step
+from emporium._cli.main import build_parser
+from emporium._cli.shared.console import Console
+from emporium._cli.shared.design_layout import DesignLayout
+from emporium._cli.up.arguments import requested_store
+from emporium._lab.bench.course.cost_by_tier import Cell, CopyLifetime, Evaluation
+from emporium._lab.bench.course.parameter_sweep import (
     MeasuredPoint,
     ParameterSweep,
     ParameterSweepResult,
     ReplicaKill,
 )
-from emporium.lab.report.customers import LOOKUP, CustomerReport, CustomerRequest
-from emporium.lab.report.document import Paragraph
-from emporium.lab.report.results import Report, ScenarioResult
-from emporium.lab.workload.customers import CustomerSettings
-from emporium.local.folder import StoreFolder
+from emporium._lab.report.customers import LOOKUP, CustomerReport, CustomerRequest
+from emporium._lab.report.document import Paragraph
+from emporium._lab.report.results import Report, ScenarioResult
+from emporium._lab.workload.customers import CustomerSettings
+from emporium._roles.editions.design_names import NUMBERS
+from emporium._tools.admin.inspect.findings import Finding
+from emporium._tools.local.folder import StoreFolder
 
 GOOD, BAD = Finding("good", passed=True, detail=""), Finding("bad", passed=False, detail="broken")
 
@@ -112,7 +112,7 @@ def test_a_number_selects_its_design(tmp_path: Path, monkeypatch) -> None:
     """As it does for `make up`."""
     chosen = []
     monkeypatch.setattr(
-        "emporium.cli._designs.__main__.run", lambda found, *_: chosen.extend(found)
+        "emporium._cli.designs.__main__.run", lambda found, *_: chosen.extend(found)
     )
     main(["--like", "004", "toy-store", "000", f"--output={tmp_path}"])
     assert [design.name for design in chosen] == ["toy-store", "replicated-bookstore"]

@@ -13,9 +13,9 @@ from urllib.parse import unquote
 import pytest
 from werkzeug import Response
 
-from emporium.cli.main import main
-from emporium.lab._check_lab import advice, gradebook, lesson
-from emporium.ops._version import VERSION
+from emporium._cli.main import main
+from emporium._core.ops.version import VERSION
+from emporium._lab.check_lab import advice, gradebook, lesson
 from tests.support.fake_server import serve
 from tests.support.student_store import ToyStore
 

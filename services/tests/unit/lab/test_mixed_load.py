@@ -15,22 +15,22 @@ from functools import partial
 import pytest
 from msgspec.structs import asdict, replace
 
-from emporium.contracts._messages import shop_requests as shop
-from emporium.contracts._messages.catalog_requests import AskDigest, ItemFound
-from emporium.contracts._messages.events import CANCELLED, CONFIRMED, EVENTS_LEVEL, HELD
-from emporium.contracts._messages.failures import LevelTooLow, OutcomeUnknown
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.contracts.messages.catalog_requests import AskDigest, ItemFound
+from emporium._core.contracts.messages.events import CANCELLED, CONFIRMED, EVENTS_LEVEL, HELD
+from emporium._core.contracts.messages.failures import LevelTooLow, OutcomeUnknown
+from emporium._core.replication.feature_levels import levels
+from emporium._core.replication.messages import LevelHeartbeat
+from emporium._lab.checkers import history
+from emporium._lab.checkers.shop_history import Event
+from emporium._lab.report.results import FAILED, NOT_SHOWN
+from emporium._lab.scenarios import fault_scenarios, runner
+from emporium._lab.scenarios.context import Options
+from emporium._lab.scenarios.items import LOAD_ITEMS, scenario_items
+from emporium._lab.workload import buyer as buyer_module
+from emporium._lab.workload.recording import LoadSettings
+from emporium._lab.workload.store import Store
 from emporium.contracts.activity import InitialItem
-from emporium.lab.checkers import history
-from emporium.lab.checkers.shop_history import Event
-from emporium.lab.report.results import FAILED, NOT_SHOWN
-from emporium.lab.scenarios import fault_scenarios, runner
-from emporium.lab.scenarios.context import Options
-from emporium.lab.scenarios.items import LOAD_ITEMS, scenario_items
-from emporium.lab.workload import _buyer
-from emporium.lab.workload.recording import LoadSettings
-from emporium.lab.workload.store import Store
-from emporium.replication import levels
-from emporium.replication.messages import LevelHeartbeat
 from tests.support import fakes, wired_shop
 from tests.support.fake_cluster import FakeCluster
 from tests.support.fake_replicas import ReplicatedStore
@@ -61,7 +61,7 @@ def _fast_shop(monkeypatch):
     items = items_in(scenario_items())
     initial = [InitialItem(i.item, i.stock, i.price, i.topic, i.title) for i in items]
     monkeypatch.setattr(wired_shop, "ITEMS", tuple(initial))
-    monkeypatch.setattr(_buyer, "time", types.SimpleNamespace(monotonic=fast_clock))
+    monkeypatch.setattr(buyer_module, "time", types.SimpleNamespace(monotonic=fast_clock))
 
 
 class WiredCluster(FakeCluster):
@@ -402,18 +402,20 @@ def test_a_buyer_who_leaves_cancels_a_hold_of_unknown_outcome(monkeypatch):
         return OutcomeUnknown(request.request_id) if isinstance(request, lost) else response
 
     lost = shop.PlaceOrder
-    monkeypatch.setattr(_buyer, "PLANS", [_buyer.Plan(cart=True, hold_s=_buyer.LONG_HOLD_S)])
+    monkeypatch.setattr(
+        buyer_module, "PLANS", [buyer_module.Plan(cart=True, hold_s=buyer_module.LONG_HOLD_S)]
+    )
     with store(loses_responses) as cluster:
-        shopping = _buyer.Shopping(
+        shopping = buyer_module.Shopping(
             connect=lambda _first, token: Store([cluster.url], token=token, retry_s=0.5),
             record=lambda _operation: None,
             choose=lambda _chance: LOAD_ITEMS[0],
             quantities=(1, 1),
             sell_share=0,
             operator_token=str,
-            features=_buyer.StoreFeatures([cluster.url]),
+            features=buyer_module.StoreFeatures([cluster.url]),
         )
-        with closing(_buyer.Buyer(0, random.Random(1), shopping)) as buyer:
+        with closing(buyer_module.Buyer(0, random.Random(1), shopping)) as buyer:
             buyer.shop(lambda: False)
             lost = ()
         assert cluster.shop.states() == ["cancelled"]

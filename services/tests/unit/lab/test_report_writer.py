@@ -7,10 +7,9 @@ from html import escape
 
 import pytest
 
-from emporium.admin._inspect.findings import Finding
-from emporium.cli._shared.console import Console
-from emporium.lab.report import writer
-from emporium.lab.report.document import (
+from emporium._cli.shared.console import Console
+from emporium._lab.report import writer
+from emporium._lab.report.document import (
     Bullets,
     Checklist,
     DataTable,
@@ -21,6 +20,7 @@ from emporium.lab.report.document import (
     Section,
     Span,
 )
+from emporium._tools.admin.inspect.findings import Finding
 
 
 def markdown(*blocks):

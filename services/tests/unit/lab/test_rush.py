@@ -9,20 +9,20 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from emporium.cli._commands.lab import bench
-from emporium.cli._shared.console import Console
-from emporium.cli.main import build_parser
+from emporium._cli.commands.lab import bench
+from emporium._cli.main import build_parser
+from emporium._cli.shared.console import Console
+from emporium._core.contracts.messages.events import ItemState
+from emporium._core.contracts.messages.shop_requests import CartLine
+from emporium._core.ops import descriptors
+from emporium._lab.bench.rush import rush, rush_history
+from emporium._lab.bench.rush.rush_checks import CHART_LIMITS_MIB, Stored, check, check_memory
+from emporium._lab.checkers.shop_history import Event, SeenAvailability, SeenOrder
+from emporium._lab.workload import crowd as crowd_module
+from emporium._lab.workload.connection import LoadResponse
+from emporium._lab.workload.crowd import REJECTED, Crowd, Purchase, Size
+from emporium._tools.local.errors import LocalError
 from emporium.client.http_client import Order
-from emporium.contracts._messages.events import ItemState
-from emporium.contracts._messages.shop_requests import CartLine
-from emporium.lab.bench import _rush, _rush_history
-from emporium.lab.bench._rush_checks import CHART_LIMITS_MIB, Stored, check, check_memory
-from emporium.lab.checkers.shop_history import Event, SeenAvailability, SeenOrder
-from emporium.lab.workload import _crowd
-from emporium.lab.workload._crowd import REJECTED, Crowd, Purchase, Size
-from emporium.lab.workload.connection import LoadResponse
-from emporium.local.errors import LocalError
-from emporium.ops import descriptors
 from tests.support.repository import ROOT
 
 TICKETS = 3
@@ -119,10 +119,10 @@ def test_a_buyer_retries_with_its_key_after_the_requested_delay(monkeypatch) -> 
         def document(self):
             return {"reason": "out_of_stock", "available": 0}
 
-    monkeypatch.setattr(_crowd, "sleep", lambda seconds: delays.append(seconds) or ())
+    monkeypatch.setattr(crowd_module, "sleep", lambda seconds: delays.append(seconds) or ())
     crowd = Crowd(Size(1, 1, 1, 1, 0), "token", {})
     list(crowd._order(Connection(), crowd.buyers[0]))
-    assert requests == [requests[0]] * 3 and delays == [3, _crowd.RETRY_S]
+    assert requests == [requests[0]] * 3 and delays == [3, crowd_module.RETRY_S]
     assert crowd.buyers[0].told == REJECTED and len(crowd.writes) == 1
 
 
@@ -130,15 +130,15 @@ def test_a_low_open_file_limit_is_an_error(monkeypatch) -> None:
     """The error names the limit."""
     monkeypatch.setattr(descriptors, "raise_limit", lambda: 1024)
     with pytest.raises(LocalError, match="1024"):
-        _rush.run(_rush.FULL, print)
+        rush.run(rush.FULL, print)
 
 
 @pytest.mark.acceptance
 def test_a_failed_rush_is_reported_before_the_error(monkeypatch, tmp_path) -> None:
     """Even without a single answer, the JSON file and the plot are written."""
     checks = check(TICKETS, [], STORED)
-    result = _rush.Result(_rush.QUICK, dict.fromkeys(_rush.FIGURES), checks, [], [])
-    monkeypatch.setattr(_rush, "run", lambda *_: result)
+    result = rush.Result(rush.QUICK, dict.fromkeys(rush.FIGURES), checks, [], [])
+    monkeypatch.setattr(rush, "run", lambda *_: result)
     path = tmp_path / "bench.json"
     options = ["bench", "rush", "--json", str(path), "--plots", str(tmp_path)]
     with pytest.raises(LocalError, match=checks[OUTCOMES].name):
@@ -173,7 +173,7 @@ def test_a_stock_figure_must_be_true_during_its_request(times, seen, is_true) ->
     crowd, ann = Crowd(Size(1, 1, 1, 1, 0), "", {}), Purchase("ann", "k", 1, "cancel", number=1)
     crowd.acknowledged = [(ann, 10, 12, "held", False), (ann, 20, 22, "cancelled", True)]
     crowd.told_stock = [(crowd.buyers[0], *times, SeenAvailability(*seen))]
-    assert _rush_history.check(crowd, events).passed == is_true
+    assert rush_history.check(crowd, events).passed == is_true
 
 
 @pytest.mark.parametrize("role", CHART_LIMITS_MIB)
@@ -182,5 +182,5 @@ def test_memory_is_compared_with_the_charts_limits(role) -> None:
     values = yaml.safe_load((ROOT / "charts/emporium/values.yaml").read_text())
     limit_mb = int(values[role]["resources"]["limits"]["memory"].removesuffix("Mi")) * 2**20 / 1e6
     for peak_mb, passes in ((limit_mb - 1, True), (limit_mb + 1, False), (None, False)):
-        figures = dict.fromkeys(_rush.FIGURES, 50.0) | {f"{role}_peak_mb": peak_mb}
+        figures = dict.fromkeys(rush.FIGURES, 50.0) | {f"{role}_peak_mb": peak_mb}
         assert check_memory(figures).passed == passes

@@ -1,1 +1,1 @@
-"""Tests of `emporium.leases`."""
+"""Tests of `emporium._core.leases`."""

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.leases.manager import RIVAL_LEADERSHIP, UNKNOWN_HOLDERS
-from emporium.replication import messages as m
-from emporium.replication.settings import DRIFT
+from emporium._core.leases.manager import RIVAL_LEADERSHIP, UNKNOWN_HOLDERS
+from emporium._core.replication import messages as m
+from emporium._core.replication.settings import DRIFT
 from tests.support.lone_leader import LEASE_MS, LoneLeader
 
 

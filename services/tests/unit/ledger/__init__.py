@@ -1,1 +1,1 @@
-"""Tests of `emporium.ledger`."""
+"""Tests of `emporium._core.ledger`."""

@@ -6,17 +6,17 @@ from pathlib import Path
 
 import pytest
 
-from emporium.catalog.service import CatalogService
-from emporium.contracts._messages.catalog_requests import Sale
+from emporium._core.contracts.messages.catalog_requests import Sale
+from emporium._core.ledger.order_book import OrderBook
+from emporium._core.ledger.tables import order_lines
+from emporium._core.node import table_writer
+from emporium._core.node.table_writer import PAGES, TableWriter
+from emporium._core.ops.errors import NotServing
+from emporium._roles.catalog.service import CatalogService
+from emporium._roles.editions import find_edition
+from emporium._roles.order import audit_queries
 from emporium.contracts.csv_table import Table
 from emporium.contracts.edition import Edition
-from emporium.editions import find_edition
-from emporium.ledger.order_book import OrderBook
-from emporium.ledger.tables import order_lines
-from emporium.node import table_writer
-from emporium.node.table_writer import PAGES, TableWriter
-from emporium.ops.errors import NotServing
-from emporium.order import audit_queries
 from tests.support.catalog_data import open_catalog, take
 from tests.support.fake_context import Replica
 from tests.support.paired_states import PairedStates

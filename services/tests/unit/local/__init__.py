@@ -1,1 +1,1 @@
-"""Tests of `emporium.local`."""
+"""Tests of `emporium._tools.local`."""

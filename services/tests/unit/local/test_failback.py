@@ -4,10 +4,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from emporium.cli._commands.store import up
-from emporium.local import _failback
-from emporium.local.layout import DEFAULT_COUNTS, Plan, default_endpoints
-from emporium.local.readiness import NotReady
+from emporium._cli.commands.store import up
+from emporium._tools.local import failback
+from emporium._tools.local.layout import DEFAULT_COUNTS, Plan, default_endpoints
+from emporium._tools.local.readiness import NotReady
 
 
 def store(mode):
@@ -25,7 +25,7 @@ class Groups:
     def wait(self, mode, *leaders, without=(), seconds=60):
         """The reason that remains."""
         self.leaders = leaders
-        return _failback.wait_for_preferred_leaders(store(mode), without, lambda _: None, seconds)
+        return failback.wait_for_preferred_leaders(store(mode), without, lambda _: None, seconds)
 
     def status_of(self, endpoint):
         """What a replica reports."""
@@ -42,9 +42,9 @@ class Groups:
 def groups(monkeypatch):
     """The groups of a store that is otherwise ready."""
     found = Groups()
-    monkeypatch.setattr(_failback, "status_of", found.status_of)
-    monkeypatch.setattr(_failback, "first_not_ready", lambda *_: None)
-    monkeypatch.setattr(_failback.time, "sleep", found.pause)
+    monkeypatch.setattr(failback, "status_of", found.status_of)
+    monkeypatch.setattr(failback, "first_not_ready", lambda *_: None)
+    monkeypatch.setattr(failback.time, "sleep", found.pause)
     return found
 
 
@@ -93,7 +93,7 @@ def test_the_wait_is_bounded(groups):
 def test_the_frontends_must_find_the_new_leader(groups, monkeypatch):
     """The store was ready with the old leader."""
     unready = iter([NotReady("frontend-0", "gets no response"), None])
-    monkeypatch.setattr(_failback, "first_not_ready", lambda *_: next(unready))
+    monkeypatch.setattr(failback, "first_not_ready", lambda *_: next(unready))
     assert groups.wait("leader", 0, 2, 2) is None
     assert groups.pauses == 2
 

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from emporium.local.errors import LocalError
-from emporium.local.folder import StoreFolder, read_json, write_json
+from emporium._tools.local.errors import LocalError
+from emporium._tools.local.folder import StoreFolder, read_json, write_json
 
 
 def test_a_failed_write_keeps_the_old_file(tmp_path: Path) -> None:

@@ -6,7 +6,7 @@ from argparse import ArgumentTypeError
 
 import pytest
 
-from emporium.local.modes import as_record, modes, recorded, settings_of
+from emporium._tools.local.modes import as_record, modes, recorded, settings_of
 
 
 @pytest.mark.parametrize(

@@ -11,8 +11,8 @@ from unittest.mock import Mock
 import psutil
 import pytest
 
-from emporium.local import ports, processes
-from emporium.net import streams
+from emporium._core.net import streams
+from emporium._tools.local import ports, processes
 
 
 @pytest.mark.timeout(20)

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from emporium.local import ports
-from emporium.local.errors import LocalError
-from emporium.local.layout import MOST_FRONTENDS, default_endpoints, port_offsets
+from emporium._tools.local import ports
+from emporium._tools.local.errors import LocalError
+from emporium._tools.local.layout import MOST_FRONTENDS, default_endpoints, port_offsets
 
 HOST = "127.0.0.1"
 COUNTS = {"frontend": MOST_FRONTENDS, "catalog": 5, "order": 5, "cache": 1}

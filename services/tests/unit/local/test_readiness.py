@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
-from emporium.local import readiness
-from emporium.local.errors import LocalError
-from emporium.local.folder import StoreFolder
-from emporium.local.launcher import Launcher
-from emporium.local.layout import Endpoint, Plan, default_endpoints
-from emporium.ops.errors import DiskFull, JournalError, SettingsError
-from emporium.replication import unsupported
+from emporium._core.ops.errors import DiskFull, JournalError, SettingsError
+from emporium._core.replication.feature_levels import unsupported
+from emporium._tools.local import readiness
+from emporium._tools.local.errors import LocalError
+from emporium._tools.local.folder import StoreFolder
+from emporium._tools.local.launcher import Launcher
+from emporium._tools.local.layout import Endpoint, Plan, default_endpoints
 
 COPIES = "copies the rows of catalog-2: 7 of 9"
 SERVES: dict[str, Any] = {"voter": True, "serving": True, "leading": False}

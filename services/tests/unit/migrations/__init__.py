@@ -1,1 +1,1 @@
-"""Tests of `emporium.migrations`."""
+"""Tests of `emporium._core.migrations`."""

@@ -9,20 +9,20 @@ import sys
 import pytest
 from msgspec.structs import replace
 
-from emporium.admin._inspect.replay import read_log, replay
-from emporium.catalog._idempotency.refusals import Refusals
-from emporium.catalog.state_machine import CatalogState
-from emporium.leases.manager import LeaseManager
-from emporium.migrations import states, translation
-from emporium.ops.errors import DataFolderInUse, DiskFull, JournalError
-from emporium.ops.files import JOURNAL
-from emporium.replication.core import Core
-from emporium.replication.settings import CoreSettings
-from emporium.storage import restore
-from emporium.storage.data_folder import AMNESIAC, INTACT, locked
-from emporium.storage.journal import Journal, connect
-from emporium.storage.journal_rows import checksum
-from emporium.storage.row_table import RowsOfFile
+from emporium._core.leases.manager import LeaseManager
+from emporium._core.migrations import states, translation
+from emporium._core.ops.errors import DataFolderInUse, DiskFull, JournalError
+from emporium._core.ops.files import JOURNAL
+from emporium._core.replication.core import Core
+from emporium._core.replication.settings import CoreSettings
+from emporium._core.storage import restore
+from emporium._core.storage.data_folder import AMNESIAC, INTACT, locked
+from emporium._core.storage.journal import Journal, connect
+from emporium._core.storage.journal_rows import checksum
+from emporium._core.storage.row_table import RowsOfFile
+from emporium._roles.catalog.idempotency.refusals import Refusals
+from emporium._roles.catalog.state_machine import CatalogState
+from emporium._tools.admin.inspect.replay import read_log, replay
 from tests.support.old_data import contents, start, unpack
 from tests.support.restarts import row_texts
 from tests.support.up_process import SERVICES

@@ -1,1 +1,1 @@
-"""Tests of `emporium.net`."""
+"""Tests of `emporium._core.net`."""

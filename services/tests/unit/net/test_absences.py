@@ -7,12 +7,12 @@ from contextlib import closing, contextmanager
 
 import pytest
 
-from emporium.contracts._health.absence import Absence
-from emporium.net import _absences
-from emporium.net.connection_manager import ConnectionManager
-from emporium.net.faults import FaultTable
-from emporium.net.streams import credentials_of
-from emporium.ops.clock import ManualClock
+from emporium._core.contracts.health.absence import Absence
+from emporium._core.net import absences
+from emporium._core.net.connection_manager import ConnectionManager
+from emporium._core.net.faults import FaultTable
+from emporium._core.net.streams import credentials_of
+from emporium._core.ops.clock import ManualClock
 from tests.support.loopback import FRONTEND, SECRET, listening
 from tests.support.waiting import eventually
 
@@ -47,13 +47,13 @@ def resolver(monkeypatch):
 @pytest.fixture
 def warnings(monkeypatch, caplog):
     """A function that lists the warnings about absences, which are due almost at once."""
-    monkeypatch.setattr(_absences, "_watches", set())
-    monkeypatch.setattr(_absences, "PATIENCE_MS", 50.0)
-    monkeypatch.setattr(_absences, "WARN_MS", 50.0)
-    monkeypatch.setattr(_absences, "REVIEW_MS", 5.0)
+    monkeypatch.setattr(absences, "_watches", set())
+    monkeypatch.setattr(absences, "PATIENCE_MS", 50.0)
+    monkeypatch.setattr(absences, "WARN_MS", 50.0)
+    monkeypatch.setattr(absences, "REVIEW_MS", 5.0)
     logger = logging.Logger("absences")  # noqa: LOG001 (independent of the logging configuration)
     logger.addHandler(caplog.handler)
-    monkeypatch.setattr(_absences, "_log", logger)
+    monkeypatch.setattr(absences, "_log", logger)
     return lambda: [each for each in caplog.messages if each.startswith("Cannot reach")]
 
 
@@ -68,9 +68,9 @@ def dialling(role="catalog", timeout_ms=20.0):
 
 def expect(cause, warnings):
     """Wait until the process gives this cause, without the peer's address."""
-    eventually(lambda: cause.remedy in _absences.explained("unready"), "the cause")
+    eventually(lambda: cause.remedy in absences.explained("unready"), "the cause")
     eventually(lambda: any(cause.remedy in each for each in warnings()), "the warning")
-    assert HOST not in _absences.explained("unready")
+    assert HOST not in absences.explained("unready")
 
 
 def test_a_failing_lookup_warns_once_and_again_after_a_recovery(resolver, warnings):
@@ -84,7 +84,7 @@ def test_a_failing_lookup_warns_once_and_again_after_a_recovery(resolver, warnin
             with listening() as listener:
                 resolver.port = listener.server.port
                 eventually(lambda: connections.connected("catalog", 0), "a stream")
-                eventually(lambda: not _absences.current(), "no absence")
+                eventually(lambda: not absences.current(), "no absence")
                 resolver.port = None
 
 
@@ -92,11 +92,11 @@ def test_a_lookup_that_hangs_is_reported_and_does_not_delay_closing(
     resolver, warnings, monkeypatch
 ):
     """The connector's thread is blocked all the while."""
-    monkeypatch.setattr(_absences, "SLOW_LOOKUP_MS", 20.0)
+    monkeypatch.setattr(absences, "SLOW_LOOKUP_MS", 20.0)
     resolver.responds.clear()
     with dialling(timeout_ms=3_600_000.0):
         expect(Absence.NO_DNS, warnings)
-    assert resolver.lookups == 1 and not _absences.current()
+    assert resolver.lookups == 1 and not absences.current()
     assert any(each.name == "connect-catalog-0" for each in threading.enumerate())
 
 
@@ -123,8 +123,8 @@ def test_another_secret_is_a_failed_handshake(resolver, warnings):
 def test_an_absent_frontend_is_no_reason(resolver, warnings):
     """An autoscaler may not have started it."""
     with dialling("frontend"):
-        eventually(lambda: _absences.current() and resolver.lookups > 8, "a lasting absence")
-        assert _absences.explained("unready") == "unready" and not warnings()
+        eventually(lambda: absences.current() and resolver.lookups > 8, "a lasting absence")
+        assert absences.explained("unready") == "unready" and not warnings()
 
 
 @pytest.mark.parametrize(
@@ -138,12 +138,12 @@ def test_an_absent_frontend_is_no_reason(resolver, warnings):
 )
 def test_the_log_gives_late_pods_more_time_while_dns_works(warnings, monkeypatch, causes, early):
     """A name that resolves shows that it works. None stands for a connected peer."""
-    monkeypatch.setattr(_absences, "SYSTEM", clock := ManualClock(_absences.PATIENCE_MS))
-    monkeypatch.setattr(_absences, "WARN_MS", 30_000.0)
-    peers = {f"catalog-{each}": _absences.Attempts((HOST, 1)) for each in range(2)}
+    monkeypatch.setattr(absences, "SYSTEM", clock := ManualClock(absences.PATIENCE_MS))
+    monkeypatch.setattr(absences, "WARN_MS", 30_000.0)
+    peers = {f"catalog-{each}": absences.Attempts((HOST, 1)) for each in range(2)}
     for attempts, cause in zip(peers.values(), causes, strict=True):
         attempts.failure, attempts.absent_since = cause, 0.0 if cause else None
-    watch = _absences.AbsenceWatch(peers)
+    watch = absences.AbsenceWatch(peers)
     watch._review()
     assert bool(warnings()) is early
     clock.advance(30_000)
@@ -153,12 +153,12 @@ def test_the_log_gives_late_pods_more_time_while_dns_works(warnings, monkeypatch
 
 def test_a_name_may_be_unknown_for_ten_seconds(resolver, monkeypatch):
     """A lookup that fails only after a long wait counts as a DNS outage."""
-    monkeypatch.setattr(_absences, "SYSTEM", clock := ManualClock())
-    attempts = _absences.Attempts((HOST, 1))
+    monkeypatch.setattr(absences, "SYSTEM", clock := ManualClock())
+    attempts = absences.Attempts((HOST, 1))
     attempts.absent_since = 0.0
     with pytest.raises(socket.gaierror):
         attempts.open(1.0, bool)
-    causes = [attempts.lasting_absence(ms, _absences.PATIENCE_MS) for ms in (9_999, 10_000)]
+    causes = [attempts.lasting_absence(ms, absences.PATIENCE_MS) for ms in (9_999, 10_000)]
     assert causes == [None, Absence.UNRESOLVED]
     monkeypatch.setattr(resolver.responds, "wait", lambda _: clock.advance(10_000))
     with pytest.raises(socket.gaierror):

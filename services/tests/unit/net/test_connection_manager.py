@@ -9,16 +9,16 @@ from contextlib import contextmanager
 
 import pytest
 
-from emporium.contracts._messages.catalog_requests import QueryItem
-from emporium.net import connection_manager
-from emporium.net.connection_manager import ConnectionManager, build_connections
-from emporium.net.frames import Answered, Ask
-from emporium.net.streams import Stream
-from emporium.ops.config.settings import read
-from emporium.ops.errors import Abandoned, Overloaded, TimedOut, Unreachable
-from emporium.ops.telemetry import logs
-from emporium.replication.messages import Heartbeat
-from emporium.replication.vital_signs import VITALS_VERSION, Vitals
+from emporium._core.contracts.messages.catalog_requests import QueryItem
+from emporium._core.net import connection_manager
+from emporium._core.net.connection_manager import ConnectionManager, build_connections
+from emporium._core.net.frames import Answered, Ask
+from emporium._core.net.streams import Stream
+from emporium._core.ops.config.settings import read
+from emporium._core.ops.errors import Abandoned, Overloaded, TimedOut, Unreachable
+from emporium._core.ops.telemetry import logs
+from emporium._core.replication.heartbeats.vital_signs import VITALS_VERSION, Vitals
+from emporium._core.replication.messages import Heartbeat
 from tests.support.loopback import Listener, dialling, listening
 from tests.support.waiting import eventually, never
 

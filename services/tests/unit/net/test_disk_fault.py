@@ -8,8 +8,8 @@ from dataclasses import replace
 
 import pytest
 
-from emporium.contracts._messages.failures import Malformed
-from emporium.contracts._messages.fault_requests import (
+from emporium._core.contracts.messages.failures import Malformed
+from emporium._core.contracts.messages.fault_requests import (
     MAX_DISK_DELAY_MS,
     ChangeFaults,
     DiskAndLinkFaults,
@@ -17,12 +17,12 @@ from emporium.contracts._messages.fault_requests import (
     SlowDisk,
     StreamFault,
 )
-from emporium.net.connection_manager import ConnectionManager
-from emporium.net.faults import FaultTable
-from emporium.net.frames import Versions
-from emporium.net.streams import credentials_of
-from emporium.net.transport import Identity, StreamTransport
-from emporium.ops.clock import SYSTEM
+from emporium._core.net.connection_manager import ConnectionManager
+from emporium._core.net.faults import FaultTable
+from emporium._core.net.frames import Versions
+from emporium._core.net.streams import credentials_of
+from emporium._core.net.transport import Identity, StreamTransport
+from emporium._core.ops.clock import SYSTEM
 from tests.support.loopback import CATALOG, SECRET, dialling
 from tests.support.waiting import eventually
 

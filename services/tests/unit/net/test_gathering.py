@@ -7,11 +7,11 @@ from typing import cast
 
 import pytest
 
-from emporium.contracts._messages.catalog_requests import QueryItem
-from emporium.net import frames, gathering, streams
-from emporium.net.faults import FaultTable
-from emporium.net.frames import Ask, MessageAuthenticator
-from emporium.replication.messages import Renew
+from emporium._core.contracts.messages.catalog_requests import QueryItem
+from emporium._core.net import frames, gathering, streams
+from emporium._core.net.faults import FaultTable
+from emporium._core.net.frames import Ask, MessageAuthenticator
+from emporium._core.replication.messages import Renew
 from tests.support.loopback import CATALOG, FRONTEND
 
 CALLS = [Ask(n, 1_000.0, "", QueryItem(f"line\nbreak {n}", "local")) for n in range(5)]

@@ -8,14 +8,14 @@ from typing import Any
 
 import pytest
 
-from emporium.contracts._messages import failures
-from emporium.contracts._messages.catalog_requests import ItemList, ItemView, QueryTopic
-from emporium.net import frames, outgoing
-from emporium.net.frames import Answered, Ask
-from emporium.net.outgoing import SILENCE_MS, Outgoing
-from emporium.net.transport import StreamCorrelationId
-from emporium.ops.clock import SYSTEM
-from emporium.replication.messages import Envelope, StaleEpoch, TimeoutNow
+from emporium._core.contracts.messages import failures
+from emporium._core.contracts.messages.catalog_requests import ItemList, ItemView, QueryTopic
+from emporium._core.net import frames, outgoing
+from emporium._core.net.frames import Answered, Ask
+from emporium._core.net.outgoing import SILENCE_MS, Outgoing
+from emporium._core.net.transport import StreamCorrelationId
+from emporium._core.ops.clock import SYSTEM
+from emporium._core.replication.messages import Envelope, StaleEpoch, TimeoutNow
 from tests.support.core_script import Group
 
 HUGE = Envelope("g", 0, "a", TimeoutNow(1, 1, (("h" * 9_000_000, 1.0),)))

@@ -7,15 +7,15 @@ from collections.abc import Callable
 
 import pytest
 
-from emporium.contracts._messages.catalog_requests import FollowLedger, LedgerPart, Sale
-from emporium.net.connection_manager import Addresses, ConnectionManager
-from emporium.net.faults import FaultTable
-from emporium.net.frames import Peer, Push
-from emporium.net.memory_transport import MemoryNetwork, MemoryTransport
-from emporium.net.streams import credentials_of
-from emporium.net.transport import Identity, StreamTransport
-from emporium.ops.clock import SYSTEM
-from emporium.replication.effects import Pushed
+from emporium._core.contracts.messages.catalog_requests import FollowLedger, LedgerPart, Sale
+from emporium._core.net.connection_manager import Addresses, ConnectionManager
+from emporium._core.net.faults import FaultTable
+from emporium._core.net.frames import Peer, Push
+from emporium._core.net.memory_transport import MemoryNetwork, MemoryTransport
+from emporium._core.net.streams import credentials_of
+from emporium._core.net.transport import Identity, StreamTransport
+from emporium._core.ops.clock import SYSTEM
+from emporium._core.replication.effects import Pushed
 from tests.support.loopback import CATALOG, FRONTEND, SECRET, dialling
 from tests.support.waiting import eventually
 

@@ -10,19 +10,19 @@ from dataclasses import replace
 import pytest
 from msgspec import structs
 
-from emporium.contracts._messages.catalog_requests import QueryItem
-from emporium.contracts._messages.failures import Unavailable
-from emporium.net import frames, streams
-from emporium.net.connection_manager import ConnectionManager
-from emporium.net.connector import probe
-from emporium.net.faults import FaultRule, FaultTable
-from emporium.net.frames import Answered, Ask, FrameError, Peer
-from emporium.net.handshake import Handshake
-from emporium.net.internal_server import InternalServer
-from emporium.net.streams import Credentials, Stream, credentials_of
-from emporium.ops.clock import SYSTEM, ManualClock
-from emporium.ops.errors import FatalError
-from emporium.replication.messages import NotGranted, Renew
+from emporium._core.contracts.messages.catalog_requests import QueryItem
+from emporium._core.contracts.messages.failures import Unavailable
+from emporium._core.net import frames, streams
+from emporium._core.net.connection_manager import ConnectionManager
+from emporium._core.net.connector import probe
+from emporium._core.net.faults import FaultRule, FaultTable
+from emporium._core.net.frames import Answered, Ask, FrameError, Peer
+from emporium._core.net.handshake import Handshake
+from emporium._core.net.internal_server import InternalServer
+from emporium._core.net.streams import Credentials, Stream, credentials_of
+from emporium._core.ops.clock import SYSTEM, ManualClock
+from emporium._core.ops.errors import FatalError
+from emporium._core.replication.messages import NotGranted, Renew
 from tests.support.loopback import CATALOG, FRONTEND, SECRET, Gate, dialling, listening
 from tests.support.waiting import eventually, never
 
@@ -244,7 +244,7 @@ def test_a_stranger_at_the_address_is_not_believed(caplog: pytest.LogCaptureFixt
 
 def test_a_connector_that_says_nothing_is_closed(monkeypatch: pytest.MonkeyPatch) -> None:
     """Half-open from outside: the handshake has a time limit."""
-    monkeypatch.setattr("emporium.net.internal_server.HANDSHAKE_MS", 50.0)
+    monkeypatch.setattr("emporium._core.net.internal_server.HANDSHAKE_MS", 50.0)
     with listening() as listener, dial(listener.server.port) as connection:
         assert isinstance(receive_record(connection), frames.Challenge)
         assert connection.recv(1) == b""
@@ -282,7 +282,7 @@ def test_closing_the_server_refuses_connects_and_it_can_be_started_again() -> No
 
 def test_a_taken_port_is_a_clear_fatal_error(monkeypatch: pytest.MonkeyPatch) -> None:
     """Not two processes on one internal port."""
-    monkeypatch.setattr("emporium.net.internal_server.BIND_PATIENCE_MS", 0.0)
+    monkeypatch.setattr("emporium._core.net.internal_server.BIND_PATIENCE_MS", 0.0)
     with listening() as listener:
         second = InternalServer(
             CATALOG,

@@ -1,1 +1,1 @@
-"""Tests of `emporium.node`."""
+"""Tests of `emporium._core.node`."""

@@ -7,17 +7,17 @@ from unittest.mock import Mock
 
 import pytest
 
-from emporium.contracts._messages.replica_gauges import (
+from emporium._core.contracts.messages.replica_gauges import (
     GAUGES_VERSION,
     ArchiveGauges,
     ReplicaCondition,
     ReplicaGauges,
 )
-from emporium.frontend.monitor.fault_watch import FaultWatch
-from emporium.net.frames import Peer
-from emporium.node import _gauges
-from emporium.ops.clock import ManualClock
-from emporium.replication import wire
+from emporium._core.net.frames import Peer
+from emporium._core.node import gauges
+from emporium._core.ops.clock import ManualClock
+from emporium._core.replication import wire
+from emporium._roles.frontend.monitor.fault_watch import FaultWatch
 from tests.support.frontend import make_frontend
 
 STATUS = {"disk_free_bytes": 5, "disk_size_bytes": 9, "clock_offset_seconds": 1.5}
@@ -27,25 +27,25 @@ def sent(status, role="frontend", version=GAUGES_VERSION):
     """The records that a peer decodes."""
     records = []
     stream = SimpleNamespace(peer=Peer(role, 0), version=version, send=records.append)
-    _gauges.report(status, [stream])
+    gauges.report(status, [stream])
     return [wire.decode(wire.encode(each)) for each in records]
 
 
 def test_space_is_measured_where_the_directory_exists(tmp_path):
     """A replica may start before its directory is created."""
-    found = _gauges.disk_space(str(tmp_path))
+    found = gauges.disk_space(str(tmp_path))
     assert 0 < found["disk_free_bytes"] <= found["disk_size_bytes"]
-    assert _gauges.disk_space(str(tmp_path / "missing")) == {}
+    assert gauges.disk_space(str(tmp_path / "missing")) == {}
     assert "journal_bytes" not in found
     (tmp_path / "journal.sqlite").write_bytes(bytes(100))
-    assert _gauges.disk_space(str(tmp_path))["journal_bytes"] == 100
+    assert gauges.disk_space(str(tmp_path))["journal_bytes"] == 100
 
 
 @pytest.mark.parametrize("size", [0, 2**63 - 1])
 def test_a_file_system_without_a_size_is_unknown(monkeypatch, size):
     """It would look full, or not fit the record."""
     monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(total=size, free=size))
-    assert _gauges.disk_space("data") == {}
+    assert gauges.disk_space("data") == {}
 
 
 def test_only_frontends_that_know_the_record_get_it():
@@ -58,7 +58,7 @@ def test_only_frontends_that_know_the_record_get_it():
 def test_an_older_frontend_learns_that_a_stopped_store_cannot_sell():
     """It does not know the record with the reason."""
     status = {"leading": True, "can_commit": True, "missing_orders": "catalog-1"}
-    assert _gauges._condition(status, [], 11) == ReplicaCondition(can_commit=False)
+    assert gauges._condition(status, [], 11) == ReplicaCondition(can_commit=False)
 
 
 def test_the_cluster_document_has_the_reported_fields():
@@ -124,7 +124,7 @@ def test_changes_are_reported_at_once_and_the_rest_is_refreshed(change, at_once)
     status = STATUS | {"role": "order", "commit": 7, "voters": [], "caught_up": True}
     status["can_commit"] = True
     old, new = (Mock(peer=Peer("frontend", n), version=11, rows_requested_at=0) for n in (0, 1))
-    reporter = _gauges.Reporter(lambda: status)
+    reporter = gauges.Reporter(lambda: status)
 
     def reaches(*streams, refresh=False):
         streams[-1].reset_mock()
@@ -147,9 +147,9 @@ def test_a_follower_is_checked_at_every_tick_unless_it_keeps_up(trouble):
     well = {"peers": peers, "known_leader": 0, "applied": 7, "leader_epoch": 1, "verified_epoch": 1}
     well["serving"] = True
     status, checked = Mock(return_value=STATUS), []
-    reporter = _gauges.Reporter(status)
+    reporter = gauges.Reporter(status)
     for state in (well, well, well | trouble, well | trouble, well, well):
         status.reset_mock()
-        reporter.update((), keeping_up=_gauges.keeps_up(SimpleNamespace(**state)), refresh=False)
+        reporter.update((), keeping_up=gauges.keeps_up(SimpleNamespace(**state)), refresh=False)
         checked.append(status.called)
     assert checked == [True, False, True, True, True, False]

@@ -10,20 +10,20 @@ from typing import cast
 
 import pytest
 
-from emporium.lab.bench.sold_store import write_sold_store
-from emporium.ledger.sales import keys_of_rows
-from emporium.local.folder import StoreFolder
-from emporium.net.faults import FaultTable
-from emporium.net.frames import Peer
-from emporium.node import row_copying
-from emporium.ops.config import settings
-from emporium.ops.config.settings import ReplicaSettings
-from emporium.ops.errors import FatalError, TimedOut
-from emporium.ops.lifecycle import PROCESS
-from emporium.replication.messages import CopyRows
-from emporium.storage import row_copy
-from emporium.storage.journal import RESTORED_ROWS
-from emporium.storage.row_copy import RowSource
+from emporium._core.ledger.sales import keys_of_rows
+from emporium._core.net.faults import FaultTable
+from emporium._core.net.frames import Peer
+from emporium._core.node import row_copying
+from emporium._core.ops.config import settings
+from emporium._core.ops.config.settings import ReplicaSettings
+from emporium._core.ops.errors import FatalError, TimedOut
+from emporium._core.ops.lifecycle import PROCESS
+from emporium._core.replication.messages import CopyRows
+from emporium._core.storage import row_copy
+from emporium._core.storage.journal import RESTORED_ROWS
+from emporium._core.storage.row_copy import RowSource
+from emporium._lab.bench.large_stores.sold_store import write_sold_store
+from emporium._tools.local.folder import StoreFolder
 
 SALES, OWN, FIVE = 300, 1, 5
 Source = Callable[[CopyRows], object]

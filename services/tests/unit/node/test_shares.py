@@ -2,10 +2,10 @@
 
 import pytest
 
-from emporium.contracts._messages import shop_requests as shop
-from emporium.contracts._messages.catalog_requests import ItemFound, QueryItem
-from emporium.contracts._messages.failures import Overloaded
-from emporium.node import _shares
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.contracts.messages.catalog_requests import ItemFound, QueryItem
+from emporium._core.contracts.messages.failures import Overloaded
+from emporium._core.node import shares
 from tests.support.wired_shop import WiredShop, cart
 
 SEARCH = shop.SearchItems("a", "", "local")
@@ -37,7 +37,7 @@ def test_a_step_runs_one_search_and_other_requests_overtake_the_rest(store):
     assert len(store.replies) == 11
 
 
-@pytest.mark.parametrize(("selling", "share"), [(True, _shares.SHARE), (False, 1)])
+@pytest.mark.parametrize(("selling", "share"), [(True, shares.SHARE), (False, 1)])
 def test_searches_yield_to_orders(store, selling, share):
     """Without orders, they may use all of the time."""
     store.race(*[SEARCH] * 100, to=store.catalog)
@@ -52,5 +52,5 @@ def test_searches_yield_to_orders(store, selling, share):
 def test_a_search_behind_a_long_queue_is_rejected_at_once(store):
     """The frontend then answers 503."""
     store.race(*[SEARCH] * 100, to=store.catalog)
-    store.wait(_shares.MAX_WAIT_MS + 1)
+    store.wait(shares.MAX_WAIT_MS + 1)
     assert store.operate(SEARCH) == Overloaded()

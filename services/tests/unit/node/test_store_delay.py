@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-from emporium.catalog.service import CatalogService
-from emporium.contracts._messages.catalog_requests import AskDigest, QueryItem
-from emporium.contracts._messages.failures import Overloaded
-from emporium.contracts._messages.order_requests import Purchase
-from emporium.contracts._rules.limits import LOCAL
-from emporium.node import store_delay
-from emporium.node.node import Context
-from emporium.node.store_delay import DelayedService
-from emporium.order.service import OrderService
-from emporium.order.state_machine import OrderState
-from emporium.replication.effects import Request
+from emporium._core.contracts.messages.catalog_requests import AskDigest, QueryItem
+from emporium._core.contracts.messages.failures import Overloaded
+from emporium._core.contracts.messages.order_requests import Purchase
+from emporium._core.contracts.rules.limits import LOCAL
+from emporium._core.node import store_delay
+from emporium._core.node.node import Context
+from emporium._core.node.store_delay import DelayedService
+from emporium._core.replication.effects import Request
+from emporium._roles.catalog.service import CatalogService
+from emporium._roles.order.service import OrderService
+from emporium._roles.order.state_machine import OrderState
 from tests.support.catalog_data import open_catalog, take_stock
 from tests.support.fake_context import Replica
 

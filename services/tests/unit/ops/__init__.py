@@ -1,1 +1,1 @@
-"""Tests of `emporium.ops`."""
+"""Tests of `emporium._core.ops`."""

@@ -6,8 +6,8 @@ import inspect
 
 import pytest
 
-from emporium.contracts._messages import failures
-from emporium.ops import errors
+from emporium._core.contracts.messages import failures
+from emporium._core.ops import errors
 
 
 def every_class() -> list[type[errors.EmporiumError]]:

@@ -1,1 +1,1 @@
-"""Tests of `emporium.order`."""
+"""Tests of `emporium._roles.order`."""

@@ -16,22 +16,22 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from emporium.catalog.service import CatalogService
-from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._messages.catalog_requests import LedgerPart
-from emporium.contracts._messages.failures import OutcomeUnknown, Overloaded
-from emporium.contracts._messages.order_requests import (
+from emporium._core.contracts.messages.catalog_requests import LedgerPart
+from emporium._core.contracts.messages.failures import OutcomeUnknown, Overloaded
+from emporium._core.contracts.messages.order_requests import (
     OrderRecorded,
     Purchase,
     PurchaseConflict,
     PurchaseRefused,
 )
-from emporium.ledger.json_text import BadState
-from emporium.order.ledger_follower import LedgerFollower
-from emporium.order.service import OrderService
-from emporium.order.state_machine import OrderState
-from emporium.order.submissions import Submissions
-from emporium.replication.effects import Answer, Call, CallReply, Pushed, Request, Seen
+from emporium._core.ledger.json_text import BadState
+from emporium._core.replication.effects import Answer, Call, CallReply, Pushed, Request, Seen
+from emporium._roles.catalog.service import CatalogService
+from emporium._roles.catalog.state_machine import CatalogState
+from emporium._roles.order.ledger_follower import LedgerFollower
+from emporium._roles.order.service import OrderService
+from emporium._roles.order.state_machine import OrderState
+from emporium._roles.order.submissions import Submissions
 from tests.support.catalog_data import START
 from tests.support.fake_context import FakeContext, Sent, heartbeat
 from tests.support.restarts import restarted

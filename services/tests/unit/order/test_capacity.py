@@ -6,15 +6,15 @@ from collections import Counter
 import pytest
 from msgspec.structs import replace
 
-from emporium.admin._recovery.catalog_catch_up import catalog_from_baseline, catch_up
-from emporium.contracts._messages import reports
-from emporium.contracts._messages import shop_requests as requests
-from emporium.contracts._messages.catalog_requests import ChangeItem
-from emporium.contracts._messages.events import RELEASED, OrderChange
-from emporium.contracts._messages.failures import Malformed
-from emporium.contracts._messages.order_requests import Purchase
-from emporium.contracts._rules.extended import batch_of, editing, without_resets
-from emporium.contracts._rules.used_items import uses_of
+from emporium._core.contracts.messages import reports
+from emporium._core.contracts.messages import shop_requests as requests
+from emporium._core.contracts.messages.catalog_requests import ChangeItem
+from emporium._core.contracts.messages.events import RELEASED, OrderChange
+from emporium._core.contracts.messages.failures import Malformed
+from emporium._core.contracts.messages.order_requests import Purchase
+from emporium._core.contracts.rules.extended import batch_of, editing, without_resets
+from emporium._core.contracts.rules.used_items import uses_of
+from emporium._tools.admin.recovery.catalog_catch_up import catalog_from_baseline, catch_up
 from tests.support.sampling import sampled
 from tests.support.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 from tests.unit.order.test_conference import HALL, change, create, replacing, restart

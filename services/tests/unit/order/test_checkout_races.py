@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium.contracts._messages.shop_requests import Rejection
+from emporium._core.contracts.messages.shop_requests import Rejection
 from tests.support.wired_shop import WiredShop, cart, confirm, edit
 
 

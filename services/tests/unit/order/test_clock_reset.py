@@ -2,20 +2,20 @@
 
 import pytest
 
-from emporium.admin._inspect.order_history import OrderHistory
-from emporium.admin._recovery.catalog_catch_up import catalog_from_baseline, catch_up
-from emporium.catalog._items.restocker import RestockPlan
-from emporium.contracts._messages import shop_requests as requests
-from emporium.contracts._messages.catalog_requests import ChangeItem, TakeFenced
-from emporium.contracts._messages.clock import ResetClock, ShiftClock
-from emporium.contracts._messages.events import OrderChange
-from emporium.contracts._messages.offers import ReadOffers
-from emporium.contracts._messages.order_requests import Purchase
-from emporium.contracts._messages.reports import ListOrdersAt, ReadSales
-from emporium.contracts._rules.extended import batch_of, editing, with_order_values
-from emporium.lab.checkers.shop import check
-from emporium.lab.checkers.shop_model import ShopModel
-from emporium.replication import wire
+from emporium._core.contracts.messages import shop_requests as requests
+from emporium._core.contracts.messages.catalog_requests import ChangeItem, TakeFenced
+from emporium._core.contracts.messages.clock import ResetClock, ShiftClock
+from emporium._core.contracts.messages.events import OrderChange
+from emporium._core.contracts.messages.offers import ReadOffers
+from emporium._core.contracts.messages.order_requests import Purchase
+from emporium._core.contracts.messages.reports import ListOrdersAt, ReadSales
+from emporium._core.contracts.rules.extended import batch_of, editing, with_order_values
+from emporium._core.replication import wire
+from emporium._lab.checkers.shop import check
+from emporium._lab.checkers.shop_model import ShopModel
+from emporium._roles.catalog.items.restocker import RestockPlan
+from emporium._tools.admin.inspect.order_history import OrderHistory
+from emporium._tools.admin.recovery.catalog_catch_up import catalog_from_baseline, catch_up
 from tests.simulation.shop_recorder import events_of
 from tests.support.restarts import restarted
 from tests.support.wired_shop import WiredShop, cart, confirm, key

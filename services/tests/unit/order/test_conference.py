@@ -3,25 +3,26 @@
 import pytest
 from msgspec.structs import replace
 
-from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.contracts._messages import shop_requests as requests
-from emporium.contracts._messages.cache_requests import item_key
-from emporium.contracts._messages.events import ItemState, OrderChange
-from emporium.contracts._messages.failures import Overloaded
-from emporium.contracts._messages.order_requests import Purchase, PurchaseConflict
-from emporium.contracts._rules import shop_limits
-from emporium.contracts._rules.extended import (
+from emporium._core.contracts.messages import shop_requests as requests
+from emporium._core.contracts.messages.cache_requests import item_key
+from emporium._core.contracts.messages.events import ItemState, OrderChange
+from emporium._core.contracts.messages.failures import Overloaded
+from emporium._core.contracts.messages.order_requests import Purchase, PurchaseConflict
+from emporium._core.contracts.rules import shop_limits
+from emporium._core.contracts.rules.extended import (
     batch_of,
     editing,
     order_values,
     with_item_values,
     with_order_values,
 )
-from emporium.contracts._rules.used_items import used_lines
-from emporium.ledger import event_feed
-from emporium.ledger.json_text import BadState
-from emporium.order.sequencer import SaleSequencer
-from emporium.replication import levels, wire
+from emporium._core.contracts.rules.used_items import used_lines
+from emporium._core.ledger import event_feed
+from emporium._core.ledger.json_text import BadState
+from emporium._core.replication import wire
+from emporium._core.replication.feature_levels import levels
+from emporium._roles.catalog.state_machine import CatalogState, data_set
+from emporium._roles.order.sequencer import SaleSequencer
 from tests.support.restarts import restarted
 from tests.support.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 

@@ -4,12 +4,12 @@ from unittest import mock
 
 import pytest
 
-from emporium.contracts._messages import shop_requests as shop
-from emporium.contracts._messages.events import ItemState
-from emporium.contracts._messages.failures import OutcomeUnknown, Overloaded
-from emporium.contracts._rules import shop_limits
-from emporium.ledger import order_book, sales
-from emporium.order.submissions import MAX_LINES_IN_FLIGHT, RESUBMIT_MS
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.contracts.messages.events import ItemState
+from emporium._core.contracts.messages.failures import OutcomeUnknown, Overloaded
+from emporium._core.contracts.rules import shop_limits
+from emporium._core.ledger import order_book, sales
+from emporium._roles.order.submissions import MAX_LINES_IN_FLIGHT, RESUBMIT_MS
 from tests.support.sampling import sampled
 from tests.support.wired_shop import WiredShop, cancel, cart, edit, key
 

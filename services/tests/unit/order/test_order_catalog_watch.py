@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from emporium.order.catalog_watch import SILENCE_MS, CatalogWatch
+from emporium._roles.order.catalog_watch import SILENCE_MS, CatalogWatch
 from tests.support.catalog_data import START
 from tests.support.fake_context import heartbeat
 

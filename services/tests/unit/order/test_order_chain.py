@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages.catalog_requests import (
     FindOutcome,
     FollowLedger,
     LedgerMismatch,
@@ -14,11 +14,15 @@ from emporium.contracts._messages.catalog_requests import (
     TakeDecided,
     TakeStock,
 )
-from emporium.contracts._messages.failures import OutcomeUnknown, Unavailable
-from emporium.contracts._messages.order_requests import FindPurchase, OrderRecorded, RecordSales
-from emporium.ledger.sales import next_chain
-from emporium.order.ledger_follower import MISMATCH_RETRY_MS, RETRY_MS
-from emporium.replication import wire
+from emporium._core.contracts.messages.failures import OutcomeUnknown, Unavailable
+from emporium._core.contracts.messages.order_requests import (
+    FindPurchase,
+    OrderRecorded,
+    RecordSales,
+)
+from emporium._core.ledger.sales import next_chain
+from emporium._core.replication import wire
+from emporium._roles.order.ledger_follower import MISMATCH_RETRY_MS, RETRY_MS
 from tests.support.catalog_data import START
 from tests.support.fake_context import heartbeat
 from tests.support.orders_bench import SALES, buy, purchase, registered

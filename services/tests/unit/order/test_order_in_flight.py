@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from math import inf
 
-from emporium.order.in_flight import InFlightPurchase, InFlightPurchases
+from emporium.compat.in_flight import InFlightPurchase, InFlightPurchases
 from tests.support.orders_bench import purchase
 
 

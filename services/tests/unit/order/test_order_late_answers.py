@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages.catalog_requests import (
     FollowLedger,
     OrdersRegistered,
     RegisterOrders,
@@ -19,16 +19,29 @@ from emporium.contracts._messages.catalog_requests import (
     TakeFenced,
     TakeStock,
 )
-from emporium.contracts._messages.failures import NotLeader, OutcomeUnknown, Overloaded, Unavailable
-from emporium.contracts._messages.order_requests import (
+from emporium._core.contracts.messages.failures import (
+    NotLeader,
+    OutcomeUnknown,
+    Overloaded,
+    Unavailable,
+)
+from emporium._core.contracts.messages.order_requests import (
     AskOrderDigest,
     OrderRecorded,
     PurchaseConflict,
     ReadOrder,
 )
-from emporium.order.service import OPEN_LIMIT, OrderService
-from emporium.order.submissions import _MAX_OPEN, RESUBMIT_MS
-from emporium.replication.effects import UNKNOWN, Answer, Call, CallReply, Pushed, Request, Seen
+from emporium._core.replication.effects import (
+    UNKNOWN,
+    Answer,
+    Call,
+    CallReply,
+    Pushed,
+    Request,
+    Seen,
+)
+from emporium._roles.order.service import OPEN_LIMIT, OrderService
+from emporium._roles.order.submissions import _MAX_OPEN, RESUBMIT_MS
 from tests.support.catalog_data import START
 from tests.support.fake_context import FakeContext, Said, heartbeat
 from tests.support.orders_bench import SALES, Orders, only_purchases, purchase, registered

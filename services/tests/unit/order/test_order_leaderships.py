@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages.catalog_requests import (
     FollowLedger,
     LedgerMismatch,
     LedgerPart,
@@ -15,20 +15,20 @@ from emporium.contracts._messages.catalog_requests import (
     TakeFenced,
     TakeStock,
 )
-from emporium.contracts._messages.failures import (
+from emporium._core.contracts.messages.failures import (
     NotLeader,
     OutcomeUnknown,
     Overloaded,
     Unavailable,
 )
-from emporium.contracts._messages.order_requests import (
+from emporium._core.contracts.messages.order_requests import (
     OrderRecorded,
     Purchase,
     PurchaseRefused,
 )
-from emporium.contracts._rules.limits import EPOCH, GROUP
-from emporium.order.forwarding import BUFFER_LIMIT
-from emporium.replication.effects import NOT_LEADER
+from emporium._core.contracts.rules.limits import EPOCH, GROUP
+from emporium._core.replication.effects import NOT_LEADER
+from emporium._roles.order.forwarding import BUFFER_LIMIT
 from tests.support.catalog_data import START
 from tests.support.fake_context import Said, heartbeat
 from tests.support.orders_bench import SALES, Orders, buy, only_purchases, purchase, registered

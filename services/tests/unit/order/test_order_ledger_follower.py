@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages.catalog_requests import (
     FollowLedger,
     LedgerMismatch,
     LedgerPart,
@@ -18,22 +18,22 @@ from emporium.contracts._messages.catalog_requests import (
     Sale,
     TakeFenced,
 )
-from emporium.contracts._messages.failures import NotLeader
-from emporium.contracts._messages.order_requests import RecordSales
-from emporium.contracts._rules.limits import EPOCH, FOLLOWED_SALES, GROUP
-from emporium.node.pending_requests import PendingRequests
-from emporium.order.catalog_watch import CatalogWatch
-from emporium.order.ledger_follower import (
+from emporium._core.contracts.messages.failures import NotLeader
+from emporium._core.contracts.messages.order_requests import RecordSales
+from emporium._core.contracts.rules.limits import EPOCH, FOLLOWED_SALES, GROUP
+from emporium._core.node.pending_requests import PendingRequests
+from emporium._core.replication import wire
+from emporium._core.replication.effects import Call
+from emporium._roles.order.catalog_watch import CatalogWatch
+from emporium._roles.order.ledger_follower import (
     MISMATCH_RETRY_MS,
     RENEW_MS,
     RETRY_MS,
     LedgerFollower,
 )
-from emporium.order.recorder import SaleRecorder
-from emporium.order.sequencer import BUFFER_LIMIT
-from emporium.order.state_machine import OrderState
-from emporium.replication import wire
-from emporium.replication.effects import Call
+from emporium._roles.order.recorder import SaleRecorder
+from emporium._roles.order.sequencer import BUFFER_LIMIT
+from emporium._roles.order.state_machine import OrderState
 from tests.support.catalog_data import START, sales_of
 from tests.support.fake_context import FakeContext, heartbeat
 

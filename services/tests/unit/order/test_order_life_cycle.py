@@ -3,13 +3,11 @@
 import pytest
 from msgspec.structs import replace
 
-from emporium.catalog._items.restocker import RestockPlan
-from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._messages import shop_requests as shop
-from emporium.contracts._messages.catalog_requests import ChangeItem, TakeConflict, TakeDecided
-from emporium.contracts._messages.events import EVENTS_LEVEL, ItemState
-from emporium.contracts._messages.ledger_rows import LedgerRows
-from emporium.contracts._messages.order_requests import (
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.contracts.messages.catalog_requests import ChangeItem, TakeConflict, TakeDecided
+from emporium._core.contracts.messages.events import EVENTS_LEVEL, ItemState
+from emporium._core.contracts.messages.ledger_rows import LedgerRows
+from emporium._core.contracts.messages.order_requests import (
     FindPurchase,
     OrderMissing,
     OrdersSince,
@@ -17,13 +15,15 @@ from emporium.contracts._messages.order_requests import (
     PurchaseConflict,
     ReadOrder,
 )
-from emporium.contracts._messages.shop_requests import Rejection
-from emporium.contracts._rules import shop_limits
-from emporium.ledger.event_keys import of_customer
-from emporium.replication import wire
-from emporium.replication.effects import Persist
-from emporium.replication.rows import Rows
-from emporium.storage.journal import Journal
+from emporium._core.contracts.messages.shop_requests import Rejection
+from emporium._core.contracts.rules import shop_limits
+from emporium._core.ledger.event_keys import of_customer
+from emporium._core.replication import wire
+from emporium._core.replication.effects import Persist
+from emporium._core.replication.snapshots.rows import Rows
+from emporium._core.storage.journal import Journal
+from emporium._roles.catalog.items.restocker import RestockPlan
+from emporium._roles.catalog.state_machine import CatalogState
 from tests.support.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages.catalog_requests import (
     AskLedgerLength,
     FindOutcome,
     FollowLedger,
@@ -20,12 +20,8 @@ from emporium.contracts._messages.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
-from emporium.contracts._messages.failures import (
-    Malformed,
-    NotLeader,
-    Unavailable,
-)
-from emporium.contracts._messages.order_requests import (
+from emporium._core.contracts.messages.failures import Malformed, NotLeader, Unavailable
+from emporium._core.contracts.messages.order_requests import (
     AskOrderDigest,
     FindPurchase,
     OrderDigest,
@@ -38,14 +34,10 @@ from emporium.contracts._messages.order_requests import (
     ReadOrder,
     RecordSales,
 )
-from emporium.order.lookups import WAITING_LIMIT
-from emporium.order.service import RECORD_PAUSE_MS
-from emporium.replication import wire
-from emporium.replication.effects import (
-    NOT_LEADER,
-    UNAVAILABLE,
-    Request,
-)
+from emporium._core.replication import wire
+from emporium._core.replication.effects import NOT_LEADER, UNAVAILABLE, Request
+from emporium._roles.order.lookups import WAITING_LIMIT
+from emporium._roles.order.service import RECORD_PAUSE_MS
 from tests.support.catalog_data import START
 from tests.support.fake_context import heartbeat
 from tests.support.orders_bench import SALES, Orders, buy, purchase, registered

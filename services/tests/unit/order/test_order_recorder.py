@@ -6,16 +6,16 @@ from math import inf
 
 import pytest
 
-from emporium.contracts._messages.catalog_requests import Sale
-from emporium.contracts._messages.failures import Unavailable
-from emporium.contracts._messages.order_requests import RecordSales
-from emporium.node.node import Context
-from emporium.node.pending_requests import PendingRequests
-from emporium.order.recorder import AGAIN_MS, BATCH_SALES, SaleRecorder
-from emporium.order.sequencer import IN_FLIGHT_LIMIT
-from emporium.order.state_machine import OrderState
-from emporium.replication import wire
-from emporium.replication.effects import DONE, OVERLOADED, UNKNOWN, Answer
+from emporium._core.contracts.messages.catalog_requests import Sale
+from emporium._core.contracts.messages.failures import Unavailable
+from emporium._core.contracts.messages.order_requests import RecordSales
+from emporium._core.node.node import Context
+from emporium._core.node.pending_requests import PendingRequests
+from emporium._core.replication import wire
+from emporium._core.replication.effects import DONE, OVERLOADED, UNKNOWN, Answer
+from emporium._roles.order.recorder import AGAIN_MS, BATCH_SALES, SaleRecorder
+from emporium._roles.order.sequencer import IN_FLIGHT_LIMIT
+from emporium._roles.order.state_machine import OrderState
 from tests.support.catalog_data import sales_of
 from tests.support.fake_context import FakeContext
 

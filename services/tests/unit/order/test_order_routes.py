@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 from flask.testing import FlaskClient
 
-from emporium.contracts._messages.failures import Overloaded
-from emporium.contracts._messages.order_requests import AskOrderDigest, OrderDigest
-from emporium.editions import find_edition
-from emporium.http._web import web
-from emporium.node.app import ReplicaDependencies, create_app
-from emporium.replication import messages as m
+from emporium._core.contracts.messages.failures import Overloaded
+from emporium._core.contracts.messages.order_requests import AskOrderDigest, OrderDigest
+from emporium._core.http.web import web
+from emporium._core.node.app import ReplicaDependencies, create_app
+from emporium._core.replication import messages as m
+from emporium._roles.editions import find_edition
 from tests.support.fake_store import FakeStore
 from tests.support.fakes import FakeReplica
 from tests.support.frontend import OPERATOR, TOKEN

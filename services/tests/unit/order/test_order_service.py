@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages.catalog_requests import (
     SELL,
     FindOutcome,
     FollowLedger,
@@ -16,24 +16,24 @@ from emporium.contracts._messages.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
-from emporium.contracts._messages.failures import (
+from emporium._core.contracts.messages.failures import (
     Malformed,
     NotLeader,
     OutcomeUnknown,
     Overloaded,
     Unavailable,
 )
-from emporium.contracts._messages.order_requests import (
+from emporium._core.contracts.messages.order_requests import (
     FindPurchase,
     OrderRecorded,
     PurchaseConflict,
     PurchaseRefused,
     ReadOrder,
 )
-from emporium.order.ledger_follower import RETRY_MS
-from emporium.order.service import OrderService
-from emporium.order.submissions import _MAX_OPEN, _MAX_QUEUED, RESUBMIT_MS
-from emporium.replication.effects import OVERLOADED
+from emporium._core.replication.effects import OVERLOADED
+from emporium._roles.order.ledger_follower import RETRY_MS
+from emporium._roles.order.service import OrderService
+from emporium._roles.order.submissions import _MAX_OPEN, _MAX_QUEUED, RESUBMIT_MS
 from tests.support.catalog_data import START, sales_of
 from tests.support.fake_context import heartbeat
 from tests.support.orders_bench import SALES, buy, only_purchases, purchase, registered

@@ -5,8 +5,8 @@ from itertools import count
 
 import pytest
 
-from emporium.contracts._messages.level_preparation import COMPLETE, PrepareCount
-from emporium.ledger import _live_orders
+from emporium._core.contracts.messages.level_preparation import COMPLETE, PrepareCount
+from emporium._core.ledger import live_orders
 from tests.support import wired_shop
 from tests.support.wired_shop import cancel, cart, confirm
 from tests.unit.order.test_capacity import seats, venue
@@ -16,7 +16,7 @@ from tests.unit.order.test_conference import HALL, change, replacing
 @pytest.fixture(autouse=True)
 def short_counts(monkeypatch):
     """A request counts three rows."""
-    monkeypatch.setattr(_live_orders, "STEP_ROWS", 3)
+    monkeypatch.setattr(live_orders, "STEP_ROWS", 3)
 
 
 def finalized_sale(level, seed, prepare_every):

@@ -5,14 +5,14 @@ from collections import Counter
 
 import pytest
 
-from emporium.contracts._messages import reports
-from emporium.contracts._messages.events import OrderChange
-from emporium.contracts._messages.order_requests import OrderMissing, Purchase
-from emporium.contracts._messages.shop_requests import ListOrders
-from emporium.contracts._rules.used_items import as_ordered
-from emporium.ledger import _sales_series, _sales_tally
-from emporium.ledger._sales_series import SalesSeries
-from emporium.replication import levels
+from emporium._core.contracts.messages import reports
+from emporium._core.contracts.messages.events import OrderChange
+from emporium._core.contracts.messages.order_requests import OrderMissing, Purchase
+from emporium._core.contracts.messages.shop_requests import ListOrders
+from emporium._core.contracts.rules.used_items import as_ordered
+from emporium._core.ledger import sales_series, sales_tally
+from emporium._core.ledger.sales_series import SalesSeries
+from emporium._core.replication.feature_levels import levels
 from tests.support.sampling import sampled
 from tests.support.wired_shop import WiredShop, cancel, cart, confirm, edit, key
 from tests.unit.order.test_conference import HALL, change, create, replacing
@@ -85,7 +85,7 @@ def test_the_report_equals_the_sum_of_the_orders(seed):
 
 def test_a_long_ledger_is_counted_over_several_steps(shop, monkeypatch):
     """A report that runs out of time says how far it got, and the next one continues."""
-    monkeypatch.setattr(_sales_tally, "PAGE_ROWS", 2)
+    monkeypatch.setattr(sales_tally, "PAGE_ROWS", 2)
     for _ in range(9):
         shop.ask(cart(("early", 1)))
     assert report(shop) is None
@@ -139,8 +139,8 @@ def test_days_begin_at_the_viewers_midnight():
 def test_old_seconds_are_merged_without_changing_any_chart(monkeypatch):
     """Memory grows with the quarter hours of a long sale, not with its seconds."""
     thinned, exact = SalesSeries(), SalesSeries()
-    for series, kept in ((thinned, _sales_series.EXACT_SECONDS), (exact, DAY)):
-        monkeypatch.setattr(_sales_series, "EXACT_SECONDS", kept)
+    for series, kept in ((thinned, sales_series.EXACT_SECONDS), (exact, DAY)):
+        monkeypatch.setattr(sales_series, "EXACT_SECONDS", kept)
         for second in range(DAY):
             series.add(second, 1, second % 7)
     assert len(thinned) < len(exact) / 3

@@ -2,13 +2,19 @@
 
 import pytest
 
-from emporium.contracts._messages.catalog_requests import FindOutcome, StockTaken, TakeDecided
-from emporium.contracts._messages.ledger_rows import ROWS_LEVEL, LedgerRows, RecordRows, RowTaken
-from emporium.contracts._messages.order_requests import Purchase
-from emporium.ledger.sales import first_chain, row_for_new_group
-from emporium.order.state_machine import OrderState
-from emporium.replication import levels, wire
-from emporium.replication.messages import SetLevel
+from emporium._core.contracts.messages.catalog_requests import FindOutcome, StockTaken, TakeDecided
+from emporium._core.contracts.messages.ledger_rows import (
+    ROWS_LEVEL,
+    LedgerRows,
+    RecordRows,
+    RowTaken,
+)
+from emporium._core.contracts.messages.order_requests import Purchase
+from emporium._core.ledger.sales import first_chain, row_for_new_group
+from emporium._core.replication import wire
+from emporium._core.replication.feature_levels import levels
+from emporium._core.replication.messages import SetLevel
+from emporium._roles.order.state_machine import OrderState
 from tests.support.restarts import restarted
 from tests.support.wired_shop import WiredShop, cancel, cart, edit, key
 

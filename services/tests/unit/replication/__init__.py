@@ -1,1 +1,1 @@
-"""Tests of `emporium.replication`."""
+"""Tests of `emporium._core.replication`."""

@@ -6,11 +6,11 @@ import math
 
 import pytest
 
-from emporium.replication.campaign_timer import CampaignTimer
-from emporium.replication.effects import Nominated
-from emporium.replication.policies.leader import PickedLeader
-from emporium.replication.policies.primary_backup import PrimaryBackup
-from emporium.replication.policy import Policy
+from emporium._core.replication.effects import Nominated
+from emporium._core.replication.election.campaign_timer import CampaignTimer
+from emporium._core.replication.election.policies.leader import PickedLeader
+from emporium._core.replication.election.policies.primary_backup import PrimaryBackup
+from emporium._core.replication.election.policy import Policy
 from tests.support.parts import Parts
 
 TIMEOUT = 400.0

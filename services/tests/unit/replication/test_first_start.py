@@ -8,16 +8,16 @@ from dataclasses import replace
 import pytest
 from msgspec.structs import replace as replace_fields
 
-from emporium.leases.manager import LeaseManager
-from emporium.replication import events as ev
-from emporium.replication import messages as m
-from emporium.replication.bootstrap import OtherGroupError, bootstrap_entry
-from emporium.replication.core import Core
-from emporium.replication.effects import Durable
-from emporium.replication.first_start import FirstStart
-from emporium.replication.outbox import Outbox
-from emporium.replication.settings import CoreSettings
-from emporium.replication.state import state_at_start
+from emporium._core.leases.manager import LeaseManager
+from emporium._core.replication import events as ev
+from emporium._core.replication import messages as m
+from emporium._core.replication.core import Core
+from emporium._core.replication.effects import Durable
+from emporium._core.replication.membership.bootstrap import OtherGroupError, bootstrap_entry
+from emporium._core.replication.membership.first_start import FirstStart
+from emporium._core.replication.outbox import Outbox
+from emporium._core.replication.settings import CoreSettings
+from emporium._core.replication.state import state_at_start
 from tests.support.core_script import Group
 from tests.support.core_script_words import Words
 from tests.support.parts import VOTERS, Parts

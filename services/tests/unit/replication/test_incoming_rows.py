@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from emporium.replication.effects import Persist
-from emporium.replication.incoming_rows import IncomingRows
-from emporium.replication.rows import Rows
-from emporium.storage.journal import Journal, Storage
-from emporium.storage.memory_journal import MemoryJournal
+from emporium._core.replication.effects import Persist
+from emporium._core.replication.snapshots.incoming_rows import IncomingRows
+from emporium._core.replication.snapshots.rows import Rows
+from emporium._core.storage.journal import Journal, Storage
+from emporium._core.storage.memory_journal import MemoryJournal
 from tests.support.core_script_words import Words
 
 TEXTS = [f"{number} word" for number in range(1, 13)]

@@ -9,13 +9,13 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from emporium.replication import effects as fx
-from emporium.replication import messages as m
-from emporium.replication import status
-from emporium.replication.log import Log
-from emporium.replication.state import ReplicaState
-from emporium.replication.states import InvariantError, State
-from emporium.replication.voters import addition, removal
+from emporium._core.replication import effects as fx
+from emporium._core.replication import messages as m
+from emporium._core.replication.heartbeats import status
+from emporium._core.replication.log.log import Log
+from emporium._core.replication.membership.voters import addition, removal
+from emporium._core.replication.state import ReplicaState
+from emporium._core.replication.states import InvariantError, State
 from tests.support.core_script import Group, Process
 from tests.unit.replication.test_group_rules import answers, group, leaders
 

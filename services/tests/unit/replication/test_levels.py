@@ -5,26 +5,26 @@ from dataclasses import replace
 
 import pytest
 
-from emporium.catalog.service import CatalogService
-from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.contracts._messages.catalog_requests import AskDigest
-from emporium.contracts._messages.failures import LevelTooLow
-from emporium.editions import find_edition
-from emporium.leases.manager import LeaseManager
-from emporium.net.frames import Versions
-from emporium.net.streams import credentials_of
-from emporium.node.node import Node
-from emporium.ops.errors import of_failure
-from emporium.order.state_machine import OrderState
-from emporium.replication import effects as fx
-from emporium.replication import messages as m
-from emporium.replication import wire
-from emporium.replication.core import Core
-from emporium.replication.level_change import LevelChange
-from emporium.replication.settings import CoreSettings
-from emporium.storage.backup import Backup, decode_backup, encode_backup, verify_journal
-from emporium.storage.journal import Journal
-from emporium.storage.memory_journal import MemoryJournal
+from emporium._core.contracts.messages.catalog_requests import AskDigest
+from emporium._core.contracts.messages.failures import LevelTooLow
+from emporium._core.leases.manager import LeaseManager
+from emporium._core.net.frames import Versions
+from emporium._core.net.streams import credentials_of
+from emporium._core.node.node import Node
+from emporium._core.ops.errors import of_failure
+from emporium._core.replication import effects as fx
+from emporium._core.replication import messages as m
+from emporium._core.replication import wire
+from emporium._core.replication.core import Core
+from emporium._core.replication.feature_levels.level_change import LevelChange
+from emporium._core.replication.settings import CoreSettings
+from emporium._core.storage.backup import Backup, decode_backup, encode_backup, verify_journal
+from emporium._core.storage.journal import Journal
+from emporium._core.storage.memory_journal import MemoryJournal
+from emporium._roles.catalog.service import CatalogService
+from emporium._roles.catalog.state_machine import CatalogState, data_set
+from emporium._roles.editions import find_edition
+from emporium._roles.order.state_machine import OrderState
 from tests.support.loopback import SECRET, dialling, listening
 from tests.support.parts import Parts
 from tests.support.waiting import eventually

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from emporium.replication import events as ev
-from emporium.replication import messages as m
-from emporium.replication.log_sync import LogSync
-from emporium.replication.states import State
+from emporium._core.replication import events as ev
+from emporium._core.replication import messages as m
+from emporium._core.replication.election.log_sync import LogSync
+from emporium._core.replication.states import State
 from tests.support.parts import Parts
 
 

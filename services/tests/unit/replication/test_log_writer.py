@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.replication import messages as m
-from emporium.replication.log import Log, LogBroken
-from emporium.replication.states import InvariantError
-from emporium.replication.voters import addition
+from emporium._core.replication import messages as m
+from emporium._core.replication.log.log import Log, LogBroken
+from emporium._core.replication.membership.voters import addition
+from emporium._core.replication.states import InvariantError
 from tests.support.parts import Parts
 
 

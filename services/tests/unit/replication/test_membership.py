@@ -6,11 +6,11 @@ import math
 
 import pytest
 
-from emporium.replication import effects as fx
-from emporium.replication import messages as m
-from emporium.replication.membership import Membership
-from emporium.replication.state import PeerState
-from emporium.replication.states import State
+from emporium._core.replication import effects as fx
+from emporium._core.replication import messages as m
+from emporium._core.replication.membership.membership import Membership
+from emporium._core.replication.state import PeerState
+from emporium._core.replication.states import State
 from tests.support.parts import Parts
 
 

@@ -4,8 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.replication import messages as m
-from emporium.replication.newcomers import LARGEST_GROUP, REFUSALS_REPORTED, Newcomers
+from emporium._core.replication import messages as m
+from emporium._core.replication.membership.newcomers import (
+    LARGEST_GROUP,
+    REFUSALS_REPORTED,
+    Newcomers,
+)
 from tests.support.parts import Parts
 
 QUESTION = m.PreVote(1, 0, 1)

@@ -2,8 +2,8 @@
 
 import pytest
 
-from emporium.replication.outliers import Outliers
-from emporium.replication.vital_signs import UNREACHABLE
+from emporium._core.replication.heartbeats.outliers import Outliers
+from emporium._core.replication.heartbeats.vital_signs import UNREACHABLE
 
 
 @pytest.mark.parametrize(

@@ -6,12 +6,12 @@ from dataclasses import replace
 
 import pytest
 
-from emporium.ops.config.settings import MODES
-from emporium.replication.policies import POLICIES, policy_of
-from emporium.replication.policies.leader import PickedLeader
-from emporium.replication.policies.primary_backup import PrimaryBackup
-from emporium.replication.policies.raft import Raft
-from emporium.replication.policy import CampaignView, Policy, rank
+from emporium._core.ops.config.settings import MODES
+from emporium._core.replication.election.policies import POLICIES, policy_of
+from emporium._core.replication.election.policies.leader import PickedLeader
+from emporium._core.replication.election.policies.primary_backup import PrimaryBackup
+from emporium._core.replication.election.policies.raft import Raft
+from emporium._core.replication.election.policy import CampaignView, Policy, rank
 
 TIMEOUT = 400.0
 

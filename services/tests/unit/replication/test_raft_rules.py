@@ -7,12 +7,12 @@ import json
 import re
 from pathlib import Path
 
-from emporium.replication import messages as m
-from emporium.replication.applier import Applier
-from emporium.replication.election import Election
-from emporium.replication.policies.raft import Raft
-from emporium.replication.state import ReplicaState
-from emporium.replication.states import State
+from emporium._core.replication import messages as m
+from emporium._core.replication.election.election import Election
+from emporium._core.replication.election.policies.raft import Raft
+from emporium._core.replication.log.applier import Applier
+from emporium._core.replication.state import ReplicaState
+from emporium._core.replication.states import State
 from tests.simulation.plan import plan_of
 from tests.simulation.run import run_seed
 from tests.support.core_script import Group, blocks

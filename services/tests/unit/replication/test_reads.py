@@ -5,11 +5,11 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.replication import effects as fx
-from emporium.replication import events as ev
-from emporium.replication import messages as m
-from emporium.replication.reads import Reads
-from emporium.replication.states import State
+from emporium._core.replication import effects as fx
+from emporium._core.replication import events as ev
+from emporium._core.replication import messages as m
+from emporium._core.replication.reads.reads import Reads
+from emporium._core.replication.states import State
 from tests.support.parts import Parts
 
 

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.leases.manager import LeaseManager
-from emporium.replication import effects as fx
-from emporium.replication import messages as m
-from emporium.replication.bootstrap import bootstrap_entry
-from emporium.replication.core import Core
-from emporium.replication.log import Log
-from emporium.replication.settings import CoreSettings
-from emporium.replication.voters import replacement
+from emporium._core.leases.manager import LeaseManager
+from emporium._core.replication import effects as fx
+from emporium._core.replication import messages as m
+from emporium._core.replication.core import Core
+from emporium._core.replication.log.log import Log
+from emporium._core.replication.membership.bootstrap import bootstrap_entry
+from emporium._core.replication.membership.voters import replacement
+from emporium._core.replication.settings import CoreSettings
 from tests.support.core_script import WALL_MS
 from tests.support.core_script_words import Words
 

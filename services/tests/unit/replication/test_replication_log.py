@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.replication.log import Log, LogBroken, chain_hash
-from emporium.replication.messages import BOOTSTRAP, COMMAND, NOOP, Entry
+from emporium._core.replication.log.log import Log, LogBroken, chain_hash
+from emporium._core.replication.messages import BOOTSTRAP, COMMAND, NOOP, Entry
 
 
 def filled(*epochs: int) -> Log:

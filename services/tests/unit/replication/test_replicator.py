@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from emporium.replication import effects as fx
-from emporium.replication import messages as m
-from emporium.replication.replicator import IN_FLIGHT, Replicator
-from emporium.replication.voters import replacement
+from emporium._core.replication import effects as fx
+from emporium._core.replication import messages as m
+from emporium._core.replication.log.replicator import IN_FLIGHT, Replicator
+from emporium._core.replication.membership.voters import replacement
 from tests.support.parts import Parts
 
 

@@ -4,8 +4,8 @@ import math
 
 import pytest
 
-from emporium.replication import messages as m
-from emporium.replication.states import State
+from emporium._core.replication import messages as m
+from emporium._core.replication.states import State
 from tests.unit.replication.test_replicator import replicating
 
 

@@ -7,9 +7,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from emporium.catalog.service import CatalogService
-from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages.catalog_requests import (
     OrdersRegistered,
     RegisterOrders,
     RequestTake,
@@ -17,13 +15,15 @@ from emporium.contracts._messages.catalog_requests import (
     TakeFenced,
     TakeRefused,
 )
-from emporium.leases.manager import LeaseManager
-from emporium.node.node import Node
-from emporium.replication import effects as fx
-from emporium.replication import status
-from emporium.replication.core import Core
-from emporium.replication.settings import CoreSettings
-from emporium.replication.stamps import StampedTime
+from emporium._core.leases.manager import LeaseManager
+from emporium._core.node.node import Node
+from emporium._core.replication import effects as fx
+from emporium._core.replication.core import Core
+from emporium._core.replication.heartbeats import status
+from emporium._core.replication.log.stamps import StampedTime
+from emporium._core.replication.settings import CoreSettings
+from emporium._roles.catalog.service import CatalogService
+from emporium._roles.catalog.state_machine import CatalogState
 from tests.support.catalog_data import DATA, START, take_stock
 from tests.support.core_script_words import Words
 from tests.support.parts import Parts

@@ -8,13 +8,13 @@ from collections.abc import Container
 
 import pytest
 
-from emporium.leases.manager import LeaseManager
-from emporium.replication.core import Core
-from emporium.replication.effects import Durable
-from emporium.replication.rows import NoTable, Rows
-from emporium.replication.settings import CoreSettings
-from emporium.replication.state_machine import Outcome
-from emporium.replication.states import TRANSITIONS, InvariantError, State, diagram
+from emporium._core.leases.manager import LeaseManager
+from emporium._core.replication.core import Core
+from emporium._core.replication.effects import Durable
+from emporium._core.replication.settings import CoreSettings
+from emporium._core.replication.snapshots.rows import NoTable, Rows
+from emporium._core.replication.state_machine import Outcome
+from emporium._core.replication.states import TRANSITIONS, InvariantError, State, diagram
 
 
 class Nothing:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from emporium.replication.states import State
-from emporium.replication.status import heartbeat, status
+from emporium._core.replication.heartbeats.status import heartbeat, status
+from emporium._core.replication.states import State
 from tests.support.parts import Parts
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from operator import attrgetter
 
-from emporium.replication.rounds import Rounds
+from emporium._core.replication.reads.rounds import Rounds
 from tests.support.parts import Parts
 
 

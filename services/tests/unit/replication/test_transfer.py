@@ -7,13 +7,16 @@ import math
 import pytest
 from msgspec.structs import replace
 
-from emporium.replication import effects as fx
-from emporium.replication import events as ev
-from emporium.replication import messages as m
-from emporium.replication import status
-from emporium.replication.policies.primary_backup import PrimaryBackup
-from emporium.replication.states import State
-from emporium.replication.transfer import LOST_LEADERSHIP_MEMORY_MS, LeadershipTransfer
+from emporium._core.replication import effects as fx
+from emporium._core.replication import events as ev
+from emporium._core.replication import messages as m
+from emporium._core.replication.election.policies.primary_backup import PrimaryBackup
+from emporium._core.replication.election.transfer import (
+    LOST_LEADERSHIP_MEMORY_MS,
+    LeadershipTransfer,
+)
+from emporium._core.replication.heartbeats import status
+from emporium._core.replication.states import State
 from tests.support.parts import Parts
 
 TABLE = (("holder", 200.0),)

@@ -8,19 +8,23 @@ import json
 import pytest
 from msgspec.structs import replace
 
-from emporium.catalog._items.restocker import RestockPlan
-from emporium.catalog.service import CatalogService
-from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._messages.catalog_requests import ChangeItem, RegisterOrders, RequestTake
-from emporium.contracts._messages.order_requests import RecordSales
-from emporium.ledger.sales import keys_of_rows, next_chain, row_of
-from emporium.order.sequencer import SaleSequencer
-from emporium.order.state_machine import OrderState
-from emporium.replication import effects as fx
-from emporium.replication import messages as m
-from emporium.replication import wire
-from emporium.replication.log import chain_hash
-from emporium.replication.wire import Unsupported
+from emporium._core.contracts.messages.catalog_requests import (
+    ChangeItem,
+    RegisterOrders,
+    RequestTake,
+)
+from emporium._core.contracts.messages.order_requests import RecordSales
+from emporium._core.ledger.sales import keys_of_rows, next_chain, row_of
+from emporium._core.replication import effects as fx
+from emporium._core.replication import messages as m
+from emporium._core.replication import wire
+from emporium._core.replication.log.log import chain_hash
+from emporium._core.replication.wire import Unsupported
+from emporium._roles.catalog.items.restocker import RestockPlan
+from emporium._roles.catalog.service import CatalogService
+from emporium._roles.catalog.state_machine import CatalogState
+from emporium._roles.order.sequencer import SaleSequencer
+from emporium._roles.order.state_machine import OrderState
 from tests.fuzz.group import Group, Member
 from tests.support.catalog_data import DATA, change, open_catalog, sales_of, take, take_stock
 from tests.support.fake_context import FakeContext, Replica

@@ -7,8 +7,7 @@ import json
 
 import pytest
 
-from emporium.replication.messages import ADD, NOOP, REMOVE, REPLACE, Entry
-from emporium.replication.voters import (
+from emporium._core.replication.membership.voters import (
     VoterList,
     Voters,
     addition,
@@ -17,6 +16,7 @@ from emporium.replication.voters import (
     removal,
     replacement,
 )
+from emporium._core.replication.messages import ADD, NOOP, REMOVE, REPLACE, Entry
 
 Voter = tuple[int, str]
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from emporium.contracts._messages import (
+from emporium._core.contracts.messages import (
     cache_requests,
     catalog_requests,
     events,
@@ -18,13 +18,19 @@ from emporium.contracts._messages import (
     order_requests,
     shop_requests,
 )
-from emporium.contracts._messages.catalog_requests import Change, ChangeItem, Sale, Take, TakeStock
-from emporium.contracts._messages.order_requests import RecordSales
-from emporium.contracts._rules.attributes import ItemAttributes, OrderAttributes
-from emporium.replication import messages
-from emporium.replication.log import chain_hash
-from emporium.replication.messages import Append, Entry, Envelope, Invalidate, Renew
-from emporium.replication.wire import Record, WireError, decode, encode, from_plain
+from emporium._core.contracts.messages.catalog_requests import (
+    Change,
+    ChangeItem,
+    Sale,
+    Take,
+    TakeStock,
+)
+from emporium._core.contracts.messages.order_requests import RecordSales
+from emporium._core.contracts.rules.attributes import ItemAttributes, OrderAttributes
+from emporium._core.replication import messages
+from emporium._core.replication.log.log import chain_hash
+from emporium._core.replication.messages import Append, Entry, Envelope, Invalidate, Renew
+from emporium._core.replication.wire import Record, WireError, decode, encode, from_plain
 
 MODULES = (
     messages,

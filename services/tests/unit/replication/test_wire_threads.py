@@ -6,7 +6,7 @@ import sys
 # Evaluating the annotation starts a second decoder while msgspec is still analyzing `Outer`.
 PROGRAM = """
 import threading
-from emporium.replication import wire
+from emporium._core.replication import wire
 
 decoded = []
 

@@ -1,1 +1,1 @@
-"""Tests of `emporium.storage`."""
+"""Tests of `emporium._core.storage`."""

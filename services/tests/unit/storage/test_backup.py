@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from emporium.ops.errors import Corrupt, JournalError
-from emporium.ops.files import JOURNAL, replace_lines
-from emporium.replication.effects import Persist
-from emporium.replication.rows import PAGE_ROWS
-from emporium.storage import row_table
-from emporium.storage.backup import (
+from emporium._core.ops.errors import Corrupt, JournalError
+from emporium._core.ops.files import JOURNAL, replace_lines
+from emporium._core.replication.effects import Persist
+from emporium._core.replication.snapshots.rows import PAGE_ROWS
+from emporium._core.storage import row_table
+from emporium._core.storage.backup import (
     Backup,
     backup_lines,
     decode_backup,
@@ -22,10 +22,10 @@ from emporium.storage.backup import (
     read_rows,
     verify_journal,
 )
-from emporium.storage.data_folder import DataFolder
-from emporium.storage.high_water_mark import Slot
-from emporium.storage.journal import HIGH_WATER_MARK
-from emporium.storage.journal_failures import POISONED
+from emporium._core.storage.data_folder import DataFolder
+from emporium._core.storage.high_water_mark import Slot
+from emporium._core.storage.journal import HIGH_WATER_MARK
+from emporium._core.storage.journal_failures import POISONED
 from tests.support.journal_history import History, copy_files, open_folder
 
 ROWS = ["1 é", "2 b", "3 c"]

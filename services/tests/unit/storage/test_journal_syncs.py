@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from emporium.ops.files import JOURNAL
-from emporium.replication.effects import Persist, VotedFor
-from emporium.replication.rows import INDEXED, Row
-from emporium.storage.journal import Journal
+from emporium._core.ops.files import JOURNAL
+from emporium._core.replication.effects import Persist, VotedFor
+from emporium._core.replication.snapshots.rows import INDEXED, Row
+from emporium._core.storage.journal import Journal
 from tests.support.journal_history import History
 from tests.support.sync_counter import counted_syncs
 

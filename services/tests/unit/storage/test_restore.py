@@ -9,14 +9,14 @@ from pathlib import Path
 
 import pytest
 
-from emporium.ops.errors import Corrupt, DataFolderInUse, JournalError
-from emporium.ops.files import JOURNAL
-from emporium.storage import restore
-from emporium.storage.backup import Backup, backup_lines
-from emporium.storage.data_folder import FRESH, INTACT, RESTORE, DataFolder
-from emporium.storage.journal import RESTORED_ROWS, connect, create_tables
-from emporium.storage.journal_rows import JournalState
-from emporium.storage.restore import placed_backup, placed_lines, restore_bootstrap
+from emporium._core.ops.errors import Corrupt, DataFolderInUse, JournalError
+from emporium._core.ops.files import JOURNAL
+from emporium._core.storage import restore
+from emporium._core.storage.backup import Backup, backup_lines
+from emporium._core.storage.data_folder import FRESH, INTACT, RESTORE, DataFolder
+from emporium._core.storage.journal import RESTORED_ROWS, connect, create_tables
+from emporium._core.storage.journal_rows import JournalState
+from emporium._core.storage.restore import placed_backup, placed_lines, restore_bootstrap
 from tests.support.core_script_words import Words
 from tests.support.journal_history import History, open_folder
 

@@ -6,10 +6,7 @@ import base64
 
 import pytest
 
-from emporium.catalog._idempotency import outcomes as outcomes_module
-from emporium.catalog._idempotency.pages import PAGE_RECORDS
-from emporium.catalog._idempotency.refusals import COST_BYTES, KEEP_MS, MOST_AGED, Refusals
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages.catalog_requests import (
     REASONS,
     SELL,
     ItemChanged,
@@ -18,8 +15,11 @@ from emporium.contracts._messages.catalog_requests import (
     TakeConflict,
     TakeRefused,
 )
-from emporium.contracts._messages.failures import Overloaded
-from emporium.replication.wire import Unsupported
+from emporium._core.contracts.messages.failures import Overloaded
+from emporium._core.replication.wire import Unsupported
+from emporium._roles.catalog.idempotency import outcomes as outcomes_module
+from emporium._roles.catalog.idempotency.pages import PAGE_RECORDS
+from emporium._roles.catalog.idempotency.refusals import COST_BYTES, KEEP_MS, MOST_AGED, Refusals
 from tests.support.catalog_data import START, change, open_catalog, take
 from tests.support.restarts import restarted
 from tests.unit.catalog.test_catalog_state import check_books, check_roundtrip, stock

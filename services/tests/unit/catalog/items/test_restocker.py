@@ -7,19 +7,19 @@ from typing import Any
 
 import pytest
 
-from emporium.catalog._items.restocker import RestockPlan
-from emporium.catalog.service import CatalogService
-from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages.catalog_requests import (
     MOST_STOCK,
     AskDigest,
     ItemsRestocked,
     RequestTake,
     RestockItems,
 )
-from emporium.replication import wire
-from emporium.replication.effects import UNKNOWN
-from emporium.replication.wire import Unsupported
+from emporium._core.replication import wire
+from emporium._core.replication.effects import UNKNOWN
+from emporium._core.replication.wire import Unsupported
+from emporium._roles.catalog.items.restocker import RestockPlan
+from emporium._roles.catalog.service import CatalogService
+from emporium._roles.catalog.state_machine import CatalogState
 from tests.support.catalog_data import START, open_catalog, take, take_stock
 from tests.support.fake_context import FakeContext, Replica
 from tests.unit.catalog.test_catalog_state import check_books, check_roundtrip, lines, stock

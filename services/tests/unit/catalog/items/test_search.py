@@ -5,10 +5,10 @@ from unicodedata import normalize
 
 import pytest
 
-from emporium.catalog._items import search
-from emporium.catalog._items.inventory import Inventory
-from emporium.contracts._messages.events import ItemState
-from emporium.contracts._messages.shop_requests import ItemEdit
+from emporium._core.contracts.messages.events import ItemState
+from emporium._core.contracts.messages.shop_requests import ItemEdit
+from emporium._roles.catalog.items import search
+from emporium._roles.catalog.items.inventory import Inventory
 
 
 @pytest.fixture

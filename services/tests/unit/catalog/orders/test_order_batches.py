@@ -9,12 +9,9 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from emporium.catalog._orders.order_batcher import MAX_BATCH_LINES, OrderBatcher
-from emporium.catalog.service import OPEN_LIMIT, CatalogService
-from emporium.catalog.state_machine import CatalogState
-from emporium.contracts._messages import shop_requests as shop
-from emporium.contracts._messages.cache_requests import LISTS, item_key, topic_key
-from emporium.contracts._messages.catalog_requests import (
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.contracts.messages.cache_requests import LISTS, item_key, topic_key
+from emporium._core.contracts.messages.catalog_requests import (
     RequestTake,
     StockTaken,
     Take,
@@ -22,11 +19,20 @@ from emporium.contracts._messages.catalog_requests import (
     TakeRefused,
     TakeStock,
 )
-from emporium.contracts._messages.failures import Malformed, NotLeader, OutcomeUnknown, Overloaded
-from emporium.contracts._rules.extended import batch_of, editing
-from emporium.node.pending_requests import PendingRequests
-from emporium.replication import effects as fx
-from emporium.replication import levels, wire
+from emporium._core.contracts.messages.failures import (
+    Malformed,
+    NotLeader,
+    OutcomeUnknown,
+    Overloaded,
+)
+from emporium._core.contracts.rules.extended import batch_of, editing
+from emporium._core.node.pending_requests import PendingRequests
+from emporium._core.replication import effects as fx
+from emporium._core.replication import wire
+from emporium._core.replication.feature_levels import levels
+from emporium._roles.catalog.orders.order_batcher import MAX_BATCH_LINES, OrderBatcher
+from emporium._roles.catalog.service import OPEN_LIMIT, CatalogService
+from emporium._roles.catalog.state_machine import CatalogState
 from tests.support.catalog_data import DATA, FAR, ORDERS, START, open_catalog, take_stock
 from tests.support.fake_context import FakeContext, Replica
 

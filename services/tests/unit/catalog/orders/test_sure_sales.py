@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import json
 
-from emporium.catalog.service import CatalogService
-from emporium.contracts._messages.catalog_requests import RequestTake
+from emporium._core.contracts.messages.catalog_requests import RequestTake
+from emporium._roles.catalog.service import CatalogService
 from tests.support.catalog_data import open_catalog, take_stock
 from tests.support.fake_context import Replica
 

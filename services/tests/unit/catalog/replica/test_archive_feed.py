@@ -7,11 +7,11 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
-from emporium.admin._archive import source
-from emporium.catalog._replica.archive_feed import ArchiveFeed
-from emporium.contracts._messages.archive import ReadRows
-from emporium.contracts._messages.failures import NotLeader, Unavailable
-from emporium.replication import effects as fx
+from emporium._core.contracts.messages.archive import ReadRows
+from emporium._core.contracts.messages.failures import NotLeader, Unavailable
+from emporium._core.replication import effects as fx
+from emporium._roles.catalog.replica.archive_feed import ArchiveFeed
+from emporium._tools.admin.archive import source
 from tests.support.archived_shop import STORE, Shop
 
 

@@ -5,19 +5,19 @@ from itertools import count
 
 import pytest
 
-from emporium.catalog.service import CatalogService
-from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.contracts._messages.catalog_requests import RegisterOrders
-from emporium.contracts._messages.clock import CLOCK_LEVEL, ResetClock
-from emporium.contracts._messages.shop_requests import SubmitOrder
-from emporium.leases.manager import LeaseManager
-from emporium.node.node import Node
-from emporium.replication import effects as fx
-from emporium.replication.core import Core
-from emporium.replication.messages import Envelope
-from emporium.replication.settings import CoreSettings
-from emporium.replication.stamps import StampedTime
-from emporium.replication.state import State
+from emporium._core.contracts.messages.catalog_requests import RegisterOrders
+from emporium._core.contracts.messages.clock import CLOCK_LEVEL, ResetClock
+from emporium._core.contracts.messages.shop_requests import SubmitOrder
+from emporium._core.leases.manager import LeaseManager
+from emporium._core.node.node import Node
+from emporium._core.replication import effects as fx
+from emporium._core.replication.core import Core
+from emporium._core.replication.log.stamps import StampedTime
+from emporium._core.replication.messages import Envelope
+from emporium._core.replication.settings import CoreSettings
+from emporium._core.replication.state import State
+from emporium._roles.catalog.service import CatalogService
+from emporium._roles.catalog.state_machine import CatalogState, data_set
 from tests.support.catalog_data import START
 from tests.support.wired_shop import ITEMS, cart
 

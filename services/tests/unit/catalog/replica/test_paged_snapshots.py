@@ -5,16 +5,18 @@ import json
 
 import pytest
 
-from emporium.catalog.state_machine import CatalogState, data_set
-from emporium.contracts._messages.events import ItemState
-from emporium.contracts._messages.shop_requests import CreateItems, ItemCommand
-from emporium.leases.manager import LeaseManager
-from emporium.ledger import columns
-from emporium.replication import _snapshot_text, applier, wire
-from emporium.replication import effects as fx
-from emporium.replication.core import Core
-from emporium.replication.messages import SetLevel
-from emporium.replication.settings import CoreSettings
+from emporium._core.contracts.messages.events import ItemState
+from emporium._core.contracts.messages.shop_requests import CreateItems, ItemCommand
+from emporium._core.leases.manager import LeaseManager
+from emporium._core.ledger import columns
+from emporium._core.replication import effects as fx
+from emporium._core.replication import wire
+from emporium._core.replication.core import Core
+from emporium._core.replication.log import applier
+from emporium._core.replication.messages import SetLevel
+from emporium._core.replication.settings import CoreSettings
+from emporium._core.replication.snapshots import snapshot_text
+from emporium._roles.catalog.state_machine import CatalogState, data_set
 from tests.support.catalog_data import START, change, take
 from tests.support.paired_states import PairedStates
 from tests.support.restarts import restarted
@@ -124,6 +126,6 @@ def test_a_large_snapshot_escapes_rare_wide_characters(monkeypatch, title, escap
     state = CatalogState()
     state.start(data_set([ItemState("a", title, "", 1, 1)], level=level))
     small = state.head()
-    monkeypatch.setattr(_snapshot_text, "LARGE_CHARACTERS", 100)
+    monkeypatch.setattr(snapshot_text, "LARGE_CHARACTERS", 100)
     assert json.loads(state.head()) == json.loads(small)
     assert (max(state.head()) <= "\xff") is (escaped and level > 5)

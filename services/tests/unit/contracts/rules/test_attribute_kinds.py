@@ -4,8 +4,8 @@ from typing import Annotated
 
 import pytest
 
-from emporium.contracts._rules.attribute_kinds import About, Attributes, Count, declared
-from emporium.contracts._rules.attributes import ITEM_ATTRIBUTES, ORDER_ATTRIBUTES
+from emporium._core.contracts.rules.attribute_kinds import About, Attributes, Count, declared
+from emporium._core.contracts.rules.attributes import ITEM_ATTRIBUTES, ORDER_ATTRIBUTES
 
 
 @pytest.mark.parametrize("each", ITEM_ATTRIBUTES + ORDER_ATTRIBUTES, ids=lambda each: each.name)

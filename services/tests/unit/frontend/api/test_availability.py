@@ -2,8 +2,8 @@
 
 import pytest
 
-from emporium.contracts._messages import shop_requests as shop
-from emporium.contracts._rules.extended import batch_of, editing
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.contracts.rules.extended import batch_of, editing
 from tests.support.wired_frontend import CACHE_MODES, WiredFrontend
 from tests.support.wired_shop import cancel, cart, confirm, edit, key
 

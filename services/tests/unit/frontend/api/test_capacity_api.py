@@ -5,9 +5,9 @@ from itertools import product
 import jsonschema
 import pytest
 
-from emporium.editions import find_edition
-from emporium.frontend.api._openapi import document
-from emporium.frontend.monitor.audit import ItemAudit
+from emporium._roles.editions import find_edition
+from emporium._roles.frontend.api.openapi import document
+from emporium._roles.frontend.monitor.audit import ItemAudit
 from tests.support.frontend import TOKEN
 from tests.support.wired_frontend import WiredFrontend
 from tests.support.wired_shop import cancel, cart, confirm

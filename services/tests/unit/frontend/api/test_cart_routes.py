@@ -5,15 +5,15 @@ from unittest.mock import Mock
 import pytest
 from msgspec.structs import replace
 
-from emporium.contracts._messages import shop_requests as shop
-from emporium.contracts._messages.catalog_requests import AskLedgerLength, ItemList, Sale
-from emporium.contracts._messages.failures import LevelTooLow, Unavailable
-from emporium.frontend.api._routes.order_access import Viewer
-from emporium.frontend.monitor.sales_meter import SalesMeter
-from emporium.frontend.routing import order_reader
-from emporium.frontend.routing.purchasing import Writer
-from emporium.http._overload.request_queue import RequestPermits
-from emporium.http._web.access import Scope
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.contracts.messages.catalog_requests import AskLedgerLength, ItemList, Sale
+from emporium._core.contracts.messages.failures import LevelTooLow, Unavailable
+from emporium._core.http.overload.request_queue import RequestPermits
+from emporium._core.http.web.access import Scope
+from emporium._roles.frontend.api.routes.order_access import Viewer
+from emporium._roles.frontend.monitor.sales_meter import SalesMeter
+from emporium._roles.frontend.routing import order_reader
+from emporium._roles.frontend.routing.purchasing import Writer
 from tests.support.cart_frontend import CART, CART_KEY, CannedStore, cart_frontend
 from tests.support.frontend import OPERATOR, make_frontend
 
@@ -189,7 +189,7 @@ def test_outdated_heartbeats_never_make_a_cancelled_order_confirmed(catalog_repl
 def test_without_the_catalog_a_purchase_has_no_state_and_a_cart_is_unavailable(monkeypatch):
     """A local read still returns a state."""
     monkeypatch.setattr(order_reader, "STATE_TIMEOUT_MS", 20)
-    monkeypatch.setattr("emporium.frontend.routing.reading.MOST_TRIES", 3)
+    monkeypatch.setattr("emporium._roles.frontend.routing.reading.MOST_TRIES", 3)
     frontend = cart_frontend()
     frontend.store.sales.append(replace(SALE, number=2))
     frontend.store.responses[shop.ListOrders] = Unavailable("no majority")
@@ -203,8 +203,8 @@ def test_without_the_catalog_a_purchase_has_no_state_and_a_cart_is_unavailable(m
 @pytest.mark.parametrize(
     "broken",
     [
-        "emporium.frontend.monitor.sales_meter.SalesMeter._second",
-        "emporium.http._web.request_log.add",
+        "emporium._roles.frontend.monitor.sales_meter.SalesMeter._second",
+        "emporium._core.http.web.request_log.add",
     ],
 )
 def test_an_error_in_telemetry_is_logged_and_fails_no_order(broken, monkeypatch, caplog):

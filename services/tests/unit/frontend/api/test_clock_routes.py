@@ -1,8 +1,8 @@
 """Resetting cluster time through a frontend."""
 
-from emporium.contracts._messages.clock import ClockReport, ClocksDiffer
-from emporium.frontend.routing._sale_clock import MAX_AGE_MS
-from emporium.ops.clock import SYSTEM
+from emporium._core.contracts.messages.clock import ClockReport, ClocksDiffer
+from emporium._core.ops.clock import SYSTEM
+from emporium._roles.frontend.routing.sale_clock import MAX_AGE_MS
 from tests.support.frontend import OPERATOR
 from tests.support.upgrading_frontend import finalized_frontend
 

@@ -7,10 +7,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from emporium.contracts._messages.frontend_reports import FrontendReport
-from emporium.frontend.monitor.peers import Peers
-from emporium.http._web.feeds import Feed, Follows
-from emporium.ops.clock import SYSTEM
+from emporium._core.contracts.messages.frontend_reports import FrontendReport
+from emporium._core.http.web.feeds import Feed, Follows
+from emporium._core.ops.clock import SYSTEM
+from emporium._roles.frontend.monitor.peers import Peers
 from tests.support.frontend import Frontend
 from tests.unit.frontend.api.test_frontend_v1 import is_problem
 

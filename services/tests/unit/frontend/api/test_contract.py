@@ -17,17 +17,17 @@ import pytest
 from flask import Response
 from flask.testing import FlaskClient
 
-from emporium.contracts._messages.catalog_requests import TakeConflict
-from emporium.contracts._messages.clock import ClockReport, ClocksDiffer
-from emporium.contracts._messages.missing_orders import AbandonedSources
-from emporium.contracts._messages.order_requests import OrderMissing
-from emporium.contracts._messages.shop_requests import CursorInvalid, Rejection
-from emporium.contracts._rules.text import is_text
-from emporium.editions import OURS, find_edition
-from emporium.frontend.api._openapi import document as openapi
-from emporium.ops import errors
-from emporium.ops.errors import Overloaded
-from emporium.replication.messages import LevelChecked
+from emporium._core.contracts.messages.catalog_requests import TakeConflict
+from emporium._core.contracts.messages.clock import ClockReport, ClocksDiffer
+from emporium._core.contracts.messages.missing_orders import AbandonedSources
+from emporium._core.contracts.messages.order_requests import OrderMissing
+from emporium._core.contracts.messages.shop_requests import CursorInvalid, Rejection
+from emporium._core.contracts.rules.text import is_text
+from emporium._core.ops import errors
+from emporium._core.ops.errors import Overloaded
+from emporium._core.replication.messages import LevelChecked
+from emporium._roles.editions import OURS, find_edition
+from emporium._roles.frontend.api.openapi import document as openapi
 from tests.support import contract
 from tests.support.cart_frontend import CART, cart_frontend
 from tests.support.frontend import OPERATOR, Frontend, make_frontend

@@ -6,9 +6,13 @@ from typing import Any
 
 import pytest
 
-from emporium.contracts._messages.fault_requests import ChangeFaults, FaultsInForce, StreamFault
-from emporium.frontend.monitor.controls import kubectl
-from emporium.replication.messages import ChooseLeader, LeaderChosen
+from emporium._core.contracts.messages.fault_requests import (
+    ChangeFaults,
+    FaultsInForce,
+    StreamFault,
+)
+from emporium._core.replication.messages import ChooseLeader, LeaderChosen
+from emporium._roles.frontend.monitor.controls import kubectl
 from tests.support.frontend import OPERATOR, Frontend, make_frontend
 from tests.unit.frontend.api.test_frontend_v1 import is_problem
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from emporium.catalog._items import current_sales
+from emporium._roles.catalog.items import current_sales
 from tests.support.frontend import OPERATOR
 from tests.support.wired_frontend import WiredFrontend
 from tests.support.wired_shop import cart

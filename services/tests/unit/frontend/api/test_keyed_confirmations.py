@@ -2,8 +2,8 @@
 
 import pytest
 
-from emporium.contracts._messages import shop_requests as shop
-from emporium.contracts._messages.order_requests import OrderMissing
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.contracts.messages.order_requests import OrderMissing
 from tests.support.frontend import OPERATOR
 from tests.support.wired_frontend import WiredFrontend
 from tests.support.wired_shop import WiredShop, cart

@@ -7,14 +7,14 @@ from unittest.mock import Mock
 
 import pytest
 
+from emporium._core.contracts.messages.failures import Unavailable
+from emporium._core.contracts.messages.order_requests import Purchase
+from emporium._core.http.overload.request_queue import Line
+from emporium._core.http.web import access
+from emporium._core.http.web.loop_routes import LOOP_ROUTES
+from emporium._roles.frontend.app import create_app
+from emporium._roles.frontend.wsgi import LOOP_PERMITS
 from emporium.compat.plain_purchases import PlainPurchases
-from emporium.contracts._messages.failures import Unavailable
-from emporium.contracts._messages.order_requests import Purchase
-from emporium.frontend.app import create_app
-from emporium.frontend.wsgi import LOOP_PERMITS
-from emporium.http._overload.request_queue import Line
-from emporium.http._web import access
-from emporium.http._web.loop_routes import LOOP_ROUTES
 from tests.support import frontend as frontends
 from tests.support.cart_frontend import cart_frontend
 from tests.support.frontend import OPERATOR, make_frontend
@@ -207,7 +207,7 @@ def test_an_event_stream_frees_its_viewer_when_the_client_leaves(serve):
 
 def test_a_head_request_for_events_does_not_wait_in_a_thread(serve, monkeypatch):
     """Flask serves HEAD, so a few long polls would take all threads."""
-    monkeypatch.setattr("emporium.frontend.events.watcher.FeedWatcher.add", lambda *_: None)
+    monkeypatch.setattr("emporium._roles.frontend.events.watcher.FeedWatcher.add", lambda *_: None)
     server = serve(Bench(None).frontend)
     assert server.ask(request(f"HEAD /v1/events?after={END}&wait=60", OPERATOR)).status == 200
 

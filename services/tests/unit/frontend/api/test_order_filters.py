@@ -7,9 +7,9 @@ from urllib.parse import urlencode
 
 import pytest
 
-from emporium.contracts._messages.shop_requests import ORDER_STATES
-from emporium.ledger import _item_creations, _order_scan
-from emporium.order import state_reads
+from emporium._core.contracts.messages.shop_requests import ORDER_STATES
+from emporium._core.ledger import item_creations, order_scan
+from emporium._roles.order import state_reads
 from tests.support.frontend import OPERATOR
 from tests.support.restarts import restarted
 from tests.support.sampling import sampled
@@ -23,9 +23,9 @@ DIRECTIONS = [("orders", "after", 1), ("ledger", "before", -1)]
 @pytest.fixture
 def short_scans(monkeypatch):
     """A request reads at most 8 rows, and fewer if they are large."""
-    monkeypatch.setattr(_order_scan, "STEP_ROWS", 4)
-    monkeypatch.setattr(_order_scan, "PAGE_BYTES", 700)
-    monkeypatch.setattr(_item_creations, "SEARCH_ROWS", 8)
+    monkeypatch.setattr(order_scan, "STEP_ROWS", 4)
+    monkeypatch.setattr(order_scan, "PAGE_BYTES", 700)
+    monkeypatch.setattr(item_creations, "SEARCH_ROWS", 8)
     monkeypatch.setattr(state_reads, "_SCAN_STEPS", 2)
 
 

@@ -5,9 +5,9 @@ import logging
 import jsonschema
 import pytest
 
-from emporium.contracts._messages import shop_requests as shop
-from emporium.contracts._messages.failures import OutcomeUnknown
-from emporium.contracts._messages.order_requests import OrderRecorded, Purchase
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.contracts.messages.failures import OutcomeUnknown
+from emporium._core.contracts.messages.order_requests import OrderRecorded, Purchase
 from tests.support.cart_frontend import CART, CART_KEY, cart_frontend
 from tests.support.frontend import OPERATOR
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from emporium.http._server.batch_bodies import DEFAULT_BODY_BYTES
-from emporium.replication import levels
+from emporium._core.http.server.batch_bodies import DEFAULT_BODY_BYTES
+from emporium._core.replication.feature_levels import levels
 from tests.support.frontend import OPERATOR
 from tests.support.wired_frontend import WiredFrontend
 

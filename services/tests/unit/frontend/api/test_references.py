@@ -2,10 +2,10 @@
 
 import pytest
 
-from emporium.contracts._messages.failures import LevelTooLow
-from emporium.ops.random_ids import new_request_id
-from emporium.ops.telemetry._audit_log import AuditLog
-from emporium.replication.levels import required_by
+from emporium._core.contracts.messages.failures import LevelTooLow
+from emporium._core.ops.random_ids import new_request_id
+from emporium._core.ops.telemetry.audit_log import AuditLog
+from emporium._core.replication.feature_levels.levels import required_by
 from tests.support.frontend import OPERATOR
 from tests.support.wired_frontend import WiredFrontend
 from tests.support.wired_shop import edit

@@ -2,9 +2,9 @@
 
 import pytest
 
-from emporium.editions import OURS, find_edition
-from emporium.frontend.api._openapi.document import document
-from emporium.replication import levels
+from emporium._core.replication.feature_levels import levels
+from emporium._roles.editions import OURS, find_edition
+from emporium._roles.frontend.api.openapi.document import document
 from tests.support.frontend import OPERATOR
 from tests.support.wired_frontend import WiredFrontend
 

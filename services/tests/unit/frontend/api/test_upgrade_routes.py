@@ -1,11 +1,15 @@
 """Reading and raising the feature level through a frontend."""
 
-from emporium.admin.upgrade import _stage_of
+from emporium._core.contracts.messages.level_preparation import (
+    COMPLETE,
+    CountProgress,
+    PrepareCount,
+)
+from emporium._core.ops.errors import TimedOut, Unreachable
+from emporium._core.replication.feature_levels.levels import NEWEST
+from emporium._core.replication.messages import LevelChecked, RaiseLevel
+from emporium._tools.admin.upgrade import _stage_of
 from emporium.client.responses import HttpAnswer
-from emporium.contracts._messages.level_preparation import COMPLETE, CountProgress, PrepareCount
-from emporium.ops.errors import TimedOut, Unreachable
-from emporium.replication.levels import NEWEST
-from emporium.replication.messages import LevelChecked, RaiseLevel
 from tests.support.fakes import heartbeat
 from tests.support.frontend import OPERATOR
 from tests.support.upgrading_frontend import upgrading_frontend

@@ -1,0 +1,79 @@
+"""`status`: show the state of each process, and whether the store can sell."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import sys
+import time
+from dataclasses import asdict
+
+from emporium._cli.selection import advice
+from emporium._cli.selection.connection import frontends_of, remote_urls
+from emporium._cli.selection.options import ONE_URL, add_routes
+from emporium._cli.shared.console import Console
+from emporium._cli.shared.options import Commands, folder_of
+from emporium._cli.status import health as status_health
+from emporium._cli.status import remote, table
+from emporium._core.ops.deprecated_names import with_aliases
+from emporium._tools.local.errors import LocalError
+from emporium._tools.local.launcher import Launcher
+
+REFRESH_S = 1.0
+
+
+def register(commands: Commands) -> None:
+    """Add the parser."""
+    parser = commands.add_parser(
+        "status", help="show whether the store can sell, and the state of each process"
+    )
+    add_routes(parser, "", url=ONE_URL)
+    parser.add_argument("--watch", action="store_true", help="refresh every second")
+    parser.add_argument("--json", action="store_true", help="print one JSON array per refresh")
+    parser.set_defaults(run=show_status)
+
+
+def show_status(arguments: argparse.Namespace, console: Console) -> int:
+    """Print the processes and the store's health: once, or every second with `--watch`. The exit
+    code is 1 if the store cannot sell, or a problem needs an operator."""
+    while True:
+        store, reports, health = _read_status(arguments)
+        if arguments.watch and not arguments.json:
+            console.clear()
+            console.line(f"{store}  {time.strftime('%H:%M:%S')}", "dim")
+        if arguments.json:
+            # Existing scripts expect a JSON array of processes, which has no place for a top-level
+            # field. The store's health is therefore repeated in every row.
+            verdict = {"store_health": asdict(health)}
+            rows = [with_aliases("process report", asdict(report) | verdict) for report in reports]
+            for row in rows:
+                row.update(row.pop("gauges") or {})
+            console.line(json.dumps(rows, indent=None if arguments.watch else 1))
+        else:
+            table.show(console, reports)
+            status_health.show(console, health)
+        if not arguments.watch:
+            return 1 if health.failed else 0
+        time.sleep(REFRESH_S)
+
+
+def _read_status(
+    arguments: argparse.Namespace,
+) -> tuple[str, list[table.ProcessReport], status_health.StoreHealth]:
+    """The store's URL or directory, its processes and its health."""
+    if not (urls := remote_urls(arguments)):
+        launcher = Launcher.running(folder_of(arguments))
+        folder, reports = launcher.folder, table.read_reports(launcher)
+        return str(folder.root), reports, status_health.assess(reports, folder.command)
+    while True:
+        try:
+            reports = remote.read_reports(urls[0], lambda: frontends_of(arguments))
+        except LocalError as error:
+            if not (arguments.watch and vars(arguments).get("namespace")):
+                raise
+            Console(sys.stderr).line(
+                advice.without_tunnels(f"warning: {error}; retrying"), "yellow"
+            )
+            time.sleep(REFRESH_S)
+        else:
+            return advice.without_tunnels(urls[0]), reports, status_health.assess(reports)

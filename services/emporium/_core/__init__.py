@@ -1,0 +1,1 @@
+"""What the roles are built from: replication, storage, networking and HTTP."""

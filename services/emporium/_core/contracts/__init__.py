@@ -1,0 +1,1 @@
+"""The messages and interfaces between roles."""

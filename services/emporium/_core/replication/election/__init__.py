@@ -1,0 +1,1 @@
+"""Leader election, its policy in each mode, and leadership transfer."""

@@ -1,0 +1,1 @@
+"""Feature levels, which let replicas of different releases work together."""

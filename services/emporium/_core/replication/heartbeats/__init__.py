@@ -1,0 +1,1 @@
+"""What replicas report about themselves, and what their peers conclude from it."""

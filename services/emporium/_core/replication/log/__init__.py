@@ -1,0 +1,1 @@
+"""The replicated log: how entries are appended, sent, committed and applied."""

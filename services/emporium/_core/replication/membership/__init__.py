@@ -1,0 +1,1 @@
+"""How a group forms, and how its voters change."""

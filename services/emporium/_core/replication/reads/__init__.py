@@ -1,0 +1,1 @@
+"""Linearizable reads, and the point at which a write becomes visible."""

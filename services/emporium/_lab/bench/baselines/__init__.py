@@ -1,0 +1,1 @@
+"""The systems that the store is compared with, and those comparisons."""

@@ -1,0 +1,1 @@
+"""Stores with many items, holds or past sales."""

@@ -1,0 +1,88 @@
+"""Runs the example shop behind nginx with the example's own configuration, on loopback."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import socket
+import sys
+import tempfile
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Final
+from urllib.parse import urlsplit
+
+import psutil
+
+from emporium._lab.bench.baselines.rivals import background
+from emporium._tools.local.errors import LocalError
+
+HOST: Final = "127.0.0.1"
+POLL_S, START_S = 0.05, 120.0
+NGINX: Final = shutil.which("nginx") or shutil.which("/usr/sbin/nginx")
+GUNICORN: Final = (sys.executable, "-m", "gunicorn", "--log-level", "warning")
+# Debian's default settings, with the connection limits from docs/selling/nginx.md.
+MAIN: Final = """daemon off; pid pid; error_log error.log; worker_processes auto;
+worker_rlimit_nofile 20000;
+events { worker_connections 8192; }
+http {
+    sendfile on; tcp_nopush on; gzip on; access_log access.log;
+    client_body_temp_path body; proxy_temp_path proxy; fastcgi_temp_path fastcgi;
+    uwsgi_temp_path uwsgi; scgi_temp_path scgi;
+    include site.conf;
+}"""
+
+
+@contextmanager
+def serving(address: int | str, *command: str, **settings: str) -> Iterator[int]:
+    """Run a server, and yield its pid once it listens on `address` (a port or a Unix socket)."""
+    is_port, deadline = isinstance(address, int), time.monotonic() + START_S
+    with background(*command, **settings) as pid:
+        while True:
+            with socket.socket(socket.AF_INET if is_port else socket.AF_UNIX) as probe:
+                if probe.connect_ex((HOST, address) if is_port else str(address)) == 0:
+                    break
+            if psutil.Process(pid).status() == psutil.STATUS_ZOMBIE or time.monotonic() > deadline:
+                raise LocalError(f"this server did not start: {' '.join(command)}")
+            time.sleep(POLL_S)
+        yield pid
+
+
+@contextmanager
+def nginx(site: str, port: int, folder: Path) -> Iterator[int]:
+    """Run nginx with the site configuration `site`, changed to listen on `port` instead of 80.
+    Yields the process id."""
+    site = re.sub(r"listen \[::\]:80.*", "", site).replace("listen 80", f"listen {HOST}:{port}")
+    (folder / "site.conf").write_text(site, "utf-8")
+    user = "user root;" if os.geteuid() == 0 else ""  # the workers must be able to use `folder`
+    (folder / "nginx.conf").write_text(user + MAIN, "utf-8")
+    with serving(port, str(NGINX), "-p", f"{folder}/", "-c", "nginx.conf") as pid:
+        yield pid
+
+
+@contextmanager
+def shop_behind_nginx(
+    example: Path, settings: Mapping[str, str], *edits: tuple[str, str]
+) -> Iterator[dict[str, int]]:
+    """Serve the example shop at the settings' SHOP_URL. `edits` are (old, new) text replacements
+    for its nginx.conf. Yields the process ids by name."""
+    url = urlsplit(settings["SHOP_URL"])
+    with tempfile.TemporaryDirectory(prefix="emporium-") as folder:
+        site, address = (example / "nginx.conf").read_text("utf-8"), f"{folder}/cart.sock"
+        for old, new in (
+            *edits,
+            ("/var/lib/nginx", folder),
+            ("/run/ticket-shop", folder),
+            ("shop.example", str(url.hostname)),
+        ):
+            site = site.replace(old, new)
+        options = "--config", str(example / "gunicorn.conf.py")
+        settings = {"RUNTIME_DIRECTORY": folder, "HOLDS_FILE": f"{folder}/holds", **settings}
+        with (
+            serving(address, *GUNICORN, *options, **settings) as backend,
+            nginx(site, url.port or 80, Path(folder)) as proxy,
+        ):
+            yield {"nginx": proxy, "backend": backend}

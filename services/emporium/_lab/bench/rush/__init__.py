@@ -1,0 +1,1 @@
+"""The ticket rush: many buyers, few tickets, and a killed leader."""

@@ -1,0 +1,1 @@
+"""What operates a store from outside: its launcher, and the administrative jobs."""

@@ -1,0 +1,97 @@
+"""Chooses and runs the checks of `emporium verify` for a store's data directory."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from emporium._core.contracts.roles import GROUPS
+from emporium._core.ops.paths import exists
+from emporium._core.storage.row_table import Progress
+from emporium._roles.editions import EditionError, find_edition
+from emporium._tools.admin.inspect.findings import Finding
+from emporium._tools.admin.inspect.orders_files import compare_files, compare_orders_files
+from emporium._tools.admin.inspect.placed import is_placed
+from emporium._tools.admin.inspect.standalone import StandaloneFolder
+from emporium._tools.admin.inspect.survey import history_findings
+from emporium._tools.admin.inspect.verify import (
+    check_files,
+    compare_running,
+    fetching_rows,
+    members_of,
+    read_groups,
+)
+from emporium._tools.admin.local_store.description import store_in
+from emporium._tools.local.errors import LocalError
+from emporium._tools.local.folder import StoreFolder
+from emporium.contracts.edition import Edition
+
+Say = Callable[[str], None]
+
+
+def check_store(
+    folder: StoreFolder, say: Say, progress: Progress, *, every_row: bool
+) -> list[Finding]:
+    """Check the journals of a store that `up` created. The replicas' states come from their
+    processes if all are running, and otherwise from a replay of the journals."""
+    store = store_in(folder)
+    members = members_of(folder, store)
+    launcher = members.launcher
+    replicas = (
+        [endpoint for role in GROUPS for endpoint in launcher.plan.of(role)] if launcher else []
+    )
+    fetching = fetching_rows(replicas)
+    names = {role: [n for n in members.names[role] if n not in fetching] for role in GROUPS}
+    logs = read_groups(folder, names, progress, every_row=every_row)
+    findings = [
+        Finding(f"{name} skipped", passed=True, detail=how_far)
+        for name, how_far in fetching.items()
+    ]
+    walked = "entry and sale" if every_row else "entry"
+    if launcher and all(launcher.state(each.name) == "up" for each in replicas):
+        say(f"Checking every {walked} in each journal, and the state of the running replicas.")
+        findings += check_files(folder, logs, progress, compare=False)
+        findings += compare_running(launcher, fetching)
+        running = True
+    else:
+        reason = "some replicas are not running" if launcher else "the store is stopped"
+        say(
+            "Checking every row and the state of each restored replica (the store has not started)."
+            if all(is_placed(folder, logs[role]) for role in GROUPS)
+            else f"Checking every {walked} in each journal, and the replayed state ({reason})."
+        )
+        findings += check_files(folder, logs, progress, compare=True)
+        running = False
+    findings += history_findings(folder, logs)
+    file = edition_named(store["edition"]).orders_table.file
+    if is_placed(folder, logs["order"]):  # any CSV files predate the restore or `force-new`
+        return findings
+    return findings + compare_orders_files(folder, names["order"], file, running=running)
+
+
+def check_standalone(
+    folder: StandaloneFolder, say: Say, progress: Progress, *, every_row: bool
+) -> list[Finding]:
+    """Check replicas that were started by hand, using only their files."""
+    names = {role: folder.names(role) for role in GROUPS}
+    logs = read_groups(folder, names, progress, every_row=every_row)
+    walked = "entry and sale" if every_row else "entry"
+    if folder.single:
+        say(f"Checking every {walked} in one journal. Replicas are not compared.")
+        return check_files(folder, logs, progress, compare=False)
+    say(f"Checking every {walked} in each journal in {folder.root}, and the replayed state.")
+    if not all(exists(path) for path in folder.directories.values()):
+        say("If some replicas are stored elsewhere, check each separately with --data.")
+    findings = check_files(folder, logs, progress, compare=True)
+    findings += history_findings(folder, logs)
+    file = edition_named(folder.edition).orders_table.file
+    paths = {name: folder.csv_file(name, file) for name in names["order"]}
+    written = {name: path for name, path in paths.items() if path.parent.is_dir()}
+    return findings + compare_files(written, file, running=folder.all_running())
+
+
+def edition_named(name: str) -> Edition:
+    """Find the edition that a store's files name. Raises LocalError."""
+    try:
+        return find_edition(name)
+    except EditionError as error:
+        raise LocalError(str(error)) from None

@@ -1,0 +1,1 @@
+"""How the clients send a request: connections, TLS, and blocking or asynchronous I/O."""
