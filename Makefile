@@ -223,9 +223,10 @@ test-long: $(READY) ## Run the tests that `make test` omits: more modes, sizes a
 test-full: ## Run every test, for several hours; `.ci/run --part NAME` runs one part
 	@.ci/run --full
 
-LOWEST_TESTS := unit/frontend unit/client unit/http integration/test_traces.py \
-  integration/test_serve.py unit/local unit/net/test_frames.py \
-  unit/replication/test_wire*.py unit/ops/test_metrics.py unit/lab/test_parameter_sweep.py
+LOWEST_TESTS := unit/roles/frontend unit/client unit/core/http integration/roles/test_traces.py \
+  integration/roles/test_serve.py unit/tools/local unit/core/net/test_frames.py \
+  unit/core/replication/test_wire*.py unit/core/ops/test_metrics.py \
+  unit/lab/bench/test_parameter_sweep.py
 
 # Old releases use deprecated names of their own dependencies, so those warnings are no errors here.
 .PHONY: test-lowest
@@ -260,7 +261,7 @@ STRIPE_MOCK_VERSION := v0.203.0
 test-stripe: $(READY) ## Check the ticket shop's Stripe calls against stripe-mock (needs Go)
 	@GOBIN="$(CURDIR)/build/stripe" go install github.com/stripe/stripe-mock@$(STRIPE_MOCK_VERSION)
 	@STRIPE_MOCK="$(CURDIR)/build/stripe/stripe-mock" $(RUN) -m pytest -q -m slow -k stripe_mock \
-	  services/tests/integration/test_ticket_sale_payments.py $(ARGS)
+	  services/tests/integration/selling/test_ticket_sale_payments.py $(ARGS)
 
 # Files that are older than the linter are exempt.
 JAVASCRIPT = $(filter-out $(shell cat services/tests/typescript/unlinted.txt), \
@@ -271,7 +272,7 @@ javascript-check: build/typescript/installed ## Lint and check the format of new
 	@build/typescript/node_modules/.bin/biome check --error-on-warnings --indent-style=space \
 	  --line-width=120 $(ARGS) services/tests/typescript/package.json $(JAVASCRIPT)
 
-WAYS_IN := services/tests/integration/test_ways_in.py
+WAYS_IN := services/tests/integration/selling/test_ways_in.py
 
 .PHONY: test-typescript
 test-typescript: $(READY) build/typescript/installed ## Compile and run a client generated from the OpenAPI document (needs npm)

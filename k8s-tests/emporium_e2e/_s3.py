@@ -19,7 +19,7 @@ from emporium_e2e.client import ASK_S, Kubectl
 from emporium_e2e.cluster import Cluster
 from emporium_tools.errors import ToolError
 from emporium_tools.programs import run
-from tests.support.s3_server import S3Server, available, s3_server
+from tests.support.processes.s3_server import S3Server, available, s3_server
 
 SECRET: Final = "bucket-keys"  # noqa: S105 - the name of a Secret
 

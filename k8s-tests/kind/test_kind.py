@@ -18,8 +18,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
 from emporium_e2e._default_job import DEFAULT_JOB_S, DEFAULT_SCENARIOS, passed_in
 from emporium_tools.programs import end_group, started
+from tests.support.processes.terminal import blocks
 from tests.support.repository import ROOT
-from tests.support.terminal import blocks
 
 READ_AN_ITEM = "curl --fail --silent --show-error http://127.0.0.1:8000/v1/items/4\n"
 pytestmark = pytest.mark.timeout(2 * DEFAULT_JOB_S)

@@ -28,7 +28,7 @@ from emporium_e2e.settings import Settings
 from emporium_e2e.steps import Steps, report
 from emporium_e2e.workload import Shop
 from emporium_tools.signals import uninterrupted
-from tests.support.s3_server import DEFAULT, available
+from tests.support.processes.s3_server import DEFAULT, available
 
 RUN = pytest.StashKey[Run]()
 

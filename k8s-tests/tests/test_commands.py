@@ -21,7 +21,7 @@ from emporium_e2e.cluster import CONTEXT, LOAD_IMAGES, ROOT, Cluster
 from emporium_e2e.steps import Steps, report
 from emporium_e2e.workload import INSTALL_S, Shop
 from emporium_tools.programs import end_group, started
-from tests.support.terminal import Terminal, blocks, skip_without_namespaces
+from tests.support.processes.terminal import Terminal, blocks, skip_without_namespaces
 from tests.support.waiting import eventually
 
 NAMESPACE: Final = "shop"

@@ -18,7 +18,7 @@ from emporium_e2e.cluster import BUILD_S, ROOT, Cluster
 from emporium_e2e.steps import Steps
 from emporium_e2e.workload import READY_S, Shop
 from emporium_tools.programs import run
-from tests.support.terminal import blocks
+from tests.support.processes.terminal import blocks
 
 GUIDE: Final = ROOT / "docs/operating/kubernetes.md"
 NAMESPACES: Final = ("shop", "sale")

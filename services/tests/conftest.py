@@ -136,7 +136,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     """Mark by directory, and put the longest files first, so that the workers end together."""
     for item in items:
         for folder, mark in MARK_OF_FOLDER.items():
-            if item.path.parent == TESTS / folder:
+            if item.path.is_relative_to(TESTS / folder):
                 item.add_marker(mark)
     if config.getoption("--reverse"):
         files = groupby(items, lambda item: item.path)

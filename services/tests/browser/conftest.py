@@ -9,7 +9,7 @@ import pytest
 
 from tests.browser.browsing import CHROMIUM, Browser
 from tests.browser.running_store import RunningStore, running_store
-from tests.support.fake_ui import FakeFrontend, serve
+from tests.support.fakes.fake_ui import FakeFrontend, serve
 
 
 @pytest.fixture(scope="session")

@@ -12,7 +12,7 @@ from typing import Any
 
 from emporium._tools.local.folder import StoreFolder
 from emporium._tools.local.launcher import Launcher
-from tests.support.up_process import HOST, Up, config_text, run_apart
+from tests.support.processes.up_process import HOST, Up, config_text, run_apart
 
 COUNTS = {"frontend": 2, "cache": 1, "catalog": 3, "order": 3}
 SMALL = COUNTS | {"catalog": 1, "order": 1}

@@ -13,9 +13,9 @@ from pathlib import Path
 from PIL import Image
 
 from emporium import Client, Order
-from tests.browser import staff
 from tests.browser.browsing import Browser
 from tests.browser.running_store import RunningStore
+from tests.browser.staff import staff
 
 SECONDS = 45
 TICKETS = {"early": ("Early bird", 19900, 500), "regular": ("Regular", 29900, None)}

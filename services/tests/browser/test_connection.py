@@ -14,7 +14,7 @@ from tests.browser.browsing import (
     reaches,
     says,
 )
-from tests.support.fake_ui import FakeFrontend, serve
+from tests.support.fakes.fake_ui import FakeFrontend, serve
 from tests.support.waiting import eventually, never
 
 

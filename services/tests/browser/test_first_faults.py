@@ -16,7 +16,7 @@ import pytest
 from emporium._roles.frontend.ui import page_files
 from tests.browser import browsing, test_purchases, test_states
 from tests.browser.browsing import Browser
-from tests.support.fake_ui import FakeFrontend, serve
+from tests.support.fakes.fake_ui import FakeFrontend, serve
 
 PATIENCE_MS = 4_000
 

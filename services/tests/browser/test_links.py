@@ -8,9 +8,9 @@ from typing import Any
 from urllib.parse import quote, unquote, urlsplit
 
 from tests.browser.browsing import Browser, reaches, says
-from tests.browser.staff import NOTICE, agree, figures_are, inspect, press
-from tests.support.fake_ui import FakeFrontend
-from tests.support.scripted_cluster import now_ms
+from tests.browser.staff.staff import NOTICE, agree, figures_are, inspect, press
+from tests.support.fakes.fake_ui import FakeFrontend
+from tests.support.fakes.scripted_cluster import now_ms
 
 PROOF, KEY = "0" * 32, "a" * 32
 

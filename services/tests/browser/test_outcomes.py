@@ -8,8 +8,8 @@ from typing import Any
 
 from tests.browser import browsing
 from tests.browser.browsing import BUY, RETRYING, Browser, ordered, says
-from tests.support.fake_ui import FakeFrontend, problem, serve
-from tests.support.scripted_cluster import now_ms
+from tests.support.fakes.fake_ui import FakeFrontend, problem, serve
+from tests.support.fakes.scripted_cluster import now_ms
 from tests.support.waiting import eventually
 
 CARD = '.items [data-item="1"] .said'

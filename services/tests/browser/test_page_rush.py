@@ -8,7 +8,7 @@ from emporium._lab.bench.page_rush import sale
 from emporium._lab.bench.page_rush.servers import NGINX
 from emporium._lab.bench.page_rush.visitors import Arrivals
 from emporium._lab.workload.crowd import Size
-from tests.support.ticket_shop import EXAMPLES
+from tests.support.processes.ticket_shop import EXAMPLES
 
 
 @pytest.mark.skipif(not NGINX or sys.platform != "linux", reason="requires nginx and Linux")

@@ -14,8 +14,8 @@ from tests.browser.browsing import (
     ordered,
     says,
 )
-from tests.support.fake_ui import FakeFrontend
-from tests.support.scripted_cluster import now_ms
+from tests.support.fakes.fake_ui import FakeFrontend
+from tests.support.fakes.scripted_cluster import now_ms
 from tests.support.waiting import eventually
 
 LONG_ID = "ORGANIC_COTTON_OXFORD_SHIRT_WITH_BUTTON_DOWN_COLLAR_NAVY_XL_0042"

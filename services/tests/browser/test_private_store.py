@@ -7,7 +7,7 @@ from pathlib import Path
 
 from tests.browser.browsing import BUY, CONFIRM, Browser, ordered, reaches
 from tests.browser.running_store import SMALL, RunningStore
-from tests.browser.staff import GATE, sign_in
+from tests.browser.staff.staff import GATE, sign_in
 
 
 def test_both_pages_work_after_a_sign_in(browser: Browser, tmp_path: Path) -> None:

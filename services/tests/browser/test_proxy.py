@@ -13,9 +13,10 @@ import pytest
 from emporium._lab.bench.page_rush.servers import NGINX
 from emporium._lab.bench.page_rush.servers import nginx as serve
 from emporium._tools.local import ports
-from tests.browser import browsing, staff
+from tests.browser import browsing
 from tests.browser.browsing import BUY, LIVE, Browser, ordered, says
 from tests.browser.running_store import SMALL, RunningStore
+from tests.browser.staff import staff
 from tests.support.repository import ROOT
 
 PLAIN = """server {

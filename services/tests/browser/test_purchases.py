@@ -17,8 +17,8 @@ from tests.browser.browsing import (
     ordered,
     says,
 )
-from tests.support.fake_ui import FakeFrontend
-from tests.support.scripted_cluster import now_ms
+from tests.support.fakes.fake_ui import FakeFrontend
+from tests.support.fakes.scripted_cluster import now_ms
 from tests.support.waiting import eventually
 
 

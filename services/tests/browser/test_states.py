@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from typing import Any
 
-from tests.browser import browsing, staff
+from tests.browser import browsing
 from tests.browser.browsing import (
     BUY,
     LIVE,
@@ -17,9 +17,10 @@ from tests.browser.browsing import (
     reaches,
     says,
 )
-from tests.support.fake_ui import FakeFrontend, serve
-from tests.support.frontend import TOKEN
-from tests.support.scripted_cluster import now_ms
+from tests.browser.staff import staff
+from tests.support.fakes.fake_ui import FakeFrontend, serve
+from tests.support.fakes.scripted_cluster import now_ms
+from tests.support.in_memory.frontend import TOKEN
 from tests.support.waiting import eventually, never
 
 TABS = ("shop", "mine", "orders", "audit", "scenarios")

@@ -18,9 +18,9 @@ from emporium._tools.local.folder import StoreFolder
 from emporium._tools.local.ports import free_base
 from tests.browser.browsing import PHONE, picture, violations
 from tests.browser.running_store import COUNTS
-from tests.browser.staff import TOO_WIDE
-from tests.support.ticket_shop import EXAMPLES, HOST, kill_leader
-from tests.support.up_process import config_text
+from tests.browser.staff.staff import TOO_WIDE
+from tests.support.processes.ticket_shop import EXAMPLES, HOST, kill_leader
+from tests.support.processes.up_process import config_text
 from tests.support.waiting import eventually
 
 DEMO = [sys.executable, EXAMPLES / "demo.py", "--port"]

@@ -18,7 +18,7 @@ import requests
 from emporium._lab.bench.page_rush.servers import NGINX, shop_behind_nginx
 from emporium.testing import TemporaryStore
 from tests.browser.browsing import PHONE, picture
-from tests.support.ticket_shop import EXAMPLES, TicketShop
+from tests.support.processes.ticket_shop import EXAMPLES, TicketShop
 from tests.support.waiting import eventually
 
 pytestmark = pytest.mark.skipif(

@@ -19,7 +19,7 @@ from emporium._tools.local.errors import LocalError
 from emporium._tools.local.folder import StoreFolder
 from tests.support import chart
 from tests.support.certificates import Authority, needs_openssl
-from tests.support.fake_api_server import TOKEN, serving
+from tests.support.fakes.fake_api_server import TOKEN, serving
 from tests.support.store_journals import logs_with, write_store
 
 STORE = "bookstore-emporium"

@@ -20,7 +20,7 @@ from emporium._roles.order.state_machine import OrderState
 from emporium._tools.local import ports
 from emporium._tools.local.layout import default_endpoints, port_offsets
 from tests.support import chart, promql
-from tests.support.catalog_data import DATA
+from tests.support.in_memory.catalog_data import DATA
 from tests.support.waiting import eventually
 
 HOST = "127.0.0.1"

@@ -33,7 +33,7 @@ from emporium._core.replication.states import InvariantError
 from emporium._core.replication.wire import Unsupported
 from tests.fuzz.group import Group, Member
 from tests.fuzz.messages import Odd
-from tests.support.catalog_data import DATA
+from tests.support.in_memory.catalog_data import DATA
 from tests.support.sampling import sampled
 
 SEED = int(os.environ.get("FUZZ_SEED", "1"))

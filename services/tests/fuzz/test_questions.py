@@ -9,12 +9,12 @@ import re
 import pytest
 
 from tests.fuzz.questions import question
-from tests.support.frontend import TOKEN, make_frontend
-from tests.support.loop_server import Server
+from tests.support.in_memory.frontend import TOKEN, make_frontend
+from tests.support.in_memory.loop_server import Server
 from tests.support.sampling import sampled
-from tests.unit.cache import test_cache_routes as test_cache
-from tests.unit.catalog import test_catalog_routes as test_catalog
-from tests.unit.order import test_order_routes as test_order
+from tests.unit.roles.cache import test_cache_routes as test_cache
+from tests.unit.roles.catalog import test_catalog_routes as test_catalog
+from tests.unit.roles.order import test_order_routes as test_order
 
 APPS = {
     "frontend": lambda: make_frontend().client.application,

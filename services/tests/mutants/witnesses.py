@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from _pytest.runner import runtestprotocol
 
-from tests.simulation.plants import PLANTS
+from tests.simulation.plants.plants import PLANTS
 from tests.simulation.run import run_seed
 from tests.support.repository import SERVICES
 

@@ -7,7 +7,7 @@ import pytest
 
 from emporium._core.replication import states
 from emporium_tools import references
-from tests.simulation.plants import PLANTS
+from tests.simulation.plants.plants import PLANTS
 from tests.support import repository
 from tests.support.repository import ROOT, package_modules, refuse, shown
 

@@ -16,7 +16,7 @@ from tests.mutants.measures import measures_of
 from tests.mutants.mutations import Mutant, mutants_of
 from tests.mutants.planting import plant
 from tests.mutants.witnesses import PACKAGES, PATTERNS, Witness, sources
-from tests.support.parts import Parts
+from tests.support.in_memory.parts import Parts
 from tests.support.repository import SERVICES
 
 SOURCE = '''

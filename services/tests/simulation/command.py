@@ -11,8 +11,8 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from tests.simulation import world
 from tests.simulation.plan import MODES
-from tests.simulation.plants import PLANTS
-from tests.simulation.plants_by_mode import NOT_SHOWN, PLANTS_BY_MODE
+from tests.simulation.plants.plants import PLANTS
+from tests.simulation.plants.plants_by_mode import NOT_SHOWN, PLANTS_BY_MODE
 from tests.simulation.run import Result, run_seed
 
 ENOUGH_SEEDS = 200

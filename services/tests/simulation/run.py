@@ -14,21 +14,21 @@ from emporium._core.replication import messages as m
 from emporium._core.replication.election.policies import policy_of
 from emporium._lab.checkers.history import Operation
 from tests.simulation import liveness, verdict
-from tests.simulation.clients import Attempt, Client
-from tests.simulation.conference import Attendee
+from tests.simulation.clients.clients import Attempt, Client
+from tests.simulation.clients.conference import Attendee
+from tests.simulation.clients.nominators import Nominator
+from tests.simulation.clients.operator_requests import Operator
+from tests.simulation.clients.shop_recorder import ShopRecorder
+from tests.simulation.clients.shoppers import Consumer, Shopper
+from tests.simulation.clients.venue import Organizer
 from tests.simulation.frontend import Frontend
 from tests.simulation.holders import Cache, CacheClient, Process
 from tests.simulation.nemesis import Nemesis
 from tests.simulation.network import Network
-from tests.simulation.nominators import Nominator
-from tests.simulation.operator_requests import Operator
 from tests.simulation.plan import ITEMS, Plan, full_plan_of
 from tests.simulation.prices import Prices
 from tests.simulation.replica import Replica
-from tests.simulation.shop_recorder import ShopRecorder
 from tests.simulation.shop_verdict import check_shop
-from tests.simulation.shoppers import Consumer, Shopper
-from tests.simulation.venue import Organizer
 from tests.simulation.watch import Watch
 from tests.simulation.world import SimulationFailure, World
 

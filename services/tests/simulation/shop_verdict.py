@@ -14,9 +14,9 @@ from emporium._core.contracts.rules.limits import LINEARIZABLE
 from emporium._lab.checkers import shop
 from emporium._lab.checkers.shop_history import Event, Page, SeenOrder
 from emporium._lab.checkers.shop_model import ShopModel
+from tests.simulation.clients.shop_recorder import events_of
+from tests.simulation.clients.shoppers import answered
 from tests.simulation.plan import ITEMS
-from tests.simulation.shop_recorder import events_of
-from tests.simulation.shoppers import answered
 from tests.simulation.verdict import old_sales, restock_rule
 from tests.simulation.world import SimulationFailure
 

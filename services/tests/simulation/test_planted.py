@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from tests.simulation.cart_plants import CART_PLANTS, concerns_orders
-from tests.simulation.planting import Plant
-from tests.simulation.plants import PLANTS
-from tests.simulation.plants_by_mode import PLANTS_BY_MODE
+from tests.simulation.plants.cart_plants import CART_PLANTS, concerns_orders
+from tests.simulation.plants.planting import Plant
+from tests.simulation.plants.plants import PLANTS
+from tests.simulation.plants.plants_by_mode import PLANTS_BY_MODE
 
 pytestmark = pytest.mark.planted
 

@@ -20,10 +20,10 @@ from emporium._lab.checkers import conservation, linearizability
 from emporium._tools.admin.inspect.digests import AutomaticRestock, Digest
 from emporium._tools.admin.inspect.findings import Finding
 from emporium.client.orders import Line, Order
+from tests.simulation.clients.venue import ROOMS
 from tests.simulation.clock import WALL_START_MS
 from tests.simulation.plan import ITEMS
 from tests.simulation.replica import Replica
-from tests.simulation.venue import ROOMS
 from tests.simulation.world import NANOSECONDS, SimulationFailure
 
 if TYPE_CHECKING:

@@ -5,8 +5,8 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+from tests.support.processes.terminal import Terminal, blocks, skip_without_namespaces
 from tests.support.repository import ROOT
-from tests.support.terminal import Terminal, blocks, skip_without_namespaces
 
 
 def steps(text: str) -> Iterator[tuple[str, str]]:

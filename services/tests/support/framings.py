@@ -14,7 +14,7 @@ from emporium._core.http.server.malformed import RequestRefused
 from emporium._core.ops.config.settings import read
 from emporium.compat.malformed import parse_head
 from emporium.compat.request_buffer import BufferState, RequestBuffer
-from tests.support.loop_server import Server
+from tests.support.in_memory.loop_server import Server
 
 LONGEST_BODY = 64
 CFG = serve.RoleServer(read({"EMPORIUM_DATA_DIR": "x"}, "catalog")).cfg

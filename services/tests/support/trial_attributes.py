@@ -19,10 +19,10 @@ from emporium._roles.editions.files import FileError, items_as_lines, parse_item
 from emporium._roles.frontend.api.routes.order_access import Viewer
 from emporium._tools.admin.inspect.replay import read_log
 from emporium._tools.local.folder import StoreFolder
-from tests.support.cart_frontend import CART
+from tests.support.in_memory.cart_frontend import CART
 from tests.support.in_process import run_here
 from tests.support.old_data import unpack
-from tests.support.up_process import Up, config_text
+from tests.support.processes.up_process import Up, config_text
 from tests.support.waiting import eventually
 
 ITEM_LINES = """

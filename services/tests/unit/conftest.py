@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.support.frontend import PATIENT_MS, Frontend, make_frontend
+from tests.support.in_memory.frontend import PATIENT_MS, Frontend, make_frontend
 
 
 @pytest.fixture

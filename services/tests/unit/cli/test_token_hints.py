@@ -3,7 +3,7 @@
 import pytest
 
 from emporium._core.http.web.documents import problem_document
-from tests.support.gateway import gateway, respond
+from tests.support.fakes.gateway import gateway, respond
 
 CLUSTER = {"edition": "shop", "price_decimals": 2}
 

@@ -14,9 +14,9 @@ from typing import Any
 import pytest
 
 from emporium._tools.local.folder import StoreFolder
+from tests.support.processes.up_process import config_text, in_one_line
 from tests.support.sampling import sampled
 from tests.support.store_journals import logs_with, write_store
-from tests.support.up_process import config_text, in_one_line
 
 COUNTS = {"frontend": 1, "catalog": 1, "order": 1}
 

@@ -11,8 +11,8 @@ import weakref
 import pytest
 
 from emporium import AsyncClient, NoAnswerError, Recorded, Unknown
-from tests.support.fake_server import forward, serve
-from tests.support.frontend import TOKEN
+from tests.support.fakes.fake_server import forward, serve
+from tests.support.in_memory.frontend import TOKEN
 
 pytestmark = [pytest.mark.timeout(60), pytest.mark.acceptance]
 HOUR_S = 3600

@@ -13,8 +13,8 @@ from werkzeug import Request, Response
 from emporium import Client, NoAnswerError, Recorded
 from emporium._tools.admin import smoke
 from emporium.client.addresses import direct_request, frontends, is_local
-from tests.support.frontend import OPERATOR, TOKEN, Frontend
-from tests.support.gateway import Step, forward, gateway
+from tests.support.fakes.gateway import Step, forward, gateway
+from tests.support.in_memory.frontend import OPERATOR, TOKEN, Frontend
 from tests.support.repository import package_modules
 
 IMPORT = re.compile(r"(import|from) (requests|urllib)")

@@ -6,9 +6,9 @@ import enum
 import pytest
 
 from emporium import Client, Order, RejectedError, StoreError
-from tests.support.frontend import TOKEN
-from tests.support.gateway import forward, gateway
-from tests.support.wired_frontend import WiredFrontend
+from tests.support.fakes.gateway import forward, gateway
+from tests.support.in_memory.frontend import TOKEN
+from tests.support.in_memory.wired_frontend import WiredFrontend
 
 KEY = "the-key-of-a-purchase"
 TEXTS = ["", ".", "..", "%2e%2e", "..;", "1/history", "1%2Fhistory", "1/confirm#", "1/confirm?"]

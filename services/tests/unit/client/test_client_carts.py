@@ -3,7 +3,7 @@
 import pytest
 
 from emporium import Client, CursorInvalidError, NoAnswerError, Refused, StoreError, Unknown
-from tests.support.gateway import gateway, respond
+from tests.support.fakes.gateway import gateway, respond
 from tests.unit.client.test_client_gateways import FOREIGN, KEY, OTHER, problem
 
 LINES = [{"item": "1", "quantity": 2, "price": 5}]

@@ -16,9 +16,9 @@ from emporium import Client, NoAnswerError, Recorded, StoreError, Unknown
 from emporium import Client as BlockingClient
 from emporium.client import _calls
 from emporium.client._transports import connections
-from tests.support.fake_server import json_response, serve
-from tests.support.frontend import TOKEN, Frontend
-from tests.support.gateway import forward, gateway, respond
+from tests.support.fakes.fake_server import json_response, serve
+from tests.support.fakes.gateway import forward, gateway, respond
+from tests.support.in_memory.frontend import TOKEN, Frontend
 from tests.support.waiting import eventually
 
 HOUR_S = 3600

@@ -13,8 +13,8 @@ from emporium import Client, NoAnswerError, Recorded, Refused, RejectedError, St
 from emporium._core.http.web.documents import problem_document
 from emporium._lab.workload import customers
 from emporium._lab.workload.store import Store
-from tests.support.frontend import TOKEN, Frontend, make_frontend
-from tests.support.gateway import forward, gateway, respond
+from tests.support.fakes.gateway import forward, gateway, respond
+from tests.support.in_memory.frontend import TOKEN, Frontend, make_frontend
 
 KEY = "the-key-of-a-purchase"
 OTHER = {"request_id": "another-purchase-key"}

@@ -16,11 +16,11 @@ from emporium._core.contracts.messages.shop_requests import ORDER_STATES
 from emporium._core.contracts.rules import attributes as _attributes
 from emporium._lab.checkers.orders import in_full
 from emporium.client.responses import REJECTIONS
-from tests.support.fake_server import serve
-from tests.support.frontend import TOKEN
-from tests.support.gateway import forward, gateway
+from tests.support.fakes.fake_server import serve
+from tests.support.fakes.gateway import forward, gateway
+from tests.support.in_memory.frontend import TOKEN
+from tests.support.in_memory.wired_frontend import WiredFrontend
 from tests.support.repository import ROOT
-from tests.support.wired_frontend import WiredFrontend
 from tests.unit.client.test_client_gateways import KEY
 
 

@@ -6,10 +6,10 @@ from functools import partial
 import pytest
 
 from emporium import Client, NoAnswerError, Refused, RejectedError, Unknown
-from tests.support.fake_server import serve
-from tests.support.frontend import TOKEN
-from tests.support.gateway import forward, gateway, respond
-from tests.support.wired_frontend import WiredFrontend
+from tests.support.fakes.fake_server import serve
+from tests.support.fakes.gateway import forward, gateway, respond
+from tests.support.in_memory.frontend import TOKEN
+from tests.support.in_memory.wired_frontend import WiredFrontend
 
 IMPOSSIBLE = ["cart-1042", "checkout/2040/000017", "k" * 129, " ", "€" * 16, "a\nb" * 8, 1042]
 

@@ -13,8 +13,8 @@ from emporium import Client, NoAnswerError, Recorded, StoreError, Unknown
 from emporium import Client as BlockingClient
 from emporium.client import _calls, feed
 from emporium.client._transports.blocking_transport import BlockingTransport
-from tests.support.fake_server import json_response, serve
-from tests.support.gateway import forward, gateway, respond
+from tests.support.fakes.fake_server import json_response, serve
+from tests.support.fakes.gateway import forward, gateway, respond
 
 pytestmark = pytest.mark.timeout(60)
 KEY = "the-secret-key-of-an-order"

@@ -8,8 +8,8 @@ from werkzeug import Response
 from emporium import Client, NoAnswerError, Recorded, Unknown
 from emporium._core.ops.clock import ManualClock
 from emporium.client import _backoff, _start_frontend
-from tests.support.frontend import TOKEN
-from tests.support.gateway import forward, gateway, respond
+from tests.support.fakes.gateway import forward, gateway, respond
+from tests.support.in_memory.frontend import TOKEN
 
 HOUR_S = 3600
 pytestmark = pytest.mark.timeout(60)

@@ -16,7 +16,7 @@ from emporium.client import http_session
 from emporium.client._transports.blocking_transport import BlockingTransport
 from emporium.client.addresses import request_options
 from emporium_tools.releases import checkout
-from tests.support.gateway import forward, gateway, respond
+from tests.support.fakes.gateway import forward, gateway, respond
 from tests.support.sampling import sampled
 
 PICKLER = """

@@ -11,7 +11,7 @@ import pytest
 from emporium import AsyncClient, Client, NoAnswerError
 from emporium import Client as BlockingClient
 from emporium.client._transports import connections as connections_module
-from tests.support.fake_server import forward, json_response, serve
+from tests.support.fakes.fake_server import forward, json_response, serve
 from tests.support.waiting import eventually
 from tests.unit.client.test_client_carts import HELD
 

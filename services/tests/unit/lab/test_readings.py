@@ -10,12 +10,12 @@ import pytest
 from emporium._lab.cluster.port import FaultInjectionError, MemberStatus
 from emporium._lab.report.results import PASSED
 from emporium._lab.scenarios import cluster_scenarios, purchase_scenarios, runner, timed_faults
-from tests.support.fake_cluster import FakeCluster
-from tests.support.fake_replicas import Process, ReplicatedStore
-from tests.support.fake_server import json_response
-from tests.support.healing_cluster import HealingCluster
-from tests.unit.lab.test_log_marks import context_of
-from tests.unit.lab.test_scenarios import QUICK
+from tests.support.fakes.fake_cluster import FakeCluster
+from tests.support.fakes.fake_replicas import Process, ReplicatedStore
+from tests.support.fakes.fake_server import json_response
+from tests.support.fakes.healing_cluster import HealingCluster
+from tests.unit.lab.scenarios.test_log_marks import context_of
+from tests.unit.lab.scenarios.test_scenarios import QUICK
 
 LATE = 10
 """Readings that show the old process."""

@@ -11,9 +11,9 @@ from emporium._cli.selection import store_client
 from emporium._core.replication.feature_levels.levels import NEWEST
 from emporium.client._operations import Operations
 from emporium.client.responses import HttpAnswer
-from tests.support.frontend import TOKEN
+from tests.support.in_memory.frontend import TOKEN
+from tests.support.in_memory.wired_frontend import WiredFrontend
 from tests.support.sampling import sampled
-from tests.support.wired_frontend import WiredFrontend
 
 BOTH = {"show": 2, "cap": 1}
 

@@ -6,7 +6,7 @@ import pytest
 
 from emporium._cli import main as cli
 from emporium.client.http_client import Client
-from tests.support.frontend import make_frontend
+from tests.support.in_memory.frontend import make_frontend
 
 URL = "http://127.0.0.1:8000"
 

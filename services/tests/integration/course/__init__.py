@@ -1,0 +1,1 @@
+"""The course designs, and the commands that start them."""

@@ -1,0 +1,1 @@
+"""Scenarios, benchmarks, lessons and grading."""

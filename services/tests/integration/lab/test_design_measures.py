@@ -1,0 +1,71 @@
+"""`make designs` with real processes and few requests. No time is checked."""
+
+from __future__ import annotations
+
+import io
+import os
+import re
+import signal
+import subprocess
+import sys
+from functools import partial
+from pathlib import Path
+
+import psutil
+import pytest
+
+from emporium._cli.designs import steps
+from emporium._cli.designs.__main__ import run
+from emporium._cli.designs.plan import Design
+from emporium._cli.designs.steps import Step
+from emporium._cli.shared.console import Console
+from emporium._lab.bench.course import cost_by_tier
+from tests.support.processes.up_process import SERVICES
+from tests.support.waiting import eventually
+
+pytestmark = [pytest.mark.long, pytest.mark.local]
+
+
+def test_each_kind_of_step_passes_and_has_its_plots(tmp_path: Path, monkeypatch) -> None:
+    """Every file that the report links to exists."""
+    monkeypatch.setattr(steps, "CLIENTS", (2,))
+    monkeypatch.setattr(cost_by_tier, "PORTIONS", 1)
+    bookstore = [
+        Step("Tests", partial(steps.scenarios, names=["race"])),
+        Step("Response times", partial(steps.response_times, requests=8)),
+    ]
+    toy_store = [
+        Step("Sweep", partial(steps.caching_and_failures, iterations=4)),
+        Step("Database failure", steps.database_failure),
+    ]
+    designs = [Design("bookstore", bookstore, []), Design("toy-store", toy_store, [])]
+    stream = io.StringIO()
+    assert run(designs, tmp_path, Console(stream)) == 0, stream.getvalue()
+    files = re.findall('(?:src|href)="([^#]+?)"', (tmp_path / "report.html").read_text("utf-8"))
+    assert sorted(Path(each).suffix for each in files) == [".html", *[".svg"] * 4]
+    assert all((tmp_path / each).is_file() for each in files)
+
+
+def test_ctrl_c_leaves_no_process(tmp_path: Path) -> None:
+    """A terminal signals only the foreground process group, which the store is not part of."""
+    command = [sys.executable, "-m", "emporium._cli.designs", "--output", str(tmp_path)]
+    environment = os.environ | {"PYTHONPATH": str(SERVICES)}
+    with subprocess.Popen(
+        command, stdout=subprocess.PIPE, text=True, env=environment, start_new_session=True
+    ) as process:
+        next(line for line in process.stdout if "search" in line)
+        children = psutil.Process(process.pid).children(recursive=True)
+        os.killpg(process.pid, signal.SIGINT)
+        process.communicate()
+    assert process.returncode == 130
+    assert len(children) >= 3
+    eventually(lambda: not any(map(is_alive, children)), "all processes have exited")
+    assert "Verdict: NOT passed" in (tmp_path / "report.md").read_text("utf-8")
+
+
+def is_alive(process: psutil.Process) -> bool:
+    """Whether a process exists and is not a zombie."""
+    try:
+        return process.status() != psutil.STATUS_ZOMBIE
+    except psutil.NoSuchProcess:
+        return False

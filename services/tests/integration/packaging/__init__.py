@@ -1,0 +1,1 @@
+"""The packages, as users install them."""

@@ -1,0 +1,1 @@
+"""Backups, the archive, and recovery from lost or damaged data."""

@@ -1,0 +1,1 @@
+"""Items, orders, imports and the example shop."""

@@ -1,0 +1,310 @@
+"""The example's payments survive Stripe's failures, deployments, restores and a second store."""
+
+import os
+import subprocess
+import sys
+from contextlib import contextmanager
+from unittest import mock
+
+import pytest
+import requests
+
+from emporium import Line
+from emporium._tools.local.ports import free_base
+from emporium.testing import TemporaryStore
+from emporium_tools.releases import checkout
+from tests.integration.upgrades.test_upgraded_sale import running
+from tests.support.in_process import run_here
+from tests.support.processes.ticket_shop import EXAMPLES, HOST, TicketShop, tickets
+from tests.support.sampling import sampled
+from tests.support.waiting import eventually
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+
+
+class Shop(TicketShop):
+    """The backend runs in this process too."""
+
+    def deploy(self, directory=EXAMPLES, **settings):
+        self.app = self.load("backend", directory, **settings).app
+        self.carts, self.billing = sys.modules["carts"], sys.modules["billing"]
+        self.stripe.http = mock.Mock(request=self._webhook)
+        if directory == EXAMPLES:
+            self.enter_context(mock.patch("offers.KEEP_SECONDS", 0))
+        return self
+
+    def _webhook(self, *_, body, headers):
+        return mock.Mock(status=self.post("/webhook", body, **headers)[0])
+
+    def post(self, path, data, **headers):
+        headers.setdefault("Authorization", f"Bearer {self.environment['CHECKOUT_SECRET']}")
+        response = self.app.test_client().post(path, data=data, headers=headers)
+        return response.status_code, response.json
+
+    def staff(self, *arguments):
+        return self.app.test_cli_runner().invoke(args=arguments, catch_exceptions=False).exit_code
+
+    def notify(self, session):
+        return self.deliver(self.event_of(session))
+
+    def cart(self, customer="web:ada"):
+        """The buyer's cart, with a hold."""
+        store = self.carts.store
+        self.carts.Cart(customer, store.orders(customer=customer)).place([Line("seat", 1)], 0)
+        return self.carts.Cart(customer, store.orders(customer=customer))
+
+    def throttled(self):
+        return mock.patch.object(self.stripe, "RATE_LIMIT", 0)
+
+    @contextmanager
+    def failing_once(self):
+        """Stripe answers the next creation with a 500, which it saves."""
+
+        def fail(*_, **__):
+            self.stripe.new = new
+            self.stripe.fail("Unknown error.", 500, "api_error")
+
+        new, self.stripe.new = self.stripe.new, fail
+        yield
+        assert self.stripe.new is new
+
+
+def stocked(store):
+    """Add the ticket."""
+    store.create_item("seat", title="Gala", topic="tickets", price=100, stock=500)
+    return store
+
+
+@pytest.fixture(autouse=True)
+def _direct(monkeypatch):
+    monkeypatch.setenv("no_proxy", HOST)
+    monkeypatch.setattr("stripe.HTTPClient.INITIAL_DELAY", 0)
+
+
+@pytest.fixture
+def store(emporium_store):
+    """The staff's client."""
+    return stocked(emporium_store.client)
+
+
+@pytest.fixture
+def shop(emporium_store, store, tmp_path):  # noqa: ARG001
+    """The backend and the fake."""
+    with Shop(emporium_store, tmp_path) as made:
+        yield made.deploy()
+
+
+def states(store):
+    """The states of all orders."""
+    return [each.state for each in store.orders()]
+
+
+def test_the_json_route_needs_its_secret_and_sells_one_topic(store, shop):
+    """An item that a pack uses stays on sale."""
+    store.create_item("pack", price=1, stock=1, uses={"seat": 1})
+    assert shop.checkout("ada", pack=1) == "unknown_item"
+    assert shop.checkout("ada", seat=1)["status"] == "open"
+    assert shop.post("/checkout/a", {"customer": "web:ada", "seat": 1})[0] == 400
+    for secret, sent in ("s", ""), ("s", "Bearer é"), ("", "Bearer "), ("", ""):
+        shop.deploy(CHECKOUT_SECRET=secret)
+        assert shop.post("/checkout/a", {"customer": "b", "seat": 1}, Authorization=sent)[0] == 403
+    assert states(store) == ["held"]
+
+
+@pytest.mark.acceptance
+def test_a_payment_keeps_its_seats_while_stripe_throttles(emporium_store, store, shop):
+    """A refunded payment revives no expired hold. If its hold was open, `reconcile` reports it."""
+    names = ("late", "plain", "reduced", "refunded")
+    paid = [shop.pay(shop.checkout(name, seat=2)) for name in names]
+    emporium_store.expire_hold(store.place_order({"seat": 2}, hold_seconds=9, replaces=1).number)
+    store.place_order({"seat": 1}, hold_seconds=600, replaces=3)
+    for session in paid[0], paid[3]:
+        shop.call_stripe("/v1/refunds", payment_intent=session["payment_intent"])
+    with shop.throttled():
+        assert list(map(shop.notify, paid)) == [503, 200, 503, 200]
+    assert [tickets(store, name) for name in names[:3]] == [{}, {"seat": 2}, {"seat": 1}]
+    assert list(map(shop.notify, paid * 2)) == [200] * 8
+    assert (shop.staff("reconcile"), shop.staff("refund", paid[3]["id"])) == (1, 0)
+    assert [tickets(store, name) for name in names] == [{}, {"seat": 2}, {"seat": 1}, {}]
+    assert list(map(shop.refunds, paid)) == [[200], [], [100], [200]]
+
+
+def test_a_saved_error_blocks_no_buyer(store, shop):
+    """The expiry of a session behind the error leaves the renewed hold alone."""
+    with shop.failing_once():
+        assert shop.cart().payment().status == "open"
+    with shop.failing_once():
+        assert shop.cart("web:bob").release() is None
+    with shop.failing_once():
+        assert shop.checkout("cy", seat=1) == "not_payable"
+    assert states(store) == ["cancelled", "held", "cancelled", "cancelled"]
+
+    cart = shop.cart("web:di")
+    hidden = cart.payment()
+    key, (sent, *_) = shop.stripe.saved.popitem()
+    shop.stripe.saved[key] = sent, b'{"error": {"type": "api_error"}}', 500
+    assert cart.payment().id != hidden.id
+    shop.call_stripe(f"/v1/checkout/sessions/{hidden.id}/expire")
+    assert shop.notify(hidden) == 200
+    assert states(store)[4:] == ["cancelled", "held"]
+
+
+@pytest.mark.acceptance
+def test_a_refund_gets_a_new_key_only_if_it_cannot_be_made_twice(shop):
+    """Otherwise it is reported until Stripe forgets the key."""
+    full, half = (shop.pay(shop.checkout(name, seat=2)) for name in "ab")
+    with shop.failing_once():
+        assert shop.staff("refund", full["id"]) == 0
+    with shop.failing_once():
+        assert shop.staff("refund", half["id"], "--keep", "seat", "1") == 1
+    assert (shop.staff("reconcile"), shop.refunds(half)) == (1, [])
+    shop.stripe.saved.clear()
+    assert (shop.staff("reconcile"), shop.refunds(full), shop.refunds(half)) == (0, [200], [100])
+
+
+def test_a_session_survives_a_new_title(store, shop):
+    """The buyer returns with the session's id."""
+    cart = shop.cart()
+    session = cart.payment()
+    store.change("seat", title="Ball")
+    assert cart.payment().id == session.id
+    browser, path = shop.stripe.app.test_client(), f"/pay/{session.id}"
+    assert "Gala" in browser.get(path).text
+    response = browser.post(path, data={"action": "pay_by_card"})
+    assert response.location == f"{shop.url}/paid?session={session.id}"
+    assert (cart.release().payment_status, states(store)) == ("paid", ["held"])
+
+
+def test_reconcile_reads_settled_payments_in_pages(store, shop):
+    """That includes refunded payments."""
+    for n in range(101):
+        shop.pay(shop.checkout(f"c{n}", seat=1))
+    store.cancel(1)
+    assert shop.staff("reconcile") == 0
+    with mock.patch.object(shop.stripe, "is_throttled", return_value=False) as calls:
+        assert shop.staff("reconcile") == 0
+    assert (calls.call_count, states(store).count("confirmed")) == (3, 100)
+
+
+def test_only_unpaid_holds_are_released(store, shop):
+    """One buyer pays after the command has listed the sessions."""
+    racing, paid, debit, _ = (shop.checkout(name, seat=1) for name in "abcd")
+    shop.pay(paid)
+    shop.pay(debit, "pay_by_debit")
+    shop.pay(shop.cart("web:paid").payment())
+    shop.cart("web:without-session")
+    store.place_order({"seat": 1}, "box-office", 600)
+    assert shop.deploy(KEY_SECRET="mistyped", KEY_SECRET_AFTER="99").staff("release-holds") == 1
+    with shop.throttled():
+        assert shop.deploy().staff("release-holds") == 1
+    assert states(store) == ["held"] * 7
+
+    def pay_and_close(session, close=shop.billing.close):
+        if session.id == racing["id"]:
+            shop.pay(racing)
+        return close(session)
+
+    with mock.patch("billing.close", pay_and_close):
+        assert [shop.staff("release-holds") for _ in range(2)] == [0, 0]
+    assert states(store)[:4] == ["confirmed", "confirmed", "held", "cancelled"]
+    assert states(store)[4:] == ["confirmed", "cancelled", "held"]
+    assert "open" not in [each["status"] for each in shop.stripe.sessions.values()]
+
+
+@pytest.mark.acceptance
+@pytest.mark.parametrize("release", sampled(["583c7883", "a25a3e3a", "5ca4d97d"]))
+def test_payments_survive_a_deployment_and_stay_with_their_store(store, shop, release):
+    """In the second store, the same buyers get the same order numbers and keys."""
+    shop.deploy(checkout(release) / "docs/ticket_sale")
+    settled, unreported, unpaid = (shop.checkout(name, seat=2) for name in "abc")
+    assert shop.notify(shop.pay(settled)) == 200
+    shop.pay(unreported)
+    shop.deploy()
+    assert shop.checkout("c", seat=2) is unpaid
+    old = [settled, unreported, shop.pay(unpaid), shop.pay(shop.checkout("d", seat=2))]
+    assert shop.staff("refund", settled["id"], "--keep", "seat", "1") == 0
+    assert shop.staff("reconcile") == 0
+    assert [tickets(store, name)["seat"] for name in "abcd"] == [1, 2, 2, 2]
+
+    with TemporaryStore() as second:
+        shop.deploy(FRONTENDS=second.url, SELL_TOKEN=second.sell_token)
+        assert shop.staff("reconcile") == 0
+        stocked(second.client)
+        new = [shop.checkout(name, seat=2) for name in "abcd"]
+        assert shop.checkout("a", seat=2) is new[0]
+        assert list(map(shop.notify, old)) == [200] * 4
+        assert (shop.staff("reconcile"), shop.staff("refund", settled["id"])) == (0, 1)
+        assert states(second.client) == ["held"] * 4
+        assert [shop.notify(shop.pay(each)) for each in new] == [200] * 4
+        assert states(second.client) == ["confirmed"] * 4
+    assert (shop.deploy().staff("reconcile"), len(shop.stripe.refunds)) == (0, 1)
+
+
+@pytest.mark.acceptance
+def test_a_restored_store_keeps_its_payments(tmp_path, request):
+    """A lost order's payment is reported, and does not confirm an order with its number and key."""
+    files = (str(tmp_path / "backup"), "--data", str(tmp_path / "data"))
+    with running(tmp_path) as (cluster, store):
+        stocked(store)
+        shop = Shop.replicated(cluster, tmp_path).deploy()
+        request.addfinalizer(shop.close)
+        _, refunded = (shop.pay(shop.checkout(name, seat=1)) for name in "ab")
+        run_here("backup", *files)
+        lost = shop.pay(shop.checkout("c", seat=1))
+        assert shop.staff("refund", refunded["id"]) == 0
+    run_here("restore", *files, "--yes")
+    with running(tmp_path) as (cluster, store):
+        shop.deploy(FRONTENDS=cluster.frontends()[0])
+        assert shop.checkout("c", seat=1) is not lost
+        assert (shop.notify(refunded), shop.notify(lost), shop.staff("reconcile")) == (200, 503, 1)
+        assert (shop.staff("refund", refunded["id"]), shop.refunds(refunded)) == (0, [100])
+        assert states(store) == ["confirmed", "cancelled", "held"]
+
+
+@pytest.mark.skipif("STRIPE_MOCK" not in os.environ, reason="`make test-stripe` runs it")
+def test_stripe_mock_accepts_every_call(store, shop):
+    """It keeps no state, so it gets a copy of each request to the fake."""
+    port, calls = free_base(HOST, [0, 1]), []
+    addresses = ["-http-addr", f"{HOST}:{port}", "-https-addr", f"{HOST}:{port + 1}"]
+    server = subprocess.Popen([os.environ["STRIPE_MOCK"], "-strict-version-check", *addresses])
+    shop.enter_context(server)
+    shop.callback(server.kill)
+
+    @shop.stripe.app.before_request
+    def record():
+        if (sent := shop.stripe.request).path.startswith("/v1/"):
+            url = f"http://{HOST}:{port}{sent.full_path}"
+            call = {"method": sent.method, "url": url, "headers": dict(sent.headers)}
+            calls.append((sent.endpoint, call | {"data": sent.get_data()}))
+
+    cart, paid = shop.cart(), shop.pay(shop.checkout("ada", seat=1))
+    cart.payment()
+    store.change("seat", title="Ball")
+    cart.payment()
+    for words in ["refund", paid["id"]], ["reconcile"], ["release-holds"]:
+        assert shop.staff(*words) == 0
+    routes = shop.stripe.app.url_map.iter_rules()
+    assert dict(calls).keys() == {each.endpoint for each in routes if "/v1/" in each.rule}
+    eventually(lambda: shop.listens(port), "stripe-mock listens")
+    for _, call in calls:
+        response = requests.request(**call, timeout=60)
+        assert response.status_code == 200, (call, response.text)
+    assert requests.request(**calls[0][1] | {"data": "typo=1"}, timeout=60).status_code == 400
+
+
+def test_another_key_secret_stops_the_start(shop):
+    """The backend could not confirm or refund the earlier orders."""
+    shop.cart()
+    with pytest.raises(SystemExit, match="KEY_SECRET"):
+        shop.deploy(KEY_SECRET="new")
+    shop.deploy(KEY_SECRET="new", KEY_SECRET_AFTER="1").cart("web:bob")
+    with pytest.raises(SystemExit, match="WEBHOOK_SECRET"):
+        shop.deploy(WEBHOOK_SECRET="")
+
+
+def test_only_a_session_id_is_sent_to_stripe(shop):
+    """Stripe's library leaves an empty id and dots in the path."""
+    with mock.patch.object(shop.billing.payments.checkout.sessions, "retrieve") as retrieve:
+        for text in ("", ".", "..", "cs_1/line_items"):
+            assert shop.staff("refund", text) == 1
+    retrieve.assert_not_called()

@@ -1,0 +1,1 @@
+"""Earlier releases: their programs, their data, and upgrades from them."""

@@ -1,0 +1,1 @@
+"""The simulated customers, staff and operator."""

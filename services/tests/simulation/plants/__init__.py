@@ -1,0 +1,1 @@
+"""Injected bugs, and the directed schedules that expose them."""

@@ -1,0 +1,1 @@
+"""Fakes of the store, and of the services around it."""

@@ -1,0 +1,1 @@
+"""Programs and stores that run as processes of their own."""

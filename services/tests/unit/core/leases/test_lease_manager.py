@@ -1,0 +1,109 @@
+"""What a leader keeps of lease holders is bounded."""
+
+from __future__ import annotations
+
+import pytest
+
+from emporium._core.leases.manager import MOST_HOLDERS
+from emporium._core.replication import effects as fx
+from emporium._core.replication import messages as m
+from emporium._core.replication.states import InvariantError
+from tests.support.in_memory.lone_leader import KEYS, LoneLeader
+
+
+def gets_lease(leader: LoneLeader, holder: str) -> bool:
+    """Whether a new holder gets a lease."""
+    [(_, offer)] = leader.receive(m.Renew(holder, "", leader.now))
+    assert isinstance(offer, m.Granted)
+    answers = leader.receive(m.Renew(holder, offer.session, leader.now))
+    return any(isinstance(each, m.Granted) and each.lease_ms > 0 for _, each in answers)
+
+
+def test_offers_that_are_not_taken_up_are_forgotten() -> None:
+    """Holders that ask and die, each under a new name, leave room for others; after a timeout
+    nothing is kept of them."""
+    leader = LoneLeader()
+    for number in range(3 * MOST_HOLDERS):
+        leader.receive(m.Renew(f"frontend-0-{number}", "", 0.0), after=0.01)
+    assert len(leader.leases._offered) <= MOST_HOLDERS
+    assert gets_lease(leader, "frontend-1-x")
+    leader.wait(1_500)
+    assert not leader.leases._offered
+    assert gets_lease(leader, "frontend-1-y")
+
+
+def test_a_holder_that_renews_many_times_gets_one_grant() -> None:
+    """Its renewals wait for one round together."""
+    leader = LoneLeader()
+    [(_, offer)] = leader.receive(m.Renew("f", "", 0.0))
+    assert isinstance(offer, m.Granted)
+    answers = leader.receive(*[m.Renew("f", offer.session, 0.0)] * 100)
+    assert len(answers) == 1
+
+
+def test_sessions_are_bounded() -> None:
+    """A session that lapses makes room."""
+    leader = LoneLeader()
+    for number in range(MOST_HOLDERS):
+        [(_, offer)] = leader.receive(m.Renew(f"f{number}", "", 0.0), after=0.001)
+        assert isinstance(offer, m.Granted)
+        leader.receive(m.Renew(f"f{number}", offer.session, 0.0), after=0.001)
+    assert len(leader.leases._sessions) == MOST_HOLDERS
+    assert not gets_lease(leader, "late")
+    leader.wait(500)
+    assert gets_lease(leader, "later")
+
+
+def propose(leader: LoneLeader, keys: tuple[str, ...] = KEYS) -> list[tuple[str, object]]:
+    """Propose a write whose entry isn't on the disk yet; the messages to holders."""
+    return leader.core.step([fx.Propose("token", "word", keys)], leader.now, 1).to_holders
+
+
+def test_copies_go_while_the_entry_that_makes_them_old_is_replicated() -> None:
+    """Once, and the entry is shown when the holder has answered."""
+    leader = LoneLeader()
+    session = leader.session("f")
+    before = leader.state.applied
+    assert propose(leader) == [("f", m.Invalidate(session, before + 1, KEYS))]
+    assert (leader.state.applied, leader.state.visible_index) == (before, before)
+    assert leader.step(fx.Persisted(), after=1.0) == []
+    assert (leader.state.applied, leader.state.visible_index) == (before + 1, before)
+    leader.receive(m.Invalidated("f", session, before + 1))
+    assert leader.state.visible_index == before + 1
+
+
+def test_a_holder_that_comes_before_the_commit_is_asked_too() -> None:
+    """Its session begins with what is committed, and it may read what the entry makes old."""
+    leader = LoneLeader()
+    propose(leader)
+    [(_, offer)] = leader.core.step(
+        [fx.FromLeaseHolder(m.Renew("f", "", leader.now))], leader.now, 1
+    ).to_holders
+    assert isinstance(offer, m.Granted)
+    taken_up = fx.FromLeaseHolder(m.Renew("f", offer.session, leader.now))
+    sent = leader.core.step([taken_up], leader.now, 1).to_holders
+    index = leader.state.log.last_index
+    assert ("f", m.Invalidate(offer.session, index, KEYS)) in sent
+    leader.step(fx.Persisted(), after=1.0)
+    assert leader.state.visible_index == index - 1
+
+
+def test_an_entry_changes_no_other_copies_than_its_proposal_said() -> None:
+    """One acknowledgement would count for both."""
+    leader = LoneLeader()
+    leader.session("f")
+    propose(leader, ("item:2",))
+    with pytest.raises(InvariantError, match="was to change"):
+        leader.step(fx.Persisted(), after=1.0)
+
+
+def test_an_entry_may_change_fewer_keys_than_its_proposal() -> None:
+    """A batch with a rejected order needs no second invalidation, but still awaits the first."""
+    leader = LoneLeader()
+    session = leader.session("f")
+    index, early = leader.state.applied + 1, ("item:2", *reversed(KEYS))
+    assert propose(leader, early) == [("f", m.Invalidate(session, index, early))]
+    assert leader.step(fx.Persisted(), after=1.0) == []
+    assert leader.state.visible_index == index - 1
+    leader.receive(m.Invalidated("f", session, index))
+    assert leader.state.visible_index == index

@@ -1,0 +1,174 @@
+"""How long a lease holds a write back (PROTOCOL 4.2 to 4.4)."""
+
+from __future__ import annotations
+
+import pytest
+
+from emporium._core.leases.manager import RIVAL_LEADERSHIP, UNKNOWN_HOLDERS
+from emporium._core.replication import messages as m
+from emporium._core.replication.settings import DRIFT
+from tests.support.in_memory.lone_leader import LEASE_MS, LoneLeader
+
+
+def test_a_write_is_shown_when_every_holder_has_dropped_its_copies() -> None:
+    """Each acknowledges under its own session and for one index."""
+    leader = LoneLeader()
+    first, second = leader.session("f"), leader.session("g")
+    index = leader.write()
+    assert leader.state.visible_index == index - 1
+    for wrong in (
+        m.Invalidated("f", second, index),
+        m.Invalidated("f", first, index - 1),
+        m.Invalidated("h", first, index),
+    ):
+        leader.receive(wrong)
+    leader.receive(m.Invalidated("f", first, index))
+    assert leader.state.visible_index == index - 1
+    leader.receive(m.Invalidated("g", second, index))
+    assert leader.state.visible_index == index
+
+
+def test_an_invalidation_is_acknowledged_for_its_own_index_alone() -> None:
+    """The invalidation before it may be lost."""
+    leader = LoneLeader()
+    session = leader.session("f")
+    first = leader.write()
+    second = leader.write()
+    leader.receive(m.Invalidated("f", session, second))
+    assert leader.state.visible_index == first - 1
+    leader.receive(m.Invalidated("f", session, first))
+    assert leader.state.visible_index == second
+
+
+def test_a_silent_holder_holds_a_write_back_for_its_lease() -> None:
+    """And 1 % longer, for its clock may be slower. Then its session is over."""
+    leader = LoneLeader()
+    session = leader.session("f")
+    granted = leader.now
+    index = leader.write()
+    leader.wait(granted + LEASE_MS * DRIFT - leader.now)
+    assert leader.state.visible_index == index - 1
+    assert leader.leases.wake_at() == pytest.approx(granted + LEASE_MS * DRIFT + 1)
+    leader.wait(0.1)
+    assert leader.state.visible_index == index
+    assert leader.renew("f", session) == ["Granted"]  # an offer of another session
+    assert leader.leases.table() == ()
+
+
+def test_no_renewal_while_an_invalidation_is_late() -> None:
+    """After half a lease without an acknowledgement the invalidation is sent again in place of a
+    grant."""
+    leader = LoneLeader()
+    session = leader.session("f")
+    index = leader.write()
+    assert leader.renew("f", session, LEASE_MS / 2) == ["Granted"]
+    assert leader.renew("f", session, 1.0) == ["Invalidate"]
+    leader.receive(m.Invalidated("f", session, index))
+    assert leader.renew("f", session) == ["Granted"]
+
+
+def test_a_returned_lease_holds_nothing_back() -> None:
+    """It is returned by holder and session."""
+    leader = LoneLeader()
+    session = leader.session("f")
+    index = leader.write()
+    for wrong in (m.ReturnLease("f", "another"), m.ReturnLease("g", session)):
+        leader.receive(wrong)
+        assert leader.state.visible_index == index - 1
+    leader.receive(m.ReturnLease("f", session))
+    assert leader.state.visible_index == index
+
+
+def test_a_new_session_has_the_commit_index_as_its_minimum_index() -> None:
+    """It holds no earlier write back."""
+    leader = LoneLeader()
+    leader.write()
+    [(_, offer)] = leader.receive(m.Renew("f", "", 7.0))
+    assert isinstance(offer, m.Granted)
+    assert (offer.minimum_index, offer.sent, offer.epoch) == (
+        leader.state.commit,
+        7.0,
+        leader.state.epoch,
+    )
+    index = leader.write()
+    assert leader.state.visible_index == index  # an offer holds nothing back
+    [(_, grant)] = leader.receive(m.Renew("f", offer.session, 8.0))
+    assert isinstance(grant, m.Granted)
+    assert (grant.minimum_index, grant.sent, grant.lease_ms) == (index, 8.0, LEASE_MS)
+
+
+@pytest.mark.parametrize("held", [60.0, 0.0])
+def test_after_a_transfer_the_new_leader_waits_for_the_leases_in_the_table(held: float) -> None:
+    """A little longer; until then it shows nothing above the visible index that came with them."""
+    leader = LoneLeader()
+    leader.write()
+    applied = leader.state.applied
+    table = (("f", held),) if held else ()
+    leader.leases.begin(m.TimeoutNow(leader.state.epoch, applied - 1, table))
+    begun = leader.now
+    leader.wait(0.0)
+    assert leader.state.visible_index == (applied - 1 if held else applied)
+    leader.wait(begun + held * RIVAL_LEADERSHIP - leader.now)
+    assert leader.state.visible_index == (applied - 1 if held else applied)
+    leader.wait(0.1)
+    assert leader.state.visible_index == applied
+
+
+def test_a_transferred_visible_index_is_at_most_the_applied_one() -> None:
+    """The old leader may be ahead."""
+    leader = LoneLeader()
+    leader.leases.begin(m.TimeoutNow(leader.state.epoch, leader.state.applied + 5, (("f", 50.0),)))
+    assert leader.state.visible_index == leader.state.applied
+
+
+def test_without_a_table_a_new_leader_waits_for_a_whole_lease() -> None:
+    """From index 0: it doesn't know what the leader before has shown."""
+    leader = LoneLeader()
+    leader.session("f")
+    leader.leases.begin(None)
+    begun = leader.now
+    assert leader.state.visible_index == 0
+    leader.wait(RIVAL_LEADERSHIP * LEASE_MS - 0.1)
+    assert leader.state.visible_index == 0
+    assert leader.leases.wake_at() == pytest.approx(begun + RIVAL_LEADERSHIP * LEASE_MS + 1)
+    leader.wait(0.2)
+    assert leader.state.visible_index == leader.state.applied
+
+
+def test_the_table_of_a_transfer_has_every_lease_with_its_rest() -> None:
+    """Those of sessions, inherited ones, and those of unknown holders, as long as they run."""
+    leader = LoneLeader()
+    leader.leases.begin(
+        m.TimeoutNow(leader.state.epoch, 0, (("old", 100.0), (UNKNOWN_HOLDERS, 50.0)))
+    )
+    session = leader.session("f")
+    leader.renew("f", session, 10.0)
+    rests = dict(leader.leases.table())
+    assert sorted(rests) == [UNKNOWN_HOLDERS, "f", "old"]
+    assert rests["f"] == pytest.approx(LEASE_MS * DRIFT)
+    assert rests["old"] == pytest.approx(100 * RIVAL_LEADERSHIP - 10)
+    assert rests[UNKNOWN_HOLDERS] == pytest.approx(50 * RIVAL_LEADERSHIP - 10)
+    leader.wait(60.0)
+    assert sorted(dict(leader.leases.table())) == ["f", "old"]
+
+
+def test_a_new_session_replaces_an_inherited_lease() -> None:
+    """The holder dropped its copies when it took the offer up."""
+    leader = LoneLeader()
+    leader.write()
+    leader.leases.begin(m.TimeoutNow(leader.state.epoch, 0, (("f", 100_000.0),)))
+    session = leader.session("f")
+    assert leader.state.visible_index == leader.state.applied
+    index = leader.write()
+    assert leader.state.visible_index == index - 1
+    leader.receive(m.Invalidated("f", session, index))
+    assert leader.state.visible_index == index
+
+
+def test_the_end_of_a_leadership_ends_its_sessions() -> None:
+    """The next leader waits for their leases."""
+    leader = LoneLeader()
+    leader.session("f")
+    leader.write()
+    leader.leases.end()
+    assert leader.leases.table() == ()

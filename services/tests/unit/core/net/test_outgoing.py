@@ -1,0 +1,116 @@
+"""What can't be sent is counted, told, and answered: nobody waits for it without a sign."""
+
+from __future__ import annotations
+
+import io
+import logging
+from typing import Any
+
+import pytest
+
+from emporium._core.contracts.messages import failures
+from emporium._core.contracts.messages.catalog_requests import ItemList, ItemView, QueryTopic
+from emporium._core.net import frames, outgoing
+from emporium._core.net.frames import Answered, Ask
+from emporium._core.net.outgoing import SILENCE_MS, Outgoing
+from emporium._core.net.transport import StreamCorrelationId
+from emporium._core.ops.clock import SYSTEM
+from emporium._core.replication.messages import Envelope, StaleEpoch, TimeoutNow
+from tests.support.in_memory.core_script import Group
+
+HUGE = Envelope("g", 0, "a", TimeoutNow(1, 1, (("h" * 9_000_000, 1.0),)))
+
+
+class ManualClock:
+    """Time as the test says."""
+
+    def __init__(self) -> None:
+        self.now = 0.0
+
+    def now_ms(self) -> float:
+        """The test's time."""
+        return self.now
+
+
+class KeptStream:
+    """A stream that keeps what is sent over it."""
+
+    def __init__(self) -> None:
+        self.sent: list[Any] = []
+
+    def send(self, record: object) -> bool:
+        """Keep it, as `Stream.send` would send it."""
+        body = outgoing.PROCESS.pack(record, "frontend-0")
+        assert body is not None
+        self.sent.append(frames.unpack(body))
+        return True
+
+
+@pytest.fixture
+def lines() -> Any:
+    """What is logged."""
+    text = io.StringIO()
+    handler = logging.StreamHandler(text)
+    logger = logging.getLogger("emporium.outgoing")
+    logger.addHandler(handler)
+    yield text
+    logger.removeHandler(handler)
+
+
+def test_a_message_that_is_too_large_is_counted_and_told_once_a_minute(lines: io.StringIO) -> None:
+    """It is tried again and again: each time counts, and the log doesn't fill."""
+    clock = ManualClock()
+    out = Outgoing(clock)  # type: ignore[arg-type]
+    for _ in range(5):
+        assert out.pack(HUGE, "catalog-1") is None
+    assert out.unsendable == 5
+    assert len(lines.getvalue().splitlines()) == 1
+    clock.now += SILENCE_MS
+    out.pack(HUGE, "catalog-1")
+    assert len(lines.getvalue().splitlines()) == 2
+
+
+def test_a_text_that_no_other_side_could_read_is_counted_and_not_raised() -> None:
+    """Half a surrogate would end the driver's thread, and with it the replica."""
+    out = Outgoing()
+    assert (
+        out.pack(Envelope("g", 0, "a", TimeoutNow(1, 1, (("\ud800", 1.0),))), "catalog-1") is None
+    )
+    assert out.pack(Envelope("g", 0, "a", TimeoutNow(1, 1, (("h", float("nan")),))), "x") is None
+    assert out.unsendable == 2
+
+
+def test_what_can_be_sent_is_packed() -> None:
+    """And counts for nothing."""
+    out = Outgoing()
+    message = Envelope("g", 0, "a", StaleEpoch(1))
+    assert out.pack(message, "catalog-1") == frames.pack(message)
+    assert out.unsendable == 0
+
+
+def test_an_answer_that_is_too_large_becomes_one_that_says_so(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """Whoever asked for all of a huge list hears at once that it doesn't come."""
+    monkeypatch.setattr(outgoing, "PROCESS", Outgoing())
+    stream = KeptStream()
+    ask = Ask(7, 1_000.0, "", QueryTopic("", "local"))
+    token = StreamCorrelationId(stream, ask, SYSTEM.now_ms(), SYSTEM)  # type: ignore[arg-type]
+    view = ItemView("1", "t" * 500, "topic", 1, 1, 1)
+    token.answer(ItemList("", (view,) * 20_000, 1), ())
+    (answer,) = stream.sent
+    assert isinstance(answer, Answered)
+    assert answer.id == 7
+    assert isinstance(answer.payload, failures.Unavailable)
+    assert "ItemList" in answer.payload.reason
+    assert outgoing.PROCESS.unsendable == 1
+
+
+def test_a_command_that_would_fill_a_message_is_never_appended() -> None:
+    """Appended, it could reach nobody, and everything after it would wait for it for ever."""
+    group = Group()
+    group.play(["quiet", "group 3 command_bytes=10", "start 0 1 2", "run 100"])
+    lines = group.play(["propose 0 12345678901", 'propose 0 "1234567"', "propose 0 1234567890"])
+    assert lines[:2] == ["0 answers 12345678901 too_large", '0 answers "1234567" too_large']
+    lines = group.play(["run 20"])
+    assert [line for line in lines if "answers" in line] == ["0 answers 1234567890 done 3: 1 words"]

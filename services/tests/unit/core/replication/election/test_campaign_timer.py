@@ -1,0 +1,109 @@
+"""When a replica campaigns (PROTOCOL 2.2)."""
+
+from __future__ import annotations
+
+import math
+
+import pytest
+
+from emporium._core.replication.effects import Nominated
+from emporium._core.replication.election.campaign_timer import CampaignTimer
+from emporium._core.replication.election.policies.leader import PickedLeader
+from emporium._core.replication.election.policies.primary_backup import PrimaryBackup
+from emporium._core.replication.election.policy import Policy
+from tests.support.in_memory.parts import Parts
+
+TIMEOUT = 400.0
+
+
+def timer(own: int, policy: Policy | None = None) -> tuple[Parts, CampaignTimer]:
+    """That of a replica that hears its peers."""
+    parts = Parts(own)
+    return parts, CampaignTimer(parts.replica, policy or PrimaryBackup())
+
+
+@pytest.mark.parametrize("own", [0, 1, 2])
+def test_each_preferred_voter_delays_a_campaign_by_a_quarter_of_the_timeout(own: int) -> None:
+    """After a proven death at once, after a silence in addition to the timeout."""
+    parts, due = timer(own)
+    due.leader_gone()
+    assert due.due() == own * TIMEOUT / 4
+    due.restart()
+    assert due.due() == TIMEOUT  # the delay is computed when the timeout is over
+    parts.replica.now = TIMEOUT
+    assert due.due() == TIMEOUT + own * TIMEOUT / 4
+
+
+def test_a_heartbeat_of_the_leader_begins_the_timeout_anew() -> None:
+    """Whatever was proven dead isn't the leader."""
+    parts, due = timer(0)
+    due.leader_gone()
+    parts.replica.leader_observed = 300.0
+    due.leader_observed()
+    assert due.due() == 300.0 + TIMEOUT
+
+
+def test_after_the_start_an_unknown_group_voterss_as_alive_for_a_timeout() -> None:
+    """After a restart of all, the smallest id campaigns first, whichever starts first."""
+    parts, due = timer(2)
+    for peer in parts.replica.peers.values():
+        peer.received = -math.inf
+    assert due.view().alive == (0, 1)
+    parts.replica.now = TIMEOUT
+    parts.replica.voters.rebase(((0, "i0"), (2, "i2")))
+    assert due.view().alive == (0,)
+    parts.replica.now = TIMEOUT + 1
+    assert due.view().alive == ()
+
+
+def test_a_replica_that_shuts_down_goes_last() -> None:
+    """Behind every living voter."""
+    parts, due = timer(0)
+    parts.replica.shutting_down = True
+    assert due.others_go_first()
+    assert due.due() == 2 * TIMEOUT / 4
+
+
+def test_campaigns_that_failed_together_are_repeated_at_different_times() -> None:
+    """Two candidates that split the votes don't split them again."""
+    delays = []
+    for own in (0, 1, 2):
+        _, due = timer(own)
+        due.failed()
+        delays.append(due.due() % (TIMEOUT / 4))
+    assert len(set(delays)) == len(delays)
+
+
+def test_a_leader_that_has_won_forgets_its_failed_campaigns() -> None:
+    """They delay the next one no more."""
+    _, due = timer(0)
+    assert due.view().frontends_ms == 0.0
+    due.failed()
+    assert due.due() > 0.0
+    due.won()
+    assert due.due() == 0.0
+
+
+def test_a_nomination_counts_for_two_timeouts() -> None:
+    """Or until a leader has begun; and for the replica that it names."""
+    parts, due = timer(1)
+    due.nominated(Nominated(1, 3))
+    for now, nominated in ((2 * TIMEOUT, True), (2 * TIMEOUT + 1, False)):
+        parts.replica.now = now
+        assert due.view().nominated is nominated
+    for replica, epoch, nominated in ((1, 3, True), (1, 2, False), (2, 3, False)):
+        parts.replica.leader_epoch = 3
+        due.nominated(Nominated(replica, epoch))
+        assert due.view().nominated is nominated
+
+
+def test_who_can_not_sync_its_log_campaigns_after_all_others() -> None:
+    """Also while frontends nominate it again and again: else there would never be a leader."""
+    _, stuck = timer(2, PickedLeader())
+    stuck.restart_later()
+    parts, other = timer(0, PickedLeader())
+    other.restart()
+    while parts.replica.now < other.due():
+        parts.replica.now += TIMEOUT / 4
+        other.nominated(Nominated(2, 0))
+    assert parts.replica.now < stuck.due()

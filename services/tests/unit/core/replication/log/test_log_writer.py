@@ -1,0 +1,80 @@
+"""Vote and log change in memory and in the transaction together."""
+
+from __future__ import annotations
+
+import pytest
+
+from emporium._core.replication import messages as m
+from emporium._core.replication.log.log import Log, LogBroken
+from emporium._core.replication.membership.voters import addition
+from emporium._core.replication.states import InvariantError
+from tests.support.in_memory.parts import Parts
+
+
+def entries_of(log: Log) -> tuple[m.Entry, ...]:
+    """All but the first."""
+    return log.after(1, 99, 99_999)
+
+
+def test_conflicting_entries_are_truncated_on_disk_as_well() -> None:
+    """From the first one that differs."""
+    parts, other = Parts(0), Parts(1).log(1, 2, 2)
+    parts.log(1, 1, 1, 1)
+    parts.replica.durable = 6
+    parts.writer.take(entries_of(other))
+    persist = parts.outbox.persist()
+    assert (persist.truncate_from, persist.entries) == (3, list(entries_of(other)[1:]))
+    assert parts.replica.log.last_chain == other.last_chain
+    assert parts.replica.durable == 2
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "cut"), [((1, 2, 2), (1, 2, 3), 3), ((1, 2, 2), (3, 3), 2)]
+)
+def test_what_one_step_appends_and_truncates_is_never_written(
+    first: tuple[int, ...], second: tuple[int, ...], cut: int
+) -> None:
+    """Two leaders' entries may arrive together. The lowest conflict says where the disk is cut."""
+    parts, last = Parts(0), Parts(2).log(*second)
+    parts.log(1, 1, 1)
+    parts.writer.take(entries_of(Parts(1).log(*first)))
+    parts.writer.take(entries_of(last))
+    persist = parts.outbox.persist()
+    assert (persist.truncate_from, persist.entries) == (cut, list(last.after(cut - 1, 99, 99_999)))
+
+
+def test_a_change_of_the_voters_that_is_truncated_never_was() -> None:
+    """The majorities are those of the log."""
+    parts = Parts(0)
+    parts.writer.append(m.ADD, addition(3, "i3"))
+    assert 3 in parts.replica.voters.ids
+    parts.writer.take(entries_of(Parts(1).log(2)))
+    assert parts.replica.voters.ids == (0, 1, 2)
+
+
+def test_a_committed_entry_is_never_truncated() -> None:
+    """The process stops first."""
+    parts = Parts(0)
+    parts.log(1)
+    parts.replica.commit = 2
+    with pytest.raises(InvariantError, match="entry 2 is committed"):
+        parts.writer.take(entries_of(Parts(1).log(2)))
+
+
+def test_two_entries_of_one_epoch_and_index_cant_differ() -> None:
+    """Memory, a disk or the network gave back something else."""
+    parts, other = Parts(0), Parts(1).log()
+    parts.log(1)
+    other.make(1, m.COMMAND, '"another"')
+    with pytest.raises(LogBroken, match="entry 2 differs"):
+        parts.writer.take(entries_of(other))
+
+
+def test_a_vote_is_written_once() -> None:
+    """The same vote again needs no disk."""
+    parts = Parts(0)
+    for _ in range(2):
+        parts.writer.vote(3, 1)
+        written = parts.outbox.effects.persist is not None
+        parts.outbox.begin()
+    assert not written

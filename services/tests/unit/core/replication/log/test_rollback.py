@@ -1,0 +1,144 @@
+"""Replicas that return with an older copy of their disk (PROTOCOL 1.17)."""
+
+import pytest
+
+from emporium._core.replication import messages as m
+from emporium._core.replication.log.halting import CONFLICTING_HISTORY, UNTRUSTED_JOURNAL
+from emporium._core.replication.snapshots.proofs import ABANDONED, MISSING, KnownProofs, RowProof
+from tests.support.in_memory.core_script import Group
+from tests.support.sampling import sampled
+
+COMPACTING = "snapshot_entries=4 keep_entries=2"
+
+
+def formed(settings=""):
+    """Three voters with a leader."""
+    group = Group()
+    group.play([f"group 3 {settings}", "start 0 1 2", "run 3000"])
+    return group
+
+
+def sell(group, prefix, count):
+    """Commit words one by one."""
+    for number in range(count):
+        lines = group.play([f"propose {group.leader} {prefix}{number}", "run 50"])
+        assert any(f"answers {prefix}{number} done" in line for line in lines)
+    group.play(["run 300"])
+
+
+@pytest.mark.parametrize("settings", ["", COMPACTING])
+def test_a_rolled_back_follower_gives_up_its_vote(settings):
+    """The leader's doubt makes it halt, also if the leader has compacted its log."""
+    group = formed(settings)
+    group.play(["copy 1"])
+    sell(group, "a", 20)
+    group.play(["crash 1", "rollback 1", "start 1", "run 500"])
+    assert group.halted == {1: UNTRUSTED_JOURNAL}
+
+
+def test_a_rolled_back_follower_does_not_keep_a_leader_in_office():
+    """It halts, which leaves the leader without a majority."""
+    group = formed()
+    group.play(["copy 1"])
+    sell(group, "a", 3)
+    group.play(["crash 1 2", "rollback 1", "start 1", "run 2000"])
+    assert group.leader is None
+
+
+@pytest.mark.parametrize("settings", ["", COMPACTING])
+def test_a_follower_that_only_lags_keeps_its_vote(settings):
+    """Missing entries that it never acknowledged are no rollback."""
+    group = formed(settings)
+    sell(group, "a", 3)
+    group.play(["crash 1"])
+    sell(group, "b", 20)
+    group.play(["start 1", "run 1000", "crash 2"])
+    sell(group, "c", 1)
+    assert not group.halted
+
+
+@pytest.mark.parametrize("settings", sampled([COMPACTING, "", "mode=raft"]))
+@pytest.mark.parametrize("elections", [0, 1, 2], ids=["later epoch", "same epoch", "earlier epoch"])
+@pytest.mark.parametrize(("lost", "resold"), [(1, 0), (1, 20), (20, 0), (20, 1), (20, 40)])
+def test_committed_entries_survive_a_majority_that_forgot_them(settings, elections, lost, resold):
+    """One side halts, and no replica deletes an entry, whichever side leads."""
+    group = formed(settings)
+    group.play(["copy 1", "crash 2", "run 3000"])
+    for _ in range(elections):
+        group.play(["crash 0 1", "start 0 1", "run 3000"])
+    sell(group, "a", lost)
+    group.play(["crash 0 1", "rollback 1", "start 1 2", "run 3000"])
+    sell(group, "b", resold)
+    before = [group.durable(replica).entries for replica in range(3)]
+    group.play(["start 0", "run 6000"])
+    continued = elections == 2 and not resold  # the intact log wins, and extends the other
+    assert set(group.halted.values()) == (set() if continued else {CONFLICTING_HISTORY})
+    for replica, entries in enumerate(before[:1] if continued else before):
+        assert entries[-1] in group.durable(replica).entries
+
+
+@pytest.mark.parametrize("lost", [1, 2, 20])
+def test_an_intact_candidate_halts_instead_of_campaigning_forever(lost):
+    """After a restart of all, it syncs from a log of a later epoch that is not longer."""
+    group = formed()
+    group.play(["copy 1", "crash 2", "run 3000"])
+    sell(group, "a", lost)
+    group.play(["crash 0 1", "rollback 1", "start 1 2", "run 3000"])
+    group.play(["crash 1 2", "start 0 1 2", "run 10000"])
+    assert group.halted == {0: CONFLICTING_HISTORY} and group.leader is not None
+
+
+def test_sparse_commits_do_not_look_like_a_standstill():
+    """One review of progress meets an acknowledgement, and the next meets a new entry."""
+    group = formed()
+    leadership = group._processes[0].core.leadership
+    group.play(["propose 0 a", "run 1"])
+    leadership._reviewed = 0
+    group.play(["run 500", "cut 0>1 0>2", "propose 0 b"])
+    leadership._reviewed = 0
+    group.play(["run 100"])
+    assert group.leader == 0
+
+
+def test_a_leader_whose_entries_never_arrive_steps_down(monkeypatch):
+    """Confirmed rounds alone do not keep it in office."""
+    group, send = formed(), Group._send
+
+    def without_entries(self, process, target, message):
+        if not (isinstance(message, m.Append) and message.entries):
+            send(self, process, target, message)
+
+    monkeypatch.setattr(Group, "_send", without_entries)
+    assert "0 answers a unknown" in group.play(["propose 0 a", "run 3000"])
+    assert group.leader is None
+
+
+@pytest.mark.parametrize("settings", ["", "mode=raft"])
+def test_a_new_leader_has_the_proofs_of_its_voters(settings, monkeypatch):
+    """Even if it was away, and every copy that accompanies a heartbeat is lost."""
+    group, proof = formed(settings), RowProof("g", "w", "catalog-1", 7, "hash", MISSING)
+    first = group.leader
+    group.play([f"crash {first}", "run 3000"])
+    group._processes[group.leader].core.proofs.merge([proof])
+    group.play(["run 100"])
+    send = Group._send
+
+    def only_with_votes(self, process, target, message):
+        votes = [each for _, each in process.core.outbox.effects.send if type(each) is m.Vote]
+        if votes or not isinstance(message, KnownProofs):
+            send(self, process, target, message)
+
+    monkeypatch.setattr(Group, "_send", only_with_votes)
+    group.play([f"start {first}", "run 500", f"choose {group.leader} {first}", "run 1000"])
+    assert group.leader == first
+    assert group._processes[first].core.proofs.known == (proof,)
+
+
+def test_a_stale_replica_does_not_revive_an_abandoned_proof():
+    """It learns of the operator's choice instead."""
+    group = formed()
+    cores = [each.core for each in group._processes]
+    for core, state in zip(cores, (ABANDONED, MISSING), strict=False):
+        core.proofs.merge([RowProof("g", "w", "catalog-1", 9 - state, "hash", state)])
+    group.play(["run 1000"])
+    assert [each.state for core in cores for each in core.proofs.known] == [ABANDONED] * 3

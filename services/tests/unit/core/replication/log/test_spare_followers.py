@@ -1,0 +1,77 @@
+"""A follower that the majority does not need gets its entries in batches (PROTOCOL 1.16)."""
+
+import math
+
+import pytest
+
+from emporium._core.replication import messages as m
+from emporium._core.replication.states import State
+from tests.unit.core.replication.log.test_replicator import replicating
+
+
+class Leader:
+    """Follower 1 has acknowledged the log before follower 2."""
+
+    def __init__(self):
+        self.parts, self.replicator = replicating(1, spare_batch_ms=10.0)
+        self.step(0)
+        self.acknowledge(1, 2)
+
+    def acknowledge(self, *peers):
+        """The peers have the whole log."""
+        answer = m.Appended(1, accepted=True, match=self.parts.replica.log.last_index, round=0)
+        for peer in peers:
+            self.replicator.on_appended(self.parts.peer(peer), answer)
+
+    def step(self, entries, ms=1):
+        """Append entries. Returns how many each peer is sent."""
+        self.parts.replica.now += ms
+        self.parts.log(*[1] * entries)
+        self.replicator.flush()
+        return {peer: len(append.entries) for peer, append in self.parts.take_sent()}
+
+
+def test_the_spare_follower_gets_one_append_for_several_entries():
+    """The leader wakes for it, and an entry after a pause goes to everyone at once."""
+    leader = Leader()
+    for _ in range(3):
+        assert leader.step(1) == {1: 1}
+        leader.acknowledge(1)
+    assert leader.replicator.wake_at() == 11
+    assert leader.step(0, ms=7) == {2: 3}
+    assert leader.replicator.wake_at() == math.inf
+    leader.acknowledge(2)
+    assert leader.step(1, ms=10) == {1: 1, 2: 1}
+
+
+def test_a_stalled_follower_delays_only_one_commit():
+    """The followers then swap roles."""
+    leader = Leader()
+    assert leader.step(1) == {1: 1}
+    assert leader.step(0, ms=9) == {2: 1}
+    leader.acknowledge(2)
+    assert leader.step(1) == {1: 1, 2: 1}
+    leader.acknowledge(2, 1)
+    assert leader.step(1) == {2: 1}
+
+
+def test_a_learner_replaces_no_voter():
+    """Its acknowledgements commit nothing."""
+    leader = Leader()
+    leader.parts.peer(1).incarnation = leader.parts.tracker.progress(1).incarnation = "new"
+    leader.step(1, ms=10)
+    leader.acknowledge(1, 2)
+    assert 2 in leader.step(1)
+
+
+@pytest.mark.parametrize("waiting", ["read", "round", "transfer", "backlog"])
+def test_nothing_is_deferred_that_is_awaited(waiting):
+    """A read at that follower, a round, a leadership transfer and a backlog all end the batch."""
+    leader = Leader()
+    if waiting == "read":
+        leader.parts.tracker.progress(2).wants_reads = 0.0
+    elif waiting == "round":
+        leader.parts.rounds.want()
+    elif waiting == "transfer":
+        leader.parts.replica.state = State.TRANSFERRING
+    assert leader.step(300 if waiting == "backlog" else 1)[2]

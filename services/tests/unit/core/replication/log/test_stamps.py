@@ -1,0 +1,193 @@
+"""The time of a group is not its leader's wall clock (PROTOCOL 3.3)."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+from emporium._core.contracts.messages.catalog_requests import (
+    OrdersRegistered,
+    RegisterOrders,
+    RequestTake,
+    TakeDecided,
+    TakeFenced,
+    TakeRefused,
+)
+from emporium._core.leases.manager import LeaseManager
+from emporium._core.node.node import Node
+from emporium._core.replication import effects as fx
+from emporium._core.replication.core import Core
+from emporium._core.replication.heartbeats import status
+from emporium._core.replication.log.stamps import StampedTime
+from emporium._core.replication.settings import CoreSettings
+from emporium._roles.catalog.service import CatalogService
+from emporium._roles.catalog.state_machine import CatalogState
+from tests.support.in_memory.catalog_data import DATA, START, take_stock
+from tests.support.in_memory.core_script_words import Words
+from tests.support.in_memory.parts import Parts
+
+DAY_MS = 24 * 60 * 60 * 1000
+
+
+def leader(*clocks: int, stamp: int = 0) -> tuple[Parts, StampedTime]:
+    """Replica 0 begins to lead. The wall clocks of 0, 1 and 2; the newest stamp that 2 knows."""
+    parts = Parts(0)
+    time = StampedTime(parts.replica, Words())
+    own, *others = clocks
+    parts.replica.clock = own
+    for peer, clock in zip((1, 2), others, strict=True):
+        heartbeat = status.heartbeat(Parts(peer).replica, stamp if peer == 2 else 0)
+        parts.peer(peer).heartbeat = replace(heartbeat, clock=clock)
+    parts.lead()
+    time.begin()
+    return parts, time
+
+
+def test_a_leadership_goes_on_from_the_newest_stamp_that_is_known() -> None:
+    """Never faster than a clock that runs 1 % too fast; all wall clocks are behind."""
+    parts, time = leader(1_000, 1_000, 1_000, stamp=5_000)
+    assert time.now() == 5_000
+    for passed, expected in ((101.0, 5_100), (0.0, 5_100), (202.0, 5_300)):
+        parts.replica.now += passed
+        assert time.now() == expected
+
+
+@pytest.mark.parametrize(
+    ("clocks", "expected"),
+    [((7, 9, 1), 7), ((1, 7, 9), 7), ((9, 1, 1), 5)],
+)
+def test_time_is_what_the_clocks_of_a_majority_have_reached(
+    clocks: tuple[int, int, int], expected: int
+) -> None:
+    """One clock that is ahead moves nothing."""
+    _, time = leader(*clocks, stamp=5)
+    assert time.now() == expected
+
+
+def test_a_new_group_begins_with_its_leaders_clock() -> None:
+    """It knows no other one yet."""
+    parts = Parts(0)
+    parts.replica.clock = 7_000
+    time = StampedTime(parts.replica, Words())
+    assert time.now() == 0, "it doesn't lead"
+    parts.lead()
+    time.begin()
+    assert time.now() == 7_000
+
+
+def test_the_clock_of_a_silent_or_lost_group_voterss_for_nothing() -> None:
+    """Its last word may be old, and a learner has no say."""
+    for lost in ("dead", "incarnation"):
+        parts, time = leader(1_000, 7_000, 7_000)
+        assert time.now() == 7_000
+        parts, time = leader(1_000, 7_000, 7_000)
+        setattr(parts.peer(1), lost, "new" if lost == "incarnation" else True)
+        assert time.now() == 1_000
+
+
+class LoneCatalog:
+    """A whole catalog of one voter, whose wall clock the test sets."""
+
+    def __init__(self) -> None:
+        self.now, self.ahead_ms = 0.0, 0
+        state = CatalogState()
+        core = Core(
+            CoreSettings("catalog", 0, (0,), data=DATA), state, fx.Durable("a"), 0.0, LeaseManager
+        )
+        self.node = Node(core, CatalogService(state))
+        self.takes = 0
+        self.run(1_000)
+        assert core.replica.open
+        registered = self.ask(RegisterOrders("orders", 1, 0, ""))
+        assert isinstance(registered, OrdersRegistered)
+        self.stamp = registered.stamp
+
+    def ask(self, payload: object) -> Any:
+        """The answer to a request."""
+        [reply] = self._step([fx.Request("t", payload, self.now + 1_000)]).replies
+        return reply.payload
+
+    def run(self, ms: int) -> None:
+        """Time passes."""
+        for _ in range(ms // 100):
+            self.now += 100
+            self._step([])
+
+    def _step(self, events: list[Any]) -> fx.Effects:
+        """What comes of the events, with all that must be persisted."""
+        result = fx.Effects()
+        while True:
+            wall = START + int(self.now) + self.ahead_ms
+            effects = self.node.step(events, self.now, wall)
+            result.replies += effects.replies
+            for to, messages in effects.pushes.items():
+                result.pushes.setdefault(to, []).extend(messages)
+            if effects.persist is None:
+                return result
+            events = [fx.Persisted()]
+
+    def take(self, request_id: str, item: str, life_ms: int) -> Any:
+        """What came of a take that may wait `life_ms` after the admission's stamp; None: a sale,
+        which comes with the ledger."""
+        deadline = self.stamp + life_ms
+        take = take_stock(request_id, item, order_group="orders", deadline_stamp=deadline)
+        self.takes += 1
+        pushed = self._step([fx.Pushed("order", 0, (RequestTake(self.takes, take),))]).pushes
+        decided = [each for each in pushed.get(("order", 0), []) if isinstance(each, TakeDecided)]
+        return decided[0].outcome if decided else None
+
+
+def test_a_clock_that_jumps_ahead_ages_no_refusal_and_stops_no_deadline() -> None:
+    """Nor does one that jumps back."""
+    catalog = LoneCatalog()
+    assert isinstance(catalog.take("refused", "no such item", 60_000), TakeRefused)
+    for ahead_ms in (2 * DAY_MS, 0, -2 * DAY_MS):
+        catalog.ahead_ms = ahead_ms
+        catalog.run(1_000)
+        assert not isinstance(catalog.take(f"a-{ahead_ms}", "1", 10_000), TakeFenced)
+        assert catalog.node.service.state.outcome("refused") is not None  # type: ignore[attr-defined]
+    catalog.run(9_000)
+    assert isinstance(catalog.take("late", "1", 10_000), TakeFenced)
+
+
+def test_time_slews_towards_clocks_that_step_within_a_leadership() -> None:
+    """It cannot tell whether they were behind or are ahead now."""
+    parts, time = leader(1_000, 1_000, 1_000)
+    assert time.now() == 1_000
+    parts.replica.clock = 9_000
+    assert time.now() == 1_000
+    heartbeat = parts.peer(2).heartbeat
+    assert heartbeat is not None
+    parts.peer(2).heartbeat = replace(heartbeat, clock=8_000)
+    assert time.now() == 1_000
+    parts.replica.now += 100
+    assert time.now() == 1_101
+
+
+@pytest.mark.parametrize("clocks", [(9_000, 1_000), (1_000, 9_000)])
+def test_a_late_voter_outvotes_a_clock_that_is_behind(clocks: tuple[int, int]) -> None:
+    """After an outage, the leader first knew only one right clock."""
+    parts = Parts(0)
+    time = StampedTime(parts.replica, Words())
+    parts.replica.clock = clocks[0]
+    parts.lead()
+    for peer, clock, expected in ((1, clocks[1], 1_000), (2, 9_000, 9_000)):
+        parts.peer(peer).heartbeat = replace(status.heartbeat(Parts(peer).replica, 0), clock=clock)
+        assert time.now() == expected
+
+
+@pytest.mark.parametrize(("first", "expected"), [(9_000, 9_000), (1_000, 1_000)])
+def test_only_the_first_majority_of_clocks_is_believed(first: int, expected: int) -> None:
+    """The leader's clock steps to 9,000. That is a correction only if replica 1 was there."""
+    parts = Parts(0)
+    time = StampedTime(parts.replica, Words())
+    parts.lead()
+    for own, peers in ((1_000, {1: first}), (9_000, {1: 9_000, 2: 9_000})):
+        parts.replica.clock = own
+        for peer, clock in peers.items():
+            heartbeat = status.heartbeat(Parts(peer).replica, 0)
+            parts.peer(peer).heartbeat = replace(heartbeat, clock=clock)
+        found = time.now()
+    assert found == expected

@@ -1,0 +1,49 @@
+"""What a leader knows of its peers, and the rounds that confirm it (PROTOCOL 1.9)."""
+
+from __future__ import annotations
+
+from operator import attrgetter
+
+from emporium._core.replication.reads.rounds import Rounds
+from tests.support.in_memory.parts import Parts
+
+
+def test_a_majority_has_reached_what_the_second_of_three_has() -> None:
+    """Learners and old incarnations don't count."""
+    parts = Parts(0)
+    parts.tracker.progress(1).match = 5
+    parts.tracker.progress(2).match = 7
+    assert parts.tracker.reached(attrgetter("match"), own=9) == 7
+    parts.peer(2).incarnation = "new"
+    parts.tracker.forget(2)
+    parts.tracker.progress(2).match = 8
+    assert parts.tracker.reached(attrgetter("match"), own=9) == 5
+
+
+def test_a_peer_within_one_batch_can_take_the_leadership_over() -> None:
+    """It has answered this leader, and is a voter."""
+    parts = Parts(0, batch_entries=3)
+    parts.log(1, 1, 1, 1)
+    parts.replica.noop_index = 2
+    for match, within in ((1, False), (2, True), (5, True)):
+        parts.tracker.progress(1).match = match
+        assert parts.tracker.within_batch(1) is within
+    parts.log(1)
+    parts.tracker.progress(1).match = 2
+    assert not parts.tracker.within_batch(1)
+    parts.tracker.progress(1).match = 6
+    parts.replica.voters.rebase(((0, "i0"), (2, "i2")))
+    assert not parts.tracker.within_batch(1)
+
+
+def test_a_round_is_confirmed_as_of_its_sending() -> None:
+    """And with it all rounds before."""
+    rounds = Rounds()
+    rounds.begin(10.0)
+    assert (rounds.confirmed, rounds.confirmed_sent, rounds.next) == (0, 10.0, 10.0)
+    for now in (20.0, 30.0, 40.0):
+        assert rounds.want() == rounds.sent + 1
+        assert rounds.send(now, 100.0)
+        assert not rounds.send(now, 100.0)
+    rounds.confirm(2)
+    assert (rounds.confirmed, rounds.confirmed_sent, rounds.next) == (2, 30.0, 140.0)

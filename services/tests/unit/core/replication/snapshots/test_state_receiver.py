@@ -1,0 +1,195 @@
+"""What a replica that lacks the state asks for, part by part."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+from msgspec.structs import replace
+
+from emporium._core.replication import effects as fx
+from emporium._core.replication import events as ev
+from emporium._core.replication import messages as m
+from emporium._core.replication.heartbeats.status import status
+from emporium._core.replication.log.applier import Applier
+from emporium._core.replication.membership.bootstrap import digest_of
+from emporium._core.replication.snapshots.rows import Row
+from emporium._core.replication.snapshots.state_transfer import StateTransfer
+from emporium._core.replication.states import State
+from emporium._core.storage.memory_journal import MemoryJournal, open_memory
+from tests.support.in_memory.core_script_words import Words
+from tests.support.in_memory.parts import Parts
+
+
+def receiver(*words: str) -> tuple[Parts, Words, StateTransfer]:
+    """Replica 1 has these words, none of them on its disk, and fetches the state of 0."""
+    parts, machine = Parts(1), Words()
+    machine.start(json.dumps(words))
+    applier = Applier(parts.replica, parts.outbox, machine)
+    part = StateTransfer(parts.replica, parts.outbox, applier)
+    part.fetch(ev.StateMissing(0, None))
+    return parts, machine, part
+
+
+def head(parts: Parts, index: int, offset: int, data: str, total: int = 10) -> m.StatePart:
+    """A part of the head that counts two rows."""
+    group = parts.replica.group
+    return m.StatePart(group, 2, (), index, 1, f"chain {index}", (), 2, offset, total, data)
+
+
+def test_what_a_replica_has_applied_is_on_its_disk_before_it_fetches_the_rest() -> None:
+    """The rows that it gets follow them."""
+    parts, _, _ = receiver("a", "b")
+    assert [row.text for row in parts.outbox.persist().rows] == ["1 a", "2 b"]
+    fetch = m.FetchState(parts.replica.group, 2, digest_of("2 b"), 0, 0)
+    assert parts.take_sent() == [(0, fetch)]
+
+
+def test_a_newer_head_takes_the_place_of_one_that_is_half_here() -> None:
+    """The source was restarted, and has gone on."""
+    parts, _, part = receiver("a", "b")
+    for message in (head(parts, 5, 0, "older"), head(parts, 9, 0, "newer")):
+        assert part.on_part(parts.peer(0), message) is None
+    assert part.on_part(parts.peer(0), head(parts, 9, 0, "newer")) is None  # it came twice
+    assert part.on_part(parts.peer(0), head(parts, 5, 5, "state")) is None  # it came late
+    fetched = part.on_part(parts.peer(0), head(parts, 9, 5, "state"))
+    snapshot = m.Snapshot(9, 1, "chain 9", (), "newerstate", 2)
+    assert fetched == ev.StateFetched(None, snapshot)
+
+
+def test_another_source_has_to_wait_for_the_silence_of_the_first() -> None:
+    """For a timeout. The source itself is asked again after two heartbeats."""
+    parts, _, part = receiver("a", "b")
+    parts.take_sent()
+    for now, source, asked in (
+        (200.0, 0, []),
+        (201.0, 0, [0]),
+        (400.0, 2, []),
+        (401.0, 2, [2]),
+        (401.0, 0, []),
+    ):
+        parts.replica.now = now
+        part.fetch(ev.StateMissing(source, None))
+        assert [to for to, _ in parts.take_sent()] == asked
+    parts.replica.now = 800.0
+    part.on_part(parts.peer(2), head(parts, 5, 0, "older"))
+    parts.take_sent()
+    parts.replica.now = 1_200.0
+    part.fetch(ev.StateMissing(0, None))
+    assert not parts.take_sent(), "parts of 2 come"
+
+
+def test_the_next_rows_are_asked_for_before_these_are_checked() -> None:
+    """Both replicas work at the same time; else each waits for the other."""
+    parts, _, part = receiver("a", "b")
+    parts.take_sent()
+    page = replace(head(parts, 0, 0, "", total=0), rows=("3 c", "4 d"))
+    part.on_part(parts.peer(0), page)
+    fetch = m.FetchState(parts.replica.group, 4, digest_of("4 d"), 0, 0)
+    assert parts.take_sent() == [(0, fetch)]
+    assert part.waiting is page
+    part.on_part(parts.peer(0), page)  # it came twice
+    assert not parts.take_sent()
+    part.on_part(parts.peer(0), replace(head(parts, 9, 0, '["", 4]', total=7), after=4, length=4))
+    part.go_on()  # the keys came first
+    assert [row.text for row in parts.outbox.persist().rows] == ["3 c", "4 d"]
+
+
+def test_the_status_has_how_many_rows_are_still_to_come() -> None:
+    """As long as the source isn't silent."""
+    parts, _, part = receiver("a", "b")
+    assert status(parts.replica)["missing_rows"] == 0
+    page = replace(head(parts, 0, 0, "", total=0), rows=("3 c", "4 d"), length=9)
+    part.on_part(parts.peer(0), page)
+    assert status(parts.replica)["missing_rows"] == 5
+    parts.replica.now += parts.replica.timeout + 1
+    assert status(parts.replica)["missing_rows"] == 0
+
+
+def test_after_rows_that_dont_follow_another_source_is_asked() -> None:
+    """At once."""
+    parts, _, part = receiver("a", "b")
+    spoilt = replace(head(parts, 0, 0, "", total=0), rows=("7 x",) * 99, length=5_000)
+    parts.take_sent()
+    assert part.on_part(parts.peer(0), spoilt) is None
+    parts.take_sent()  # for the rows after them
+    part.take_waiting()
+    [event] = parts.outbox.effects.events
+    assert len(event.detail) == 200, "a line, however much is odd"
+    assert not parts.take_sent()
+    part.fetch(ev.StateMissing(2, None))
+    assert [to for to, _ in parts.take_sent()] == [2]
+    assert status(parts.replica)["missing_rows"] == 0, "the other one has told nothing yet"
+
+
+def test_only_the_source_sends_the_state_and_only_that_of_the_own_group() -> None:
+    """Another replica's rows might end elsewhere."""
+    parts, _, part = receiver("a", "b")
+    whole = head(parts, 9, 0, "newerstate")
+    assert part.on_part(parts.peer(2), whole) is None
+    assert part.on_part(parts.peer(0), replace(whole, group="other")) is None
+    assert part.on_part(parts.peer(0), replace(whole, after=1)) is None
+    assert part.on_part(parts.peer(0), whole) is not None
+    assert part.on_part(parts.peer(0), whole) is None, "nothing is fetched any more"
+    parts.take_sent()
+    part.fetch(ev.StateMissing(0, None))
+    fetch = m.FetchState(parts.replica.group, 2, digest_of("2 b"), 0, 0)
+    assert parts.take_sent() == [(0, fetch)], "the next time it begins anew"
+
+
+def test_a_replica_that_has_joined_a_group_meanwhile_takes_no_first_state() -> None:
+    """That would begin its log anew."""
+    parts, machine = Parts(1), Words()
+    part = StateTransfer(parts.replica, parts.outbox, Applier(parts.replica, parts.outbox, machine))
+    part.fetch(ev.StateMissing(0, parts.replica.bootstrap))
+    assert part.on_part(parts.peer(0), replace(head(parts, 9, 0, "newerstate"), after=0)) is None
+    parts.replica.state = State.EMPTY
+    assert part.on_part(parts.peer(0), replace(head(parts, 9, 0, "newerstate"), after=0))
+
+
+def test_a_source_that_differs_in_the_own_state_is_refused() -> None:
+    """The row where this replica goes on is another one there, and it is part of the own state."""
+    parts, _, part = receiver("a", "b")
+    parts.outbox.begin()
+    differs = replace(head(parts, 0, 0, "", total=0), length=0)
+    assert part.on_part(parts.peer(0), differs) is None
+    assert parts.events() == ["state_refused"]
+    assert not parts.take_sent()
+    part.fetch(ev.StateMissing(2, None))
+    assert [to for to, _ in parts.take_sent()] == [2], "another one may have the same rows"
+
+
+def fetching_with_rows(count: int) -> tuple[Parts, StateTransfer]:
+    """Replica 1 has no state but so many rows on its disk, and asks 0 for those after them."""
+    parts, journal = Parts(1), MemoryJournal(lambda: "i")
+    rows = [Row(number, f"{number}", f"{number} word") for number in range(1, count + 1)]
+    open_memory(journal).journal.write(fx.Persist(rows=rows))
+    machine = Words(journal.table)
+    part = StateTransfer(parts.replica, parts.outbox, Applier(parts.replica, parts.outbox, machine))
+    part.fetch(ev.StateMissing(0, None))
+    return parts, part
+
+
+def asked(parts: Parts) -> list[int]:
+    """The rows after which more were asked for."""
+    return [message.after for _, message in parts.take_sent() if isinstance(message, m.FetchState)]
+
+
+@pytest.mark.parametrize(("length", "expected"), [(9, [4, 0]), (3, [4, 3, 0]), (0, [4, 0])])
+def test_rows_above_the_own_state_are_no_obstacle(length: int, expected: list[int]) -> None:
+    """They are left of another group: the replica asks at once for those after its own state, or
+    first for those after the source's last one. An older program as the source names 0 rows."""
+    parts, part = fetching_with_rows(4)
+    differs = replace(head(parts, 0, 0, "", total=0), length=length)
+    for after in expected[:-1]:
+        part.on_part(parts.peer(0), replace(differs, after=after))
+    assert asked(parts) == expected
+
+
+def test_after_a_source_that_lags_the_rows_on_the_disk_are_kept() -> None:
+    """Those that are only in memory are fetched again."""
+    parts, part = fetching_with_rows(4)
+    page = replace(head(parts, 0, 0, "", total=0), after=4, rows=("5 e", "6 f", "7 g"))
+    part.on_part(parts.peer(0), page)
+    part.on_part(parts.peer(0), replace(page, after=7, rows=(), length=6))
+    assert asked(parts) == [4, 7, 4]

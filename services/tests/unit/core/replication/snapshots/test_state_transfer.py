@@ -1,0 +1,429 @@
+"""A replica fetches the state of another: an empty one, and one that was away for long."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+from msgspec.structs import replace
+
+from emporium._core.net import frames
+from emporium._core.replication import effects as fx
+from emporium._core.replication import events as ev
+from emporium._core.replication import messages as m
+from emporium._core.replication.log.applier import Applier
+from emporium._core.replication.log.log import part_of, wire_bytes
+from emporium._core.replication.membership.bootstrap import bootstrap_entry, digest_of, named_digest
+from emporium._core.replication.settings import CoreSettings
+from emporium._core.replication.snapshots.rows import NoTable, Row
+from emporium._core.replication.snapshots.state_transfer import StateTransfer
+from emporium._core.storage.memory_journal import open_memory
+from tests.support.in_memory.core_script import Group, Process
+from tests.support.in_memory.core_script_words import Words
+from tests.support.in_memory.parts import Parts
+
+WORDS = json.dumps(["a", 'a "quoted" word', "ein Wörtchen", "\U0001f4da" * 40, "back\\slash"])
+"""A data set for the state machine of the scripts, with characters of all lengths."""
+
+
+class WordGroup(Group):
+    """A group whose data set is beside its first entry."""
+
+    def __init__(self, size: int, part_bytes: int = 64, **settings: object) -> None:
+        super().__init__()
+        self.do_group(str(size))
+        self._settings |= {
+            "data": WORDS,
+            "bootstrap_bytes": 0,
+            "part_bytes": part_bytes,
+            **settings,
+        }
+        self.dropped: list[tuple[type, int]] = []  # a kind of message that gets lost, how often
+        self.parts: list[tuple[int, int, int]] = []  # (first row, rows, offset in the head) as sent
+        self.twice: tuple[type, ...] = ()  # messages that the network doubles
+        self.spoilt = ""  # put in place of each row that is sent
+
+    def process(self, number: int) -> Process:
+        """One replica."""
+        return self._processes[number]
+
+    def words(self, number: int) -> list[str]:
+        """The state of a replica."""
+        core = self.process(number).core
+        assert core is not None
+        machine = core.applier.machine
+        assert isinstance(machine, Words)
+        return machine.words
+
+    def status(self) -> list[str]:
+        """A line for each replica."""
+        return self.play(["status"])
+
+    def _send(self, process: Process, target: int, message: object) -> None:
+        for place, (kind, left) in enumerate(self.dropped):
+            if isinstance(message, kind) and left:
+                self.dropped[place] = (kind, left - 1)
+                return
+        if isinstance(message, m.StatePart):
+            self.parts.append((message.after + 1, len(message.rows), message.offset))
+            if self.spoilt:
+                message = replace(message, rows=tuple(self.spoilt for _ in message.rows))
+        frames.pack(message)  # everything that is sent can be sent
+        super()._send(process, target, message)
+        if isinstance(message, self.twice):
+            super()._send(process, target, message)
+
+
+def formed(**settings: object) -> WordGroup:
+    """Three replicas of which the first leads."""
+    group = WordGroup(3, **settings)  # type: ignore[arg-type]
+    group.play(["quiet", "start 0 1 2", "run 200", "propose 0 b c", "run 50"])
+    return group
+
+
+def first_entry(data: str) -> m.Entry:
+    """Of a catalog that begins with this data set."""
+    settings = CoreSettings("catalog", 0, (0, 1, 2), data=data)
+    return bootstrap_entry(settings, {0: "a", 1: "b", 2: "c"})
+
+
+def test_the_first_entry_is_small_and_stands_for_the_data() -> None:
+    """Another data set gives another group id; a small data set is in the entry itself."""
+    small, large = "{}", json.dumps({"items": ["x" * 70_000]})
+    for size, beside in ((65_536, False), (65_537, True)):
+        assert bool(named_digest(first_entry('"' + "x" * (size - 2) + '"'))) is beside
+    one = first_entry(large)
+    assert len(one.command) < 1_000
+    assert named_digest(one) == digest_of(large)
+    assert first_entry(large + " ").chain != one.chain
+    assert json.loads(first_entry(small).command)["data"] == {}
+
+
+def test_a_group_begins_with_the_data_set_that_its_first_entry_names() -> None:
+    """Every replica has it, also after a restart, and none fetches what it has itself."""
+    group = formed()
+    expected = [*json.loads(WORDS), "b", "c"]
+    assert all(group.words(number) == expected for number in range(3))
+    lines = group.play(["crash 0 1 2", "start 0 1 2", "run 300"])
+    assert all(group.words(number) == expected for number in range(3))
+    assert not any("state_fetched" in line for line in lines)
+
+
+def test_rows_on_the_disk_take_no_memory() -> None:
+    """However much was sold. Here the table is taken away, to see which rows are elsewhere."""
+    group = formed(snapshot_entries=4)
+    group.play(["propose 0 d e f g", "run 100"])
+    core = group.process(0).core
+    assert core is not None
+    rows = core.applier.machine.rows
+    rows.table = NoTable()
+    with pytest.raises(LookupError, match="row 1 isn't on the disk"):
+        rows.text(1)
+
+
+def test_a_replica_that_lost_its_disk_becomes_a_voter_again() -> None:
+    """With other settings than the group began with, as after a restore: it fetches the state."""
+    group = formed()
+    group._settings["data"] = ""
+    lines = group.play(["crash 2", "erase 2", "start 2", "run 1500", "propose 0 d", "run 100"])
+    assert any(line.startswith("2 event state_fetched") for line in lines)
+    assert "2 event group_joined as a learner" in lines
+    assert any("voter_replaced" in line for line in lines)
+    assert group.words(2) == [*json.loads(WORDS), "b", "c", "d"]
+    assert all(" voter " in line for line in group.status())
+
+
+def test_an_empty_replica_that_the_first_entry_names_joins_as_a_voter() -> None:
+    """It was killed before it could write the entry, and its backup is gone."""
+    group = WordGroup(3)
+    group.play(["quiet", "start 0 1 2", "cut 0>1 2>1", "run 50"])
+    group._settings["data"] = ""
+    lines = group.play(["crash 1", "mend 0>1 2>1", "start 1", "run 800"])
+    assert "1 event group_joined as a voter" in lines
+    assert group.words(1) == json.loads(WORDS)
+
+
+def test_an_empty_replica_gets_the_newest_snapshot() -> None:
+    """No voter keeps the data set that the group began with."""
+    group = formed(snapshot_entries=4, keep_entries=1)
+    group._settings["data"] = ""
+    group.play(["propose 0 d e f g h i", "run 200"])
+    for number in range(3):
+        core = group.process(number).core
+        assert core is not None
+        assert core.replica.snapshot is not None
+        assert core.replica.snapshot.index > 1
+    group.play(["crash 2", "erase 2", "start 2", "run 1500"])
+    assert group.words(2) == group.words(0)
+    assert all(" voter " in line for line in group.status())
+
+
+def test_parts_that_get_lost_are_asked_for_again() -> None:
+    """Requests and parts, each several times."""
+    group = formed()
+    group._settings["data"] = ""
+    group.dropped = [(m.StatePart, 3), (m.FetchState, 3)]
+    group.play(["crash 2", "erase 2", "start 2", "run 5000"])
+    assert group.words(2) == group.words(0)
+
+
+def test_a_restart_goes_on_after_the_last_row() -> None:
+    """At every page. The replica is in no group until the state is complete."""
+    found = set()
+    for ms in range(3, 40):
+        group = formed(batch_rows=4)
+        group._settings["data"] = ""
+        group.play(["crash 2", "erase 2", "start 2", f"run {ms}"])
+        if group.process(2).journal.durable().bootstrap is not None:
+            break
+        assert group.status()[2].startswith("2 empty learner")
+        rows = group.process(2).journal.table.last
+        group.play(["crash 2", "run 5"])  # what was on its way arrives
+        found.add(rows)
+        group.parts.clear()
+        group.play(["start 2", "run 1500"])
+        assert group.words(2) == group.words(0)
+        assert group.parts[0][0] == rows + 1
+    assert found == {0, 4}  # rows are written in batches
+
+
+@pytest.mark.parametrize("count", [3, 19])
+def test_rows_that_are_left_of_another_group_are_replaced(count: int) -> None:
+    """Its state was never complete here, and then all its disks were lost. There may be fewer or
+    more than the group has."""
+    group = formed()
+    other = [Row(number, f"{number}", f"{number} other") for number in range(1, count + 1)]
+    group.play(["crash 2", "erase 2"])
+    open_memory(group.process(2).journal).journal.write(fx.Persist(rows=other))
+    group._settings["data"] = ""
+    group.play(["start 2", "run 1500", "propose 0 d", "run 100", "crash 2", "start 2", "run 200"])
+    assert group.words(2) == group.words(0)
+
+
+def test_a_source_that_dies_is_replaced_by_another() -> None:
+    """The next replica that shows the first entry sends the state."""
+    group = formed()
+    group._settings["data"] = ""
+    lines = group.play(["crash 2", "erase 2", "start 2", "run 7"])
+    source = next(line for line in lines if "state_fetched" in line)[-1]
+    group.play([f"crash {source}", "run 1000", f"start {source}", "run 2000"])
+    assert group.words(2) == group.words(0)
+    assert all(" voter " in line for line in group.status())
+
+
+def test_a_source_that_lags_costs_no_row_twice() -> None:
+    """It was restarted, and doesn't know yet that its newest rows are committed."""
+    group = formed(batch_rows=4)
+    group._settings["data"] = ""
+    group.play(["propose 0 d e f g h i", "run 100", "crash 2", "erase 2", "start 2", "run 8"])
+    rows = group.process(2).journal.table.last
+    assert rows == len(group.words(0))
+    group.parts.clear()
+    group.process(0).journal.mark_committed((0, ""))  # a power cut
+    group.play(["crash 0", "start 0", "run 2000"])
+    assert group.parts[:2] == [(rows + 1, 0, 0), (len(json.loads(WORDS)) + 1, 0, 0)]
+    assert not any(count for _, count, _ in group.parts)
+    assert group.words(2) == group.words(0)
+    assert all(" voter " in line for line in group.status())
+
+
+def test_a_state_that_changes_meanwhile_arrives_whole() -> None:
+    """A head counts the rows that were sent with it or before it."""
+    group = formed(snapshot_entries=4, keep_entries=1)
+    group._settings["data"] = ""
+    group.play(["crash 2", "erase 2", "start 2", "run 6"])
+    group.play(["propose 0 d e f g h i j k", "run 20", "propose 0 l m n o p q", "run 1500"])
+    assert group.words(2) == group.words(0)
+    assert all(" voter " in line for line in group.status())
+
+
+def test_a_replica_that_was_away_fetches_only_what_it_lacks() -> None:
+    """Also after a silence: if each pause began it anew, a large state would never arrive."""
+    group = formed(snapshot_entries=4, keep_entries=1)
+    had = len(group.words(2))
+    group.play(["crash 2", "propose 0 d e f g h i j k", "run 50", "start 2", "run 12"])
+    assert 1 < group.parts[0][0] <= had + 1
+    group.dropped = [(m.StatePart, 2), (m.FetchState, 2)]
+    group.play(["run 3000"])
+    assert group.words(2) == group.words(0)
+    assert group.parts.count(group.parts[0]) == 1
+
+
+def test_nothing_is_applied_while_a_newer_state_comes() -> None:
+    """A replica that was paused finds entries of that time, for which it would need longer than for
+    the whole state. When the source is silent it goes on with them."""
+    parts = Parts(0)
+    parts.log(1, 1)
+    applier = Applier(parts.replica, parts.outbox, Words())
+    transfer = StateTransfer(parts.replica, parts.outbox, applier)
+    transfer.fetch(ev.StateMissing(1, None))
+    parts.replica.commit = parts.replica.durable = 3
+    assert not list(applier.apply_committed())
+    parts.replica.now += parts.replica.timeout + 1
+    assert len(list(applier.apply_committed())) == 2
+
+
+def test_rows_that_are_made_while_the_source_is_silent_are_written() -> None:
+    """The source is restarted, doesn't know yet what is committed, and has fewer rows than the
+    replica has applied meanwhile. The state that it sends then counts them."""
+    group = WordGroup(3, snapshot_entries=8, keep_entries=1, batch_rows=1_000)
+    group.play(["quiet", "start 0 1 2", "run 200", "propose 0 a", "run 103"])
+    group.play(["pause 2", "propose 0 b", "run 3", "cut 0>2"])
+    for word in "cdefghijk":
+        group.play([f"propose 0 {word}", "run 3"])
+    group.play(["run 250", "mend 0>2", "run 300"])
+    lines = group.play(["crash 1", "resume 2", "run 3"])
+    assert any(line.startswith("2 event state_fetched") for line in lines)
+    group.play(["crash 0", "run 700", "start 0", "run 6000"])
+    assert group.words(2) == group.words(0)
+
+
+class SlowSource(WordGroup):
+    """The state parts of replica 0 arrive late, though within the failure timeout."""
+
+    def __init__(self, **settings):
+        super().__init__(3, part_bytes=32, snapshot_entries=4, **settings)
+        self.held = []
+
+    def _send(self, process, target, message):
+        if process.replica == 0 and isinstance(message, m.StatePart):
+            self.held.append((process, target, message))
+        else:
+            super()._send(process, target, message)
+
+    def run_slowly(self, parts):
+        """Deliver one part every 150 ms."""
+        for _ in range(parts):
+            self.play(["run 150"])
+            if self.held:
+                super()._send(*self.held.pop(0))
+
+
+@pytest.mark.parametrize("kept_by_new_leader", [2, 1_000])
+def test_a_follower_does_not_wait_for_a_slow_former_leader(kept_by_new_leader) -> None:
+    """The new leader sends its state, or the entries if it still has them."""
+    group = SlowSource(keep_entries=kept_by_new_leader)
+    group.play(["quiet", "start 1"])
+    group._settings["keep_entries"] = 2
+    group.play(["start 0 2", "run 2000", "choose 1 0", "run 300", "crash 2"])
+    for batch in range(10):
+        group.play(["propose 0 " + " ".join(f"w{batch}x{n}" for n in range(10)), "run 20"])
+    group.play(["start 2"])
+    group.run_slowly(4)
+    assert 0 < len(group.words(2)) < len(group.words(0))
+    group.play(["choose 0 1"])
+    group.run_slowly(8)
+    assert group.words(2) == group.words(0)
+
+
+def test_a_part_that_comes_twice_is_answered_once() -> None:
+    """Each answer brings one part: two answers to each would double all further parts."""
+    group = formed(snapshot_entries=4, keep_entries=1)
+    group.twice = (m.StatePart,)
+    group.play(["crash 2", "propose 0 d e f g h i j k", "run 50", "start 2", "run 1000"])
+    assert group.words(2) == group.words(0)
+    assert len(group.parts) == len(set(group.parts))
+
+
+def test_who_asks_again_for_a_head_that_was_sent_gets_the_newest() -> None:
+    """A source keeps a head in memory only while parts of it are to be sent."""
+    parts = Parts(0, part_bytes=1_000)
+    parts.log(1)
+    words = Words()
+    source = StateTransfer(parts.replica, parts.outbox, Applier(parts.replica, parts.outbox, words))
+    fetch = m.FetchState(parts.replica.group, 0, digest_of(""), 0, 0)
+    for index in (1, 2):
+        parts.replica.applied = index
+        source.on_fetch(parts.peer(1), fetch)
+        [(_, part)] = parts.take_sent()
+        assert isinstance(part, m.StatePart)
+        assert (part.index, len(part.data)) == (index, part.total)
+        fetch = replace(fetch, index=index, offset=part.total)
+
+
+def test_a_head_isnt_made_of_parts_of_two() -> None:
+    """The receiver asks for the rest of one that the source has replaced by a newer one."""
+    parts = Parts(0, part_bytes=100)
+    parts.log(1)
+    source = StateTransfer(
+        parts.replica, parts.outbox, Applier(parts.replica, parts.outbox, Words())
+    )
+    fetch = m.FetchState(parts.replica.group, 0, digest_of(""), 0, 0)
+    offsets = []
+    for applied, index, offset in ((1, 0, 0), (1, 1, 100), (1, 0, 0), (2, 0, 0), (2, 1, 100)):
+        parts.replica.applied = applied
+        source.on_fetch(parts.peer(1), replace(fetch, index=index, offset=offset))
+        [(_, part)] = parts.take_sent()
+        assert isinstance(part, m.StatePart)
+        offsets.append((part.index, part.offset))
+    assert offsets == [(1, 0), (1, 100), (1, 0), (2, 0), (2, 0)]
+
+
+@pytest.mark.parametrize(("part_bytes", "most"), [(1_000_000, 4), (3_000, 12)])
+def test_a_part_has_as_many_rows_as_a_message_takes(part_bytes: int, most: int) -> None:
+    """By number, or by bytes; else a large state would take one round trip for each page."""
+    parts, words = Parts(0, part_bytes=part_bytes), Words()
+    words.start(json.dumps(["12345"] * 2_100))
+    source = StateTransfer(parts.replica, parts.outbox, Applier(parts.replica, parts.outbox, words))
+    sent, after = list[m.StatePart](), 0
+    while not sent or sent[-1].rows:
+        digest = digest_of(words.rows.known_text(after))
+        source.on_fetch(parts.peer(1), m.FetchState(parts.replica.group, after, digest, 0, 0))
+        [(_, part)] = parts.take_sent()
+        assert isinstance(part, m.StatePart)
+        assert wire_bytes("".join(part.rows)) <= part_bytes
+        after += len(part.rows)
+        assert bool(part.index) is (after == 2_100)
+        sent.append(part)
+    assert len(sent) <= most
+
+
+def test_a_replica_without_a_state_sends_none() -> None:
+    """One that has just started, or is of another group."""
+    parts = Parts(0)
+    source = StateTransfer(
+        parts.replica, parts.outbox, Applier(parts.replica, parts.outbox, Words())
+    )
+    fetch = m.FetchState(parts.replica.group, 0, digest_of(""), 0, 0)
+    for applied, group, sends in ((0, fetch.group, 0), (1, "other", 0), (1, fetch.group, 1)):
+        parts.replica.applied = applied
+        source.on_fetch(parts.peer(1), replace(fetch, group=group))
+        assert len(parts.take_sent()) == sends
+
+
+def test_rows_that_dont_follow_are_refused() -> None:
+    """Nothing of them is written, and the replica fetches them again."""
+    group = formed()
+    group._settings["data"] = ""
+    group.spoilt = "7 x"
+    lines = group.play(["crash 2", "erase 2", "start 2", "run 500"])
+    assert any(line.startswith("2 event state_refused") for line in lines)
+    assert group.process(2).journal.table.last == 0
+    group.spoilt = ""
+    group.play(["run 2000"])
+    assert group.words(2) == group.words(0)
+
+
+def test_replicas_that_would_write_different_first_entries_form_no_group() -> None:
+    """Two programs of one roll-out: one puts the data into the entry, one beside it."""
+    group = WordGroup(3)
+    group.play(["quiet", "start 0 1"])
+    group._settings["bootstrap_bytes"] = 1_000_000
+    lines = group.play(["start 2", "run 500"])
+    assert any("bootstrap_differs" in line for line in lines)
+    assert all(" empty " in line for line in group.status())
+
+
+@pytest.mark.parametrize("text", ["a" * 100, '"' * 100, "\U0001f4da" * 100, "\\é" * 50, ""])
+@pytest.mark.parametrize("most", [1, 2, 7, 64, 1_000])
+def test_a_part_never_exceeds_its_bytes(text: str, most: int) -> None:
+    """Whatever its characters are; joined, the parts are the text."""
+    parts, offset = [], 0
+    while offset < len(text):
+        part = part_of(text, offset, most)
+        assert part
+        assert len(part) == 1 or wire_bytes(part) <= most
+        parts.append(part)
+        offset += len(part)
+    assert "".join(parts) == text
+    assert wire_bytes(text) == len(json.dumps(text, ensure_ascii=False).encode()) - 2

@@ -1,0 +1,68 @@
+"""Which settings a core refuses, and what it does with those on a bound."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from emporium._core.replication import effects as fx
+from emporium._core.replication import messages as m
+from emporium._core.replication.settings import CoreSettings
+from tests.support.in_memory.lone_leader import LoneLeader
+
+FINE: dict[str, Any] = {"role": "catalog", "replica": 0, "members": (0, 1, 2)}
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "limit"),
+    [
+        ("replica", 3, "(0, 1, 2)"),
+        ("members", (0, 1), "5"),
+        ("members", (0, 1, 1), "5"),
+        ("heartbeat_interval_ms", 0, "0"),
+        ("heartbeat_interval_ms", 251, "1000"),
+        ("lease_ms", -1, "1000"),
+        ("lease_ms", 501, "1000"),
+    ],
+)
+def test_settings_that_cant_work_are_refused_by_name(name: str, value: Any, limit: str) -> None:
+    """The text has the value and what limits it."""
+    with pytest.raises(ValueError, match=f"^{name}:") as raised:
+        CoreSettings(**FINE | {name: value})
+    assert str(value) in str(raised.value)
+    assert limit in str(raised.value)
+
+
+@pytest.mark.parametrize(
+    "changed",
+    [
+        {"members": (0,)},
+        {"members": (0, 1, 2, 3, 4)},
+        {"heartbeat_interval_ms": 250.0},
+        {"heartbeat_interval_ms": 0.5},
+        {"lease_ms": 500.0},
+        {"lease_ms": 0.0},
+    ],
+)
+def test_the_bounds_themselves_are_allowed(changed: dict[str, Any]) -> None:
+    """A value on a bound is inside it."""
+    CoreSettings(**FINE | changed)
+
+
+def test_a_group_without_leases_grants_none() -> None:
+    """A holder gets a refusal at once."""
+    lone = LoneLeader(lease_ms=0.0)
+    assert lone.receive(m.Renew("holder", "", lone.now)) == [("holder", m.NotGranted(-1, 1))]
+    assert not lone.step()
+
+
+def test_a_leader_that_shuts_down_looks_often_for_a_target() -> None:
+    """Four times in each heartbeat interval, while no replica can take over."""
+    lone = LoneLeader()
+    often = lone.core.replica.settings.heartbeat_interval_ms / 4
+    lone.step(fx.ShutDown())
+    for _ in range(3):
+        assert lone.core.wake_at() - lone.now <= often
+        lone.step(after=often)
+    assert lone.core.replica.leading

@@ -1,0 +1,350 @@
+"""The catalog commits waiting orders as one log entry, with an outcome for each order."""
+
+from __future__ import annotations
+
+import json
+import math
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.contracts.messages.cache_requests import LISTS, item_key, topic_key
+from emporium._core.contracts.messages.catalog_requests import (
+    RequestTake,
+    StockTaken,
+    Take,
+    TakeDecided,
+    TakeRefused,
+    TakeStock,
+)
+from emporium._core.contracts.messages.failures import (
+    Malformed,
+    NotLeader,
+    OutcomeUnknown,
+    Overloaded,
+)
+from emporium._core.contracts.rules.extended import batch_of, editing
+from emporium._core.node.pending_requests import PendingRequests
+from emporium._core.replication import effects as fx
+from emporium._core.replication import wire
+from emporium._core.replication.feature_levels import levels
+from emporium._roles.catalog.orders.order_batcher import MAX_BATCH_LINES, OrderBatcher
+from emporium._roles.catalog.service import OPEN_LIMIT, CatalogService
+from emporium._roles.catalog.state_machine import CatalogState
+from tests.support.fakes.fake_context import FakeContext, Replica
+from tests.support.in_memory.catalog_data import DATA, FAR, ORDERS, START, open_catalog, take_stock
+
+
+def cart(key: str, *items: str, hold_seconds: int = 0) -> shop.PlaceOrder:
+    """A cart with one unit of each item."""
+    return shop.PlaceOrder(key, tuple(shop.CartLine(item, 1) for item in items), "", hold_seconds)
+
+
+def catalog_state(level: int = shop.BATCH_LEVEL) -> CatalogState:
+    """Items 1, 2 and 3, with 3, 5 and 0 units in stock."""
+    return open_catalog(json.dumps({"level": level, **json.loads(DATA), "ledger_chain": "base"}))
+
+
+class Leader(Replica):
+    """A catalog leader that receives orders from one order replica."""
+
+    def __init__(self, level: int = shop.BATCH_LEVEL) -> None:
+        self.state = catalog_state(level)
+        super().__init__(self.state, CatalogService(self.state))
+        self._number = 0
+
+    def submit(self, *orders: TakeStock | shop.PlaceOrder | shop.SettleOrder) -> None:
+        """Deliver the orders in one step. They are numbered consecutively from 1."""
+        messages = [
+            RequestTake(number, order)
+            if isinstance(order, TakeStock)
+            else shop.SubmitOrder(number, order, ORDERS, 1, FAR)
+            for number, order in enumerate(orders, self._number + 1)
+        ]
+        self._number += len(orders)
+        self.receive(*messages, role="order", replica=1)
+
+    def proposals(self) -> list[Any]:
+        """The uncommitted commands."""
+        return [wire.decode(command) for _, command in self.context.proposed]
+
+    def outcomes(self) -> dict[int, Any]:
+        """The responses by number. A successful take has none: it appears in the ledger."""
+        messages = [sent.message for sent in self.context.pushes]
+        return {each.number: each.outcome for each in messages if isinstance(each, TakeDecided)}
+
+
+MIXED = (
+    take_stock("a", "1", 2),
+    take_stock("sold-out", "3"),
+    cart("cart", "1", "2"),
+    take_stock("a", "1", 2),
+    cart("too-late", "2", "1"),
+    cart("cart", "1", "2"),
+    cart("hold", "2", hold_seconds=60),
+)
+
+
+def test_a_lone_order_is_proposed_in_the_step_that_receives_it() -> None:
+    """An idle leader proposes a plain command without waiting."""
+    leader = Leader()
+    leader.submit(take_stock("a"))
+    assert leader.proposals() == [Take(take_stock("a"), START)]
+
+
+def test_waiting_orders_form_one_entry_with_an_outcome_each() -> None:
+    """Sales, rejections, carts and duplicate keys that arrive during a commit share an entry."""
+    leader = Leader()
+    leader.submit(take_stock("first", "2"))
+    for order in MIXED:
+        leader.submit(order)
+    assert len(leader.proposals()) == 1
+    leader.commit()
+    assert len(leader.log) == 2
+    outcomes = leader.outcomes()
+    assert sorted(outcomes) == [3, 4, 6, 7, 8]
+    assert outcomes[3] == TakeRefused("out_of_stock")
+    assert (outcomes[4].order.number, outcomes[4].repeated) == (3, False)
+    assert outcomes[6] == shop.Rejection("out_of_stock", 1, 0)
+    assert (outcomes[7].order.number, outcomes[7].repeated) == (3, True)
+    assert outcomes[8].order.state == "held"
+    assert isinstance(leader.state.outcome("a"), StockTaken)
+    assert [item.stock for item in leader.state.inventory.all()] == [0, 2, 0]
+    assert {sent.index for sent in leader.context.pushes} == {leader.context.applied}
+
+
+def test_a_batch_has_one_invalidation() -> None:
+    """The early keys and the applied keys both cover every affected cache entry."""
+    leader = Leader()
+    leader.submit(take_stock("a", "1"), cart("b", "1", "2"), take_stock("c", "2"))
+    expected = sorted([item_key("1"), item_key("2")] * 2 + [topic_key("a"), LISTS])
+    assert [sorted(keys) for keys in leader.context.early_keys] == [expected]
+    [(_, command)] = leader.context.proposed
+    assert sorted(leader.state.apply(3, command).keys) == expected
+
+
+@pytest.mark.parametrize("other", [take_stock("b", "3"), shop.SettleOrder("b", 1, "cancelled")])
+def test_a_member_with_unknown_effects_prevents_early_invalidation(other: Any) -> None:
+    """A cancellation or an expected rejection may change items that the early keys would omit."""
+    leader = Leader()
+    leader.submit(cart("hold", "2", hold_seconds=60))
+    leader.commit()
+    leader.submit(take_stock("a"), other)
+    assert leader.context.early_keys[1:] == [()]
+
+
+def test_a_topic_change_that_overtakes_a_waiting_order_prevents_early_invalidation() -> None:
+    """The keys of an order are unknown while an earlier entry changes its topic."""
+    leader = Leader()
+    leader.submit(take_stock("first", "2"))
+    leader.submit(take_stock("waiting"))
+    leader.ask(shop.EditItems("edit", (shop.ItemEdit("1", topic="b"),)))
+    correlation_id, command = leader.context.proposed.pop(0)
+    fact = leader.state.apply(3, command).fact
+    leader.service.answered(leader.context, fx.Answer(correlation_id, fx.DONE, 3, fact))
+    leader.wait(0)
+    assert leader.context.early_keys[1:] == [(), ()]
+
+
+def test_a_batch_gives_the_same_state_as_single_entries() -> None:
+    """The ledger, its hashes, the stock, the outcomes and the digest do not depend on batching."""
+    batched, single = Leader(), Leader()
+    batched.submit(*MIXED)
+    [batch] = batched.proposals()
+    batched.commit()
+    facts = [single.state.apply(3, wire.encode(each)).fact for each in batch.commands]
+    assert catalog_state().apply(3, batched.log[0]).fact == tuple(facts)
+    assert list(batched.state.rows.texts()) == list(single.state.rows.texts())
+    assert batched.state.ledger.orders == 3
+    assert batched.state.head() == single.state.head()
+    assert batched.state.digest() == single.state.digest()
+
+
+def test_orders_are_not_batched_below_level_4() -> None:
+    """Each order has its own entry while older replicas may be in the group."""
+    leader = Leader(level=3)
+    leader.submit(take_stock("a"), cart("b", "2"))
+    assert [type(each) for each in leader.proposals()] == [Take, shop.OrderCommand]
+
+
+def test_a_batch_entry_is_unsupported_at_level_3() -> None:
+    """The entry is rejected before it changes the state."""
+    state = catalog_state(level=3)
+    before = state.digest()
+    with pytest.raises(wire.Unsupported, match="OrderBatch"):
+        state.apply(3, wire.encode(shop.OrderBatch((Take(take_stock("a"), START),))))
+    assert state.digest() == before
+
+
+def test_the_lines_of_an_entry_are_bounded() -> None:
+    """Full batches are proposed at once, and the remainder waits for their commit."""
+    leader, per_entry = Leader(), MAX_BATCH_LINES // 2
+    leader.submit(*[cart(f"key-{n}", "1", "2") for n in range(2 * per_entry + 3)])
+    assert [len(each.commands) for each in leader.proposals()] == [per_entry, per_entry]
+    leader.commit()
+    assert len(leader.log) == 3
+    assert len(leader.outcomes()) == 2 * per_entry + 3
+
+
+def test_the_number_of_open_orders_is_bounded() -> None:
+    """An order beyond the limit is rejected as overloaded until the others are committed."""
+    leader = Leader()
+    leader.submit(*[take_stock("same") for _ in range(OPEN_LIMIT + 1)])
+    assert leader.outcomes() == {OPEN_LIMIT + 1: Overloaded()}
+    leader.refuse()
+    leader.submit(take_stock("later"))
+    assert len(leader.proposals()) == 1
+
+
+def test_loss_of_leadership_is_definite_only_for_unproposed_orders() -> None:
+    """Waiting orders get NotLeader, proposed orders are unknown, and a new term starts clean."""
+    leader = Leader()
+    leader.submit(take_stock("a"), cart("b", "2"))
+    leader.submit(take_stock("c"), cart("d", "2"))
+    leader.context.leading, leader.context.leader = False, 2
+    leader.wait(0)
+    assert leader.outcomes() == {3: NotLeader(2, 1), 4: NotLeader(2, 1)}
+    leader.refuse(fx.UNKNOWN)
+    assert [leader.outcomes()[n] for n in (1, 2)] == [OutcomeUnknown("a"), OutcomeUnknown("b")]
+    leader.context.leading = True
+    leader.submit(take_stock("e"))
+    assert leader.proposals() == [Take(take_stock("e"), START)]
+
+
+def test_an_order_that_times_out_in_the_queue_is_unknown() -> None:
+    """A timeout is never definite, because the order may still be committed."""
+    leader = Leader()
+    leader.submit(take_stock("a"))
+    leader.submit(take_stock("b"))
+    leader.wait(600_000)
+    assert leader.outcomes() == {1: OutcomeUnknown("a"), 2: OutcomeUnknown("b")}
+
+
+@pytest.mark.parametrize("level", [3, shop.BATCH_LEVEL])
+def test_each_order_times_out_at_its_own_deadline_and_gets_one_reply(level: int) -> None:
+    """The leader wakes up for the next deadline, and for none after the commit."""
+    leader = Leader(level)
+    leader.submit(*[take_stock(f"k{ms}", "3", deadline_stamp=START + ms) for ms in (5_000, 2_000)])
+    assert leader.service.wake_at() == leader.context.now + 2_000
+    leader.wait(2_000)
+    assert leader.service.wake_at() == leader.context.now + 3_000
+    leader.commit()
+    assert leader.outcomes() == {1: TakeRefused("out_of_stock"), 2: OutcomeUnknown("k2000")}
+    assert leader.service.wake_at() == math.inf
+
+
+def test_a_request_handler_can_wait_for_its_own_fact() -> None:
+    """`commit` resumes each handler with its part of the entry's outcome."""
+    context, pending, facts = FakeContext(), PendingRequests(10), []
+
+    def propose(batch, _items):
+        yield from ()
+        return fx.Answer(None, fx.DONE, 3, tuple(each.stamp for each in batch.commands))
+
+    def handler(stamp):
+        facts.append((yield from batcher.commit(Take(take_stock("a"), stamp), 1, ())).fact)
+
+    batcher = OrderBatcher(pending, propose)
+    for stamp in (7, 8):
+        pending.run(context, handler(stamp), math.inf)
+    batcher.tick(context)
+    assert facts == [7, 8]
+
+
+@pytest.mark.parametrize(
+    "invalid", [take_stock("bad", quantity=0), take_stock("bad", order_epoch=2**63)]
+)
+def test_an_invalid_order_does_not_affect_its_batch(invalid: TakeStock) -> None:
+    """Only the invalid order is malformed, whether the request or the command check finds it."""
+    leader = Leader()
+    leader.submit(take_stock("a"), invalid, take_stock("b"))
+    leader.commit()
+    assert {n: type(each) for n, each in leader.outcomes().items()} == {2: Malformed}
+    assert leader.state.ledger.orders == 2
+
+
+def test_a_batch_above_the_entry_size_limit_is_split() -> None:
+    """Orders that fit into entries of their own are not rejected as too large."""
+    leader = Leader()
+    leader.submit(take_stock("a"), take_stock("b"))
+    leader.refuse(fx.TOO_LARGE)
+    leader.commit()
+    assert (leader.outcomes(), leader.state.ledger.orders) == ({}, 2)
+
+
+def test_an_entry_with_an_invalid_member_changes_nothing() -> None:
+    """All members are checked before the first is applied."""
+    state, valid = catalog_state(), take_stock("a")
+    before = state.digest()
+    batch = shop.OrderBatch((Take(valid, START), Take(replace(valid, quantity=0), START)))
+    with pytest.raises(wire.Unsupported, match="quantity"):
+        state.apply(3, wire.encode(batch))
+    assert state.digest() == before
+
+
+def test_the_limit_of_writes_in_flight_counts_orders() -> None:
+    """They would fit into one entry, and the limit frees up when that is committed."""
+    leader = Leader()
+    leader.service = CatalogService(leader.state, max_batched=2)
+    leader.submit(*(take_stock(key, "2") for key in "abc"))
+    assert leader.outcomes() == {3: Overloaded()}
+    leader.commit()
+    leader.submit(take_stock("c", "2"))
+    assert len(leader.proposals()) == 1
+
+
+def test_an_invalidation_names_an_item_once_per_sale() -> None:
+    """The course designs' cache log has a line for each, whether sent early or at apply."""
+    leader = Leader()
+    leader.submit(*(take_stock(key, "1") for key in "abc"))
+    ((_, command),), (early,) = leader.context.proposed, leader.context.early_keys
+    applied = leader.state.apply(9, command).keys
+    for keys in (early, applied):
+        assert (keys.count(item_key("1")), keys.count(LISTS)) == (3, 1)
+
+
+def leader_with_hold(lasts_ms: int = 1) -> tuple[Leader, shop.SubmitOrder]:
+    """A hold of item 1, which uses item 2, and a confirmation that it outlasts by `lasts_ms`."""
+    leader = Leader(levels.NEWEST)
+    leader.ask(using("2"))
+    leader.commit()
+    leader.submit(cart("hold", "1", hold_seconds=60))
+    leader.commit()
+    confirm = shop.SettleOrder("hold", 1, "confirmed")
+    return leader, shop.SubmitOrder(9, confirm, ORDERS, 1, START + 60_000 - lasts_ms)
+
+
+def using(item: str) -> shop.EditItems:
+    """Make item 1 use only this item."""
+    edit = editing(shop.ItemEdit("1"), {"uses": ((item, 1),)})
+    return batch_of(shop.EditItems(f"uses-{item}", (edit,)))
+
+
+@pytest.mark.parametrize(("used", "extra"), [("2", []), ("3", [item_key("3")])])
+def test_a_confirmation_is_invalidated_early(used: str, extra: list[str]) -> None:
+    """Each item of the hold is named once, even if it is no longer used."""
+    leader, confirmation = leader_with_hold()
+    leader.ask(using(used))
+    leader.commit()
+    leader.receive(confirmation, role="order", replica=1)
+    ((_, command),), early = leader.context.proposed, leader.context.early_keys[-1]
+    assert set(early) >= set(leader.state.apply(9, command).keys) > set()
+    items = sorted(key for key in early if key.startswith(item_key("")))
+    assert items == [item_key("1"), item_key("2"), *extra]
+
+
+@pytest.mark.parametrize(("lasts_ms", "state"), [(0, "confirmed"), (1, "cancelled")])
+def test_a_possible_release_is_not_invalidated_early(lasts_ms: int, state: str) -> None:
+    """It may correct the stock of items that the hold does not have."""
+    leader, attempt = leader_with_hold(lasts_ms)
+    attempt = replace(attempt, request=replace(attempt.request, state=state))
+    leader.receive(attempt, role="order", replica=1)
+    assert leader.context.early_keys[-1] == ()
+
+
+def test_the_lines_of_an_order_include_its_used_items() -> None:
+    """An unknown order counts as one line."""
+    ordering = leader_with_hold()[0].state.ordering
+    assert (ordering.line_count(1), ordering.line_count(2)) == (2, 1)

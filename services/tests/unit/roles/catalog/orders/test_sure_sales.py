@@ -1,0 +1,26 @@
+"""Copies of an item go when a sale is proposed, if it is sure to be one."""
+
+from __future__ import annotations
+
+import json
+
+from emporium._core.contracts.messages.catalog_requests import RequestTake
+from emporium._roles.catalog.service import CatalogService
+from tests.support.fakes.fake_context import Replica
+from tests.support.in_memory.catalog_data import open_catalog, take_stock
+
+ITEM = {"item": "1", "title": "T", "topic": "t", "price": 100, "stock": 3}
+
+
+def test_copies_go_at_the_proposal_only_for_sure_sales() -> None:
+    """Four want one of the last three pieces. Who is refused makes no copy old."""
+    state = open_catalog(json.dumps({"items": [ITEM], "ledger_chain": ""}))
+    service = CatalogService(state)
+    replica = Replica(state, service)
+    for number in (1, 2, 3, 4):
+        take = RequestTake(number, take_stock(f"r{number}"))
+        replica.receive(take, role="order", replica=1)
+    assert [bool(keys) for keys in replica.context.early_keys] == [True, True, True, False]
+    replica.commit()
+    assert state.ledger.length == 3
+    assert not service._under_way

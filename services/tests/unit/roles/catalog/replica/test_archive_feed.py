@@ -1,0 +1,146 @@
+"""The lag and the problems that the catalog's leader reports."""
+
+from types import SimpleNamespace
+from urllib.parse import parse_qsl, urlsplit
+
+import msgspec
+import pytest
+from msgspec.structs import replace
+
+from emporium._core.contracts.messages.archive import ReadRows
+from emporium._core.contracts.messages.failures import NotLeader, Unavailable
+from emporium._core.replication import effects as fx
+from emporium._roles.catalog.replica.archive_feed import ArchiveFeed
+from emporium._tools.admin.archive import source
+from tests.support.in_memory.archived_shop import STORE, Shop
+
+
+class Leader(SimpleNamespace):
+    """The context of a feed whose ledger has three rows."""
+
+    def __init__(self):
+        super().__init__(shop=Shop(), leading=True, group="a", applied=9, leader=1, epoch=1)
+        self.shop.sell(2)
+        self.feed = ArchiveFeed(self.shop.state, STORE)
+        self.feed.tick(self)
+
+    now = clock = property(lambda self: self.shop.now)
+
+    def report(self, rows, problem="", read=fx.READY, **more):
+        return self.serve(ReadRows(rows, 9, report=True, problem=problem, **more), read)
+
+    def serve(self, query, read=fx.READY):
+        steps = self.feed.serve(self, fx.Request(None, query, 0))
+        with pytest.raises(StopIteration) as end:
+            list(steps.send(None) and steps.send(fx.Answer(None, read)))
+        return end.value.value.payload
+
+    def lag(self, after_ms=0):
+        self.shop.now += after_ms
+        self.feed.tick(self)
+        return tuple(map(self.shown, ("lag_seconds", "lag_rows", "problem")))
+
+    def shown(self, name):
+        return self.feed.status().get(f"archive_{name}")
+
+
+def test_the_lag_is_the_age_of_the_oldest_missing_row():
+    """One working archiver is enough."""
+    leader = Leader()
+    leader.report(1)
+    assert leader.lag(500) == (1.5, 2, "")
+    leader.report(3)
+    leader.report(1, "denied")
+    assert leader.lag(500) == (0, 0, "denied")
+
+
+def test_the_lag_grows_without_a_working_archiver():
+    """Also in an idle store, and at a new leader that has never heard of one."""
+    leader = Leader()
+    assert leader.lag(60_000)[:2] == (60, 3)
+    leader.report(3)
+    seconds, rows, problem = leader.lag(40_000)
+    assert (seconds, rows) == (40, 0) and problem
+    leader.report(3, "denied")
+    assert leader.lag(1_000) == (41, 0, "denied")
+
+
+def test_only_a_confirmed_leader_serves_rows():
+    """A stale ledger would look like another history."""
+    leader = Leader()
+    assert isinstance(leader.report(0, read=fx.UNAVAILABLE), Unavailable)
+    leader.leading = False
+    assert isinstance(leader.report(0), NotLeader)
+    assert leader.lag() == (None, None, None)
+
+
+def test_a_problem_shows_until_its_archiver_recovers_or_is_gone():
+    """A working archiver does not hide it."""
+    leader = Leader()
+    leader.report(3, "denied", archiver="a")
+    leader.report(3, "corrupt", archiver="b", uploading=True)
+    leader.report(3, archiver="c")
+    assert leader.lag() == (0, 0, "corrupt; denied") and leader.shown("failing")
+    leader.report(3, archiver="b")
+    assert leader.lag(60_000)[2] not in ("", "denied")
+    leader.report(3, archiver="c")
+    assert leader.lag() == (0, 0, "") and not leader.shown("failing")
+    for number in range(500):
+        leader.report(3, f"problem {number}", archiver=str(number))
+    assert "499" in leader.shown("problem") and len(leader.shown("problem")) < 500
+
+
+def test_archivers_learn_when_an_upload_last_succeeded():
+    """A failed base backup does not stop the uploads."""
+    leader = Leader()
+    leader.lag(7_000)
+    assert leader.report(3, "denied").silent_ms == 7_000
+    assert leader.report(3, "denied", uploading=True).silent_ms == 0
+
+
+def test_a_new_leader_knows_nothing_of_the_archive():
+    """Not even from its own earlier leadership."""
+    leader = Leader()
+    leader.report(3, archiver="a", verified=leader.clock - 9_000)
+    leader.report(3, archiver="b")
+    assert leader.shown("verified_at") == leader.clock - 9_000
+    assert leader.shown("unverified_seconds") == 9
+    for leader.leading in (False, True):
+        leader.lag()
+    assert leader.lag(1_000)[2] and leader.shown("verified_at") is None
+    assert leader.shown("unverified_seconds") == 1
+
+
+def test_each_failure_is_counted_once(monkeypatch):
+    """Even if it is over before its report, and across leaders of this release and of 0.3.0."""
+    first, second, old = Leader(), Leader(), Leader()
+
+    def ask_json(_address, _method, path, *_):
+        given = dict(parse_qsl(urlsplit(path).query))
+        if leader is old and given.keys() - {"after", "last", "report", "problem"}:
+            return 400, {"detail": "unknown parameter; allowed parameters: after, last"}
+        page = leader.serve(msgspec.convert(given, ReadRows, strict=False))
+        return 200, msgspec.to_builtins(replace(page, silent_ms=None) if leader is old else page)
+
+    monkeypatch.setattr(source, "ask_json", ask_json)
+    catalog = source.CatalogLeader(lambda: ["catalog"], str)
+    for leader, failures in ((first, 2), (first, 2), (old, 3), (second, 3)):
+        catalog(ReadRows(3, report=True, archiver="a", failures=failures))
+        assert leader.lag() == (0, 0, "")
+    assert (first.shown("failures"), second.shown("failures")) == (2, 1)
+    second.report(3, "from an archiver of 0.3.0")
+    second.leading = False
+    second.lag()
+    assert second.shown("failures") == 2
+
+
+@pytest.mark.parametrize("shift", [-9_000_000, 9_000_000])
+def test_a_clock_reset_does_not_change_the_lag(shift):
+    """The time of the last check moves with it."""
+    leader = Leader()
+    leader.report(2, verified=(checked := leader.clock))
+    leader.shop.shift_clock(shift)
+    assert leader.lag(2_000) == (2, 2, "")
+    leader.report(3, verified=checked)
+    assert leader.lag(1_000) == (3, 1, "")
+    assert (leader.shown("verified_at"), leader.shown("unverified_seconds")) == (checked + shift, 3)

@@ -1,0 +1,351 @@
+"""Holds and rejections keep their duration when every wall clock steps (PROTOCOL 3.3)."""
+
+from collections import deque
+from itertools import count
+
+import pytest
+
+from emporium._core.contracts.messages.catalog_requests import RegisterOrders
+from emporium._core.contracts.messages.clock import CLOCK_LEVEL, ResetClock
+from emporium._core.contracts.messages.shop_requests import SubmitOrder
+from emporium._core.leases.manager import LeaseManager
+from emporium._core.node.node import Node
+from emporium._core.replication import effects as fx
+from emporium._core.replication.core import Core
+from emporium._core.replication.log.stamps import StampedTime
+from emporium._core.replication.messages import Envelope
+from emporium._core.replication.settings import CoreSettings
+from emporium._core.replication.state import State
+from emporium._roles.catalog.service import CatalogService
+from emporium._roles.catalog.state_machine import CatalogState, data_set
+from tests.support.in_memory.catalog_data import START
+from tests.support.in_memory.wired_shop import ITEMS, cart
+
+TICK_MS, MINUTE_MS, HOUR_MS = 125, 60_000, 3_600_000
+
+
+class Catalog:
+    """A whole group in memory, whose replicas share one machine's clocks."""
+
+    def __init__(self, voters, level=CLOCK_LEVEL, **options):
+        self.now, self.wall_error_ms = 0, 0
+        self.own_errors_ms = {}  # by replica, instead of `wall_error_ms`
+        self._numbers, self.nodes = count(1), {}
+        self.logged_resets = 0
+        data = data_set(ITEMS, level=level)
+        for replica in range(voters):
+            state = CatalogState()
+            settings = CoreSettings("catalog", replica, tuple(range(voters)), data=data)
+            core = Core(settings, state, fx.Durable(f"disk-{replica}"), 0.0, LeaseManager)
+            self.nodes[replica] = Node(core, CatalogService(state, **options))
+        self.run(5_000)
+        self._step(self.leader, fx.Request("r", RegisterOrders("orders", 1, 0, ""), 10_000))
+
+    @property
+    def leader(self):
+        (found,) = (node for node in self.nodes.values() if node.leading)
+        return found
+
+    @property
+    def error_ms(self):
+        """How far cluster time is ahead of real time."""
+        return self.leader.clock + self.leader.service.state.clock_shift - START - self.now
+
+    @property
+    def open_holds(self):
+        return self.leader.status()["open_holds"]
+
+    def order(self, *lines, **options):
+        """Submit a cart, and return its key."""
+        request, deadline = cart(*lines, **options), self.leader.clock + 1_000
+        submitted = SubmitOrder(next(self._numbers), request, "orders", 1, deadline)
+        self._step(self.leader, fx.Pushed("order", 0, (submitted,)))
+        self.run(TICK_MS)
+        return request.request_id
+
+    def reset(self):
+        self.run(1_000)
+        self._step(self.leader, fx.Request("reset", ResetClock(dry_run=False), self.now + 1_000))
+        self.run(TICK_MS)
+
+    def restart(self):
+        """Every replica forgets what it knew about the time."""
+        for node in self.nodes.values():
+            node.core.time = StampedTime(node.core.replica, node.service.state)
+
+    def run(self, ms):
+        for _ in range(ms // TICK_MS):
+            self.now += TICK_MS
+            for node in self.nodes.values():
+                self._step(node)
+
+    def _step(self, node, *events):
+        waiting = deque([(node, events)])
+        while waiting:
+            node, events = waiting.popleft()
+            error_ms = self.own_errors_ms.get(node.replica, self.wall_error_ms)
+            effects = node.step(events, self.now, START + self.now + error_ms)
+            self.logged_resets += sum(each.name == "clock_reset" for each in effects.events)
+            own = node.core.replica
+            messages = [*effects.send_early, *effects.send]
+            if effects.heartbeat:
+                messages += [(peer, effects.heartbeat) for peer in self.nodes if peer != own.id]
+            if effects.persist:
+                waiting.append((node, [fx.Persisted()]))
+            for to, message in messages:
+                if to in self.nodes:
+                    envelope = Envelope(own.group, own.id, own.incarnation, message)
+                    waiting.append((self.nodes[to], [fx.Received(envelope)]))
+
+
+@pytest.fixture(params=[1, 3], ids=["sole voter", "three voters"])
+def catalog(request):
+    """A catalog with a hold of one minute."""
+    found = Catalog(request.param)
+    found.order(("a", 1), hold_seconds=60)
+    assert found.open_holds == 1
+    return found
+
+
+@pytest.mark.parametrize("hours", [1, 48, -1])
+def test_a_step_ends_no_hold_and_no_rejection(catalog, hours):
+    """The hold still expires, within 1% of its duration."""
+    rejected = catalog.order(("b", 2))
+    catalog.wall_error_ms = hours * HOUR_MS
+    catalog.run(59_000)
+    assert catalog.open_holds == 1
+    catalog.run(2_000)
+    assert catalog.open_holds == 0
+    assert catalog.leader.service.state.refusals.find(rejected)
+
+
+@pytest.mark.parametrize("hours", [1, -1])
+def test_time_is_right_again_after_a_corrected_step(catalog, hours):
+    """That takes about as long as the clocks were wrong."""
+    catalog.wall_error_ms = hours * HOUR_MS
+    catalog.run(MINUTE_MS)
+    catalog.wall_error_ms = 0
+    catalog.run(MINUTE_MS + 2_000)
+    assert -250 <= catalog.error_ms <= 0
+
+
+def test_time_converges_on_a_lasting_step(catalog):
+    """Until then, the leader reports the difference."""
+    catalog.wall_error_ms = 1_500
+    catalog.run(1_000)
+    assert catalog.leader.status()["clock_offset_seconds"] == pytest.approx(1.5, abs=0.3)
+    catalog.run(3 * MINUTE_MS)
+    assert 1_250 <= catalog.error_ms <= 1_500
+    assert catalog.leader.status()["clock_offset_seconds"] == pytest.approx(0, abs=0.3)
+
+
+def test_a_suspended_machine_resumes_at_the_right_time(catalog):
+    """The monotonic clock counts the suspension, so the hold has run out."""
+    catalog.now += 8 * HOUR_MS
+    catalog.run(5_000)
+    assert -250 <= catalog.error_ms <= 0
+    assert catalog.open_holds == 0
+
+
+def test_uptime_earns_no_allowance_for_a_step(catalog):
+    """1% of this uptime is more than the step."""
+    catalog.now += 200 * HOUR_MS
+    catalog.run(5_000)
+    catalog.order(("a", 1), hold_seconds=60)
+    catalog.wall_error_ms = HOUR_MS
+    catalog.run(5_000)
+    assert catalog.open_holds == 1
+
+
+def test_a_failover_does_not_adopt_a_step():
+    """The followers saw the clocks before the step."""
+    catalog = Catalog(3)
+    catalog.order(("a", 1), hold_seconds=60)
+    catalog.wall_error_ms = HOUR_MS
+    catalog.run(5_000)
+    del catalog.nodes[catalog.leader.replica]
+    catalog.run(10_000)
+    assert catalog.open_holds == 1
+    assert abs(catalog.error_ms) <= 250
+
+
+def test_a_leader_that_started_after_the_step_adopts_it():
+    """To a new process, a step looks like an outage."""
+    catalog = Catalog(3)
+    catalog.wall_error_ms = HOUR_MS
+    catalog.run(1_000)
+    del catalog.nodes[catalog.leader.replica]
+    catalog.restart()
+    catalog.run(10_000)
+    assert catalog.error_ms == pytest.approx(HOUR_MS, abs=250)
+
+
+@pytest.mark.parametrize("hours", [48, -48])
+def test_a_reset_ends_the_offset_and_no_hold(catalog, hours):
+    """A later step is slewed again."""
+    catalog.wall_error_ms = hours * HOUR_MS
+    catalog.reset()
+    assert catalog.leader.status()["clock_offset_seconds"] == pytest.approx(0, abs=0.3)
+    catalog.wall_error_ms += HOUR_MS
+    catalog.run(57_000)
+    assert catalog.error_ms == pytest.approx(hours * HOUR_MS, abs=1_000)
+    assert catalog.open_holds == 1
+    catalog.run(3_000)
+    assert catalog.open_holds == 0
+
+
+@pytest.mark.parametrize("hours", [48, -48])
+@pytest.mark.parametrize("history", ["lagged", "restarted", "jumped"])
+def test_a_replica_that_missed_the_reset_leads_with_the_new_time(hours, history):
+    """It has `jumped` if it adopted the step as a leader, and nobody heard of that."""
+    catalog = Catalog(3)
+    catalog.order(("a", 1), hold_seconds=60)
+    absent = catalog.nodes.pop(0)
+    catalog.wall_error_ms = hours * HOUR_MS
+    catalog.run(5_000)
+    catalog.reset()
+    catalog.run(10_000)
+    if history == "restarted":
+        absent.core.time = StampedTime(absent.core.replica, absent.service.state)
+    elif history == "jumped":
+        absent.core.time._value += 48 * HOUR_MS
+        absent.core.become(State.FOLLOWER)
+    del catalog.nodes[catalog.leader.replica]
+    catalog.nodes[0] = absent
+    catalog.run(15_000)
+    assert catalog.leader is absent
+    assert catalog.error_ms == pytest.approx(hours * HOUR_MS, abs=500)
+    assert catalog.open_holds == 1
+
+
+@pytest.mark.parametrize(
+    ("clocks", "hours"), [((9, 1, 1), 1), ((-9, 1, 1), 1), ((1, 2, 3), 0), ((-9, 1), 0)]
+)
+def test_a_reset_needs_a_majority_of_equal_clocks(clocks, hours):
+    """The first clock is the leader's. A replica without a clock is down."""
+    catalog = Catalog(3)
+    catalog.nodes.pop(len(clocks), None)
+    catalog.own_errors_ms = {replica: each * HOUR_MS for replica, each in enumerate(clocks)}
+    catalog.reset()
+    assert catalog.error_ms == pytest.approx(hours * HOUR_MS, abs=500)
+
+
+@pytest.fixture(params=[1, 3], ids=["sole voter", "three voters"])
+def following(request):
+    """A catalog that follows its clocks, with a hold of half an hour."""
+    found = Catalog(request.param, follow_clocks=True)
+    found.order(("a", 1), hold_seconds=1_800)
+    return found
+
+
+@pytest.mark.parametrize("minutes", [(10, 60, 0), (480, 540, 480)])
+def test_the_leader_follows_steps_forward_and_their_undoing(minutes):
+    """A hold keeps its duration through all of them."""
+    catalog = Catalog(3, follow_clocks=True)
+    catalog.order(("a", 1), hold_seconds=60)
+    for each in minutes:
+        before_ms, catalog.wall_error_ms = catalog.wall_error_ms, each * MINUTE_MS
+        catalog.run(14_000)
+        assert catalog.error_ms == pytest.approx(before_ms, abs=1_000)
+        catalog.run(2_000)
+        assert catalog.error_ms == pytest.approx(each * MINUTE_MS, abs=1_000)
+    catalog.run(10_000)
+    assert catalog.open_holds == 1
+    catalog.run(3_000)
+    assert (catalog.open_holds, catalog.logged_resets) == (0, 3)
+
+
+def test_undoing_a_step_never_makes_the_shift_negative(following):
+    """Here the clocks end a little behind log time."""
+    for error_ms in (HOUR_MS, -5_000):
+        following.wall_error_ms = error_ms
+        following.run(16_000)
+    assert following.leader.service.state.clock_shift == 0
+
+
+@pytest.mark.parametrize("slept_hours", [0, 8])
+def test_a_clock_that_falls_back_is_reported_and_not_followed(following, slept_hours):
+    """Correcting it during a restart ends no hold. A laptop's sleep looks like a step forward, and
+    does not make a later step back trustworthy."""
+    right_ms = following.wall_error_ms = slept_hours * HOUR_MS
+    following.run(16_000)
+    following.wall_error_ms -= 2 * HOUR_MS
+    following.run(30_000)
+    assert following.error_ms == pytest.approx(right_ms, abs=1_000)
+    assert following.leader.status()["clock_offset_seconds"] == pytest.approx(-7_200, abs=1)
+    following.wall_error_ms = right_ms
+    following.restart()
+    following.run(5_000)
+    assert following.error_ms == pytest.approx(right_ms, abs=500)
+    assert following.open_holds == 1
+
+
+def test_a_boot_in_1970_keeps_the_time_until_ntp_arrives(following):
+    """Cluster time lacks only the outage, and then catches up."""
+    following.restart()
+    following.wall_error_ms = -START
+    following.run(30_000)
+    assert following.error_ms == pytest.approx(0, abs=1_000)
+    following.wall_error_ms = HOUR_MS  # the length of the outage
+    following.run(16_000)
+    assert following.error_ms == pytest.approx(HOUR_MS, abs=500)
+    assert (following.open_holds, following.logged_resets) == (1, 1)
+
+
+@pytest.mark.parametrize("forward_hours", [1, 2])
+def test_a_negative_shift_is_followed_forward_and_not_back(following, forward_hours):
+    """Release 0.6.0 committed such a shift by itself, with the same command as a manual reset."""
+    following.wall_error_ms = -2 * HOUR_MS
+    following.reset()
+    for hours in (forward_hours - 2, -2):
+        following.wall_error_ms = hours * HOUR_MS
+        following.run(20_000)
+        assert following.error_ms == pytest.approx((forward_hours - 2) * HOUR_MS, abs=1_000)
+    assert following.open_holds == 1
+
+
+@pytest.mark.parametrize(
+    ("clocks", "hours"),
+    [((1, 1), 1), ((1, 0, 0), 0), ((0, -1, 0), 0), ((1, 1, 0), 0), ((1, 1, 2), 0), ((0, -1), 0)],
+)
+def test_the_leader_follows_only_if_all_reachable_clocks_agree(clocks, hours):
+    """The first clock is the leader's. A replica without a clock is down."""
+    catalog = Catalog(3, follow_clocks=True)
+    catalog.nodes.pop(len(clocks), None)
+    catalog.own_errors_ms = {replica: each * HOUR_MS for replica, each in enumerate(clocks)}
+    catalog.run(20_000)
+    assert catalog.error_ms == pytest.approx(hours * HOUR_MS, abs=500)
+
+
+@pytest.mark.parametrize("seconds", [(60, 0, 60), (60, 120, 180), (8, 8, 8)])
+def test_brief_and_small_steps_are_only_slewed(seconds):
+    """Each lasts for 10 s."""
+    catalog = Catalog(1, follow_clocks=True)
+    for each in seconds:
+        catalog.wall_error_ms = 1_000 * each
+        catalog.run(10_000)
+    assert abs(catalog.error_ms) <= 500
+
+
+def test_level_6_does_not_follow_the_clocks():
+    """Its release could not read the row."""
+    catalog = Catalog(1, level=6, follow_clocks=True)
+    catalog.wall_error_ms = HOUR_MS
+    catalog.run(20_000)
+    assert abs(catalog.error_ms) <= 500
+
+
+@pytest.mark.parametrize("event", ["failover", "manual reset"])
+def test_an_interrupted_wait_moves_the_time_once(event):
+    """The hold stays open."""
+    catalog = Catalog(3, follow_clocks=True)
+    catalog.order(("a", 1), hold_seconds=60)
+    rows, catalog.wall_error_ms = catalog.leader.status()["ledger_rows"], HOUR_MS
+    catalog.run(14_000)
+    if event == "failover":
+        del catalog.nodes[catalog.leader.replica]
+    else:
+        catalog.reset()
+    catalog.run(20_000)
+    assert catalog.error_ms == pytest.approx(HOUR_MS, abs=500)
+    assert (catalog.leader.status()["ledger_rows"], catalog.open_holds) == (rows + 1, 1)

@@ -1,0 +1,111 @@
+"""`GET /v1/availability`, compared with what the catalog does with an order."""
+
+import pytest
+
+from emporium._core.contracts.messages import shop_requests as shop
+from emporium._core.contracts.rules.extended import batch_of, editing
+from tests.support.in_memory.wired_frontend import CACHE_MODES, WiredFrontend
+from tests.support.in_memory.wired_shop import cancel, cart, confirm, edit, key
+
+
+@pytest.fixture(params=CACHE_MODES)
+def store(request):
+    """Item `b` has 9 units, each of which uses 2 of the 5 units of `a`."""
+    wired = WiredFrontend(request.param)
+    wired.shop.operate(edit("b", stock=9))
+    configure(wired, "b", uses=(("a", 2),))
+    return wired
+
+
+def configure(store, item, **attributes):
+    """Set an item's attributes."""
+    request = batch_of(shop.EditItems(key(), (editing(shop.ItemEdit(item), attributes),)))
+    assert isinstance(store.shop.operate(request), shop.ItemsWritten)
+
+
+def look(store, item="b"):
+    """The availability. A second read agrees, and the catalog sells exactly that many units."""
+    first, second = (store.client.get(f"/v1/availability?items={item}").json for _ in range(2))
+    assert first == second
+    (found,) = first["items"]
+    units, stamp = found["available"], store.shop.catalog.context.clock
+    rejection = store.shop.state.ordering.rejection
+    assert rejection(cart((item, units + 1)), stamp=stamp)
+    assert not units or not rejection(cart((item, units)), stamp=stamp)
+    return units, found["reason"], found["may_return"]
+
+
+def test_items_are_listed_in_the_order_of_the_request(store):
+    """A repeated item is listed once, and used items only if they are named."""
+    for names, expected in (("b,a,b", [("b", 2, 250), ("a", 5, 100)]), ("b", [("b", 2, 250)])):
+        items = store.client.get(f"/v1/availability?items={names}").json["items"]
+        assert [(each["item"], each["available"], each["price"]) for each in items] == expected
+
+
+def test_held_units_may_return_until_they_are_confirmed(store):
+    """Orders of the used item count, too."""
+    assert look(store) == (2, None, False)
+    store.shop.ask(cart(("a", 4), hold_seconds=60))
+    assert look(store) == (0, "out_of_stock", True)
+    store.shop.ask(confirm(1))
+    assert look(store) == (0, "out_of_stock", False)
+    store.shop.ask(cart(("a", 1), hold_seconds=60))  # too few for one unit of `b`
+    assert look(store) == (0, "out_of_stock", False)
+    store.shop.ask(cancel(1))
+    assert look(store) == (2, None, False)
+
+
+def test_only_the_ordered_item_must_be_on_sale(store):
+    """A hall is usually not on sale itself."""
+    configure(store, "a", on_sale=False, sale_ends_at=1)
+    assert (look(store, "a"), look(store)) == ((0, "not_on_sale", False), (2, None, False))
+
+
+def test_the_window_follows_cluster_time_to_the_millisecond(store):
+    """No write marks either end, and the frontend's wall clock is years off."""
+    now = store.shop.catalog.context.clock
+    configure(store, "b", sale_starts_at=now + 60_000, sale_ends_at=now + 120_000)
+    reasons = []
+    for ms in (0, 59_999, 1, 30_000, 29_999, 1, 30_000):
+        store.wait(ms)
+        reasons.append(look(store)[1])
+    assert reasons == [*["sale_not_started"] * 2, *[None] * 3, *["sale_ended"] * 2]
+
+
+def test_a_new_leader_is_asked_for_the_time(store):
+    """Cluster time can jump at a failover."""
+    configure(store, "b", sale_starts_at=store.shop.catalog.context.clock + 60_000)
+    assert look(store)[0] == 0
+    store.shop.wait(60_000)
+    store.connections.heartbeat("catalog", 1, epoch=2, leading=True)
+    assert look(store)[0] == 2
+
+
+@pytest.mark.parametrize(
+    ("store", "calls"), [("frontend", []), ("server", ["cache"])], indirect=["store"]
+)
+def test_a_repeated_read_is_one_cache_lookup(store, calls):
+    """It shares its entries with item reads, also if there is a window."""
+    configure(store, "b", sale_starts_at=1)
+    store.client.get("/v1/availability?items=b")
+    for path in ("/v1/availability?items=a,b", "/v1/items/a"):
+        store.take_calls()
+        assert store.client.get(path).headers["Cache-Status"].endswith("hit")
+        assert store.take_calls() == calls
+
+
+def test_a_used_item_that_a_recovery_lost_closes_the_sale(store):
+    """Orders are rejected for the same reason."""
+    inventory = store.shop.state.inventory
+    inventory.edit(inventory["b"], editing(shop.ItemEdit("b"), {"uses": (("lost", 1),)}))
+    assert look(store) == (0, "not_on_sale", False)
+
+
+def test_invalid_and_unknown_items_are_errors(store):
+    """Neither looks like a sold-out item."""
+    for query in ("", "?items=", "?items=a,", "?items=a&items=b", "?items=a" + ",a" * 25):
+        response = store.client.get(f"/v1/availability{query}")
+        assert (response.status_code, response.json["field"]) == (400, "items")
+    response = store.client.get("/v1/availability?items=a,nope")
+    assert response.status_code == 404
+    assert "nope" in response.json["detail"]

@@ -1,0 +1,24 @@
+"""Resetting cluster time through a frontend."""
+
+from emporium._core.contracts.messages.clock import ClockReport, ClocksDiffer
+from emporium._core.ops.clock import SYSTEM
+from emporium._roles.frontend.routing.sale_clock import MAX_AGE_MS
+from tests.support.in_memory.frontend import OPERATOR
+from tests.support.in_memory.upgrading_frontend import finalized_frontend
+
+
+def test_the_response_outlasts_every_reading_of_the_old_time(monkeypatch):
+    """Availability that is read afterwards therefore uses the new time."""
+    shop = finalized_frontend(ClockReport(9_000, 2_000, 0, 0, (), 0, ()))
+    monkeypatch.setattr(SYSTEM, "sleep_ms", shop.clock.sleep_ms)
+    started = shop.clock.now_ms()
+    assert shop.client.post("/v1/cluster/clock", headers=OPERATOR).json["offset_seconds"] == -7
+    assert shop.clock.now_ms() - started > MAX_AGE_MS
+
+
+def test_clocks_that_disagree_are_named():
+    """The operator can see which machine is wrong."""
+    client = finalized_frontend(ClocksDiffer(((0, 0), (2, 3_600_000)))).client
+    response = client.post("/v1/cluster/clock", headers=OPERATOR)
+    assert response.status_code == 409
+    assert "catalog-2 has 1970-01-01T01:00" in response.json["detail"]

@@ -1,0 +1,92 @@
+"""`/v1/cluster/events`: what a request's thread answers, and what is left for the worker."""
+
+from __future__ import annotations
+
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+
+from emporium._core.contracts.messages.frontend_reports import FrontendReport
+from emporium._core.http.web.feeds import Feed, Follows
+from emporium._core.ops.clock import SYSTEM
+from emporium._roles.frontend.monitor.peers import Peers
+from tests.support.in_memory.frontend import Frontend
+from tests.unit.roles.frontend.api.test_frontend_v1 import is_problem
+
+
+def told(answer: Any) -> str:
+    """What the request's thread has to say, piece by piece."""
+    return str(next(answer.response).decode())
+
+
+def test_events_begin_with_the_cluster_and_replay_what_was_missed(shop: Frontend) -> None:
+    """Server-sent; `Last-Event-ID` is the number of the last change."""
+    shop.connections.heartbeat("catalog", 1, epoch=2, leading=True)
+    shop.live.gather()
+    shop.connections.heartbeat("catalog", 2, epoch=3, leading=True)
+    shop.live.gather()
+    with shop.client.get("/v1/cluster/events", headers={"Last-Event-ID": "1"}) as answer:
+        assert answer.content_type.startswith("text/event-stream")
+        events = told(answer).split("\n\n")
+    assert events[0] == "retry: 1000"
+    assert events[1].startswith("id: 2\nevent: change\ndata: {")
+    assert events[-2].startswith("event: cluster\ndata: {")
+    assert events[-1] == ""
+
+
+def test_a_new_watcher_gets_the_whole_at_once_and_then_changes(shop: Frontend) -> None:
+    """As they happen."""
+    with shop.client.get("/v1/cluster/events") as answer:
+        assert told(answer).startswith("retry: 1000\n\nevent: cluster\ndata: {")
+        with pytest.raises(Follows) as follows:
+            told(answer)
+        viewer = follows.value.viewer
+        shop.connections.heartbeat("catalog", 1, epoch=2, leading=True)
+        shop.live.gather()
+        events = viewer.new_events().decode()
+    assert '"what":"leader","role":"catalog","id":1,"epoch":2,"detail":null' in events
+    assert "event: cluster\ndata: {" in events
+    assert shop.live.feed.viewers == 1  # the end of the request isn't the end of the answer
+    viewer.leave()
+    assert shop.live.feed.viewers == 0
+
+
+def test_the_state_is_made_once_and_only_for_viewers() -> None:
+    """While there are viewers, the publisher's thread makes it."""
+    feed, make = Feed(2), Mock(return_value=b"state")
+    feed.publish_lazily([], make)
+    assert make.call_count == 0
+    assert [feed.enter(None).new_events() for _ in range(2)] == [b"state"] * 2
+    assert make.call_count == 1
+    feed.publish_lazily([], make)
+    assert make.call_count == 2
+
+
+def test_viewers_are_bounded(shop: Frontend) -> None:
+    """503 for one too many, with the time to come back, and a place is free again afterwards."""
+    with shop.client.get("/v1/cluster/events"):
+        answer = shop.client.get("/v1/cluster/events")
+        assert is_problem(answer, 503, "overloaded")
+        assert int(answer.headers["Retry-After"]) >= 1
+        assert shop.client.get("/v1/cluster").status_code == 200
+    with shop.client.get("/v1/cluster/events") as again:
+        assert again.status_code == 200
+
+
+def test_a_frontend_is_shown_from_the_time_that_an_autoscaler_has_started_it(
+    shop: Frontend,
+) -> None:
+    """One that always runs is shown as silent instead."""
+
+    def frontends() -> list[tuple[int, bool]]:
+        rows = shop.client.get("/v1/cluster").get_json()["frontends"]
+        return [(each["id"], each["healthy"]) for each in rows]
+
+    peers = Peers(0, ("h:1", "h:2", "h:3", "h:4"), 1e9, minimum=2)
+    shop.live._parts.observer.peers = peers
+    assert frontends() == [(0, True), (1, False)]
+    peers.receive(FrontendReport(3, 0, 0, 0, 0, 0, 0, 0, ()), SYSTEM.now_ms())
+    assert frontends() == [(0, True), (1, False), (3, True)]
+    peers.disconnected(3)
+    assert frontends() == [(0, True), (1, False)]

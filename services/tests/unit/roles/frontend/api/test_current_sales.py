@@ -1,0 +1,106 @@
+"""`/v1/sales?select=current` finds the open sales and the problems in a large catalog."""
+
+import pytest
+
+from emporium._roles.catalog.items import current_sales
+from tests.support.in_memory.frontend import OPERATOR
+from tests.support.in_memory.wired_frontend import WiredFrontend
+from tests.support.in_memory.wired_shop import cart
+from tests.unit.roles.order.test_conference import HALL, change, create, restart
+
+CLOSED = {"on_sale": False}
+OLD = [f"old-{number}" for number in range(30)]
+
+
+@pytest.fixture
+def frontend(monkeypatch):
+    """Every item is closed, and ten have sold well."""
+    monkeypatch.setattr(current_sales, "BLOCK_ITEMS", 7)
+    made = WiredFrontend()
+
+    def in_steps(request):
+        made.shop.race(request, to=made.shop.catalog)
+        while not made.shop.replies:
+            made.shop.wait(0)
+        return made.shop.replies[0]
+
+    made.shop.operate = in_steps
+    create(made.shop, **dict.fromkeys(OLD, (50, {})))
+    made.shop.ask(cart(*((name, 50 - place) for place, name in enumerate(OLD[:10]))))
+    change(made.shop, **dict.fromkeys(["a", "b", *OLD], CLOSED))
+    return made
+
+
+def listed(frontend, query="select=current"):
+    """The ids in the response, and its number of open items."""
+    sales = frontend.client.get(f"/v1/sales?{query}", headers=OPERATOR).json
+    return [each["item"]["item"] for each in sales["items"]], sales.get("open_items")
+
+
+def test_a_new_event_and_its_overfull_hall_precede_the_best_sellers(frontend):
+    """The default selection stays as released, and the hall outlasts its event."""
+    shop = frontend.shop
+    assert listed(frontend) == (OLD[:10], 0)
+    create(shop, hall=(2, CLOSED), gig=(9, {}))
+    shop.ask(cart(("gig", 3)))
+    assert listed(frontend) == (["gig", *OLD[:10]], 1)
+    change(shop, gig={"uses": HALL})
+    assert listed(frontend) == (["hall", "gig", *OLD[:10]], 1)
+    assert listed(frontend, "") == (OLD[:10], None)
+    change(shop, gig=CLOSED)
+    restart(shop)
+    assert listed(frontend) == (["hall", *OLD[:10]], 0)
+
+
+def test_a_window_opens_and_ends_without_an_edit(frontend):
+    """A scheduled sale is listed, but is not counted as open."""
+    now = frontend.shop.catalog.context.clock
+    window = {"sale_starts_at": now + 100, "sale_ends_at": now + 200}
+    create(frontend.shop, gig=(9, window))
+    for first, count in (("gig", 0), ("gig", 1), (OLD[0], 0)):
+        names, found = listed(frontend)
+        assert (names[0], found) == (first, count)
+        frontend.wait(100)
+
+
+def test_long_lists_keep_the_overfull_and_the_newest_items(frontend):
+    """Thirty halls have uncounted units, and only the oldest of them is overfull."""
+    shop, gigs = frontend.shop, [f"gig-{number}" for number in range(30)]
+    create(shop, **{f"hall-{name}": (place, CLOSED) for place, name in enumerate(gigs)})
+    create(shop, **dict.fromkeys(gigs, (9, {})))
+    shop.ask(cart(*((name, 1) for name in gigs)))
+    change(shop, **{name: {"uses": ((f"hall-{name}", 1),)} for name in gigs})
+    names, count = listed(frontend)
+    assert (names[:2], count) == (["hall-gig-0", "hall-gig-29"], 30)
+    assert [name for name in names if name in gigs] == gigs[:9:-1]
+
+
+def test_only_an_edited_block_is_read_again(frontend):
+    """Each block takes a step of its own, and orders cost none."""
+    shop = frontend.shop
+
+    def steps():
+        return len(list(shop.state.inventory.current_sales.find(0, lambda: None)))
+
+    assert steps() == 5
+    change(shop, a={"on_sale": True})
+    assert steps() == 1
+    shop.ask(cart(("a", 1)))
+    assert steps() == 0
+
+
+@pytest.mark.parametrize("query", ["select=all", "select=current&items=a"])
+def test_the_selection_is_validated(frontend, query):
+    """It excludes `items`."""
+    assert frontend.client.get(f"/v1/sales?{query}", headers=OPERATOR).json["field"] == "select"
+
+
+@pytest.mark.parametrize(("level", "occupied"), [(6, None), (7, 2)])
+def test_a_room_without_a_capacity_reports_its_guests(level, occupied):
+    """Three have moved out and two in. Staff see this before they convert the room."""
+    frontend = WiredFrontend(level=level)
+    create(frontend.shop, hall=(9, CLOSED), gig=(9, {"uses": HALL}))
+    frontend.shop.ask(cart(("gig", 3), ("a", 2)))
+    change(frontend.shop, gig={"uses": ()}, a={"uses": HALL})
+    (hall,) = frontend.client.get("/v1/sales?items=hall", headers=OPERATOR).json["items"]
+    assert (hall["sold"], hall.get("occupied")) == (3, occupied)

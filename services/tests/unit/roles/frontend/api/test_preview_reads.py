@@ -1,0 +1,83 @@
+"""What `/v1/item-preview` reads, and which bodies it accepts."""
+
+import pytest
+
+from emporium._core.http.server.batch_bodies import DEFAULT_BODY_BYTES
+from emporium._core.replication.feature_levels import levels
+from tests.support.in_memory.frontend import OPERATOR
+from tests.support.in_memory.wired_frontend import WiredFrontend
+
+
+class Store:
+    """Has the room `hall`, whose seats are the items `seat0`, `seat1` and so on."""
+
+    def __init__(self, seats, level=levels.NEWEST):
+        self.frontend = WiredFrontend(level=level, body_bytes=DEFAULT_BODY_BYTES)
+        hall = {"item": "hall", "price": 0, "stock": seats, "on_sale": False}
+        assert self.post("/v1/items", items=[hall, *tickets("seat", seats)]).status_code == 201
+
+    def post(self, path, **body):
+        """The response to a JSON body."""
+        return self.frontend.client.post(path, json=body, headers=OPERATOR)
+
+    def preview(self, **body):
+        """The response to a preview."""
+        return self.post("/v1/item-preview", **body)
+
+    def calls(self, change):
+        """The number of calls to the replicas for a preview of one change."""
+        self.frontend.take_calls()
+        assert self.preview(change=[change]).status_code == 200
+        return len(self.frontend.take_calls())
+
+
+def tickets(prefix, count):
+    """New items that use the hall."""
+    values = {"title": "A seat in the stalls", "price": 900, "stock": 1, "uses": {"hall": 1}}
+    return [{"item": f"{prefix}{number}", **values} for number in range(count)]
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"item": "seat0", "price": 5},
+        {"item": "seat0", "title": "A1", "topic": "stalls", "limit_per_customer": 1},
+        {"item": "seat0", "on_sale": False},
+        {"item": "seat0", "restock": 1},
+        {"item": "hall", "title": "Main hall"},
+    ],
+)
+def test_a_change_that_affects_no_other_seat_reads_none(change):
+    """A large room takes as many calls as a room with one seat."""
+    assert Store(300).calls(change) == Store(1).calls(change)
+
+
+def test_a_change_of_the_room_still_reaches_every_seat():
+    """The batch begins with a change that needs no other seat."""
+    changes = [{"item": "seat0", "price": 5}, {"item": "hall", "restock": -300}]
+    available = Store(300).preview(change=changes).json["available"]
+    assert {name for name, units in available.items() if units["new"] == 0} == {
+        "hall",
+        *(each["item"] for each in tickets("seat", 300)),
+    }
+
+
+def test_the_largest_batches_have_a_preview():
+    """Both bodies exceed the usual limit."""
+    store, new = Store(1), tickets("new", 1000)
+    assert len(store.preview(create=new).json["changes"]) == 1000
+    assert store.post("/v1/items", items=new).status_code == 201
+    edits = [{"item": each["item"], "title": 60 * "x", "restock": 1} for each in new]
+    assert len(store.preview(change=edits).json["changes"]) == 1000
+
+
+@pytest.mark.parametrize("level", [5, levels.NEWEST])
+@pytest.mark.parametrize("name", ["hall", "seat0"])
+def test_an_existing_id_cannot_be_created(level, name):
+    """The write would be rejected, even if the rest of its batch is new."""
+    store, goods = Store(1, level), {"price": 1, "stock": 1}
+    new = [{"item": f"new{number}", **goods} for number in range(150)]
+    assert store.preview(create=new).status_code == 200
+    rejected = store.preview(create=[*new, {"item": name, **goods}])
+    assert (rejected.status_code, rejected.json["field"]) == (400, "item")
+    assert name in rejected.json["detail"]

@@ -1,0 +1,150 @@
+"""Changes from an encoder that writes null for each unset field, as older Go clients do."""
+
+import pytest
+
+from emporium._core.replication.feature_levels import levels
+from emporium._roles.editions import OURS, find_edition
+from emporium._roles.frontend.api.openapi.document import document
+from tests.support.in_memory.frontend import OPERATOR
+from tests.support.in_memory.wired_frontend import WiredFrontend
+
+RULES = {
+    "limit_per_customer": 2,
+    "uses": {"hall": 1},
+    "sale_starts_at": "2040-03-01T10:00:00.000Z",
+    "sale_ends_at": "2040-04-01T10:00:00.000Z",
+    "capacity": 8,
+}
+WINDOW = {name: RULES[name] for name in ("sale_starts_at", "sale_ends_at")}
+OLD_RULES = {name: value for name, value in RULES.items() if name != "capacity"}
+UNSET_0_3 = dict.fromkeys(["price", "restock", "stock", "title", "topic", "on_sale", *OLD_RULES])
+UNSET_0_4 = UNSET_0_3 | dict.fromkeys(["deduct_earlier_sales", "if_revision"])
+UNSET = UNSET_0_4 | {"capacity": None}
+ROUTES = {
+    "single": lambda item, body: ("PATCH", f"/v1/items/{item}", body),
+    "batch": lambda item, body: ("PATCH", "/v1/items", {"items": _batch(item, body)}),
+    "preview": lambda item, body: ("POST", "/v1/item-preview", {"change": _batch(item, body)}),
+}
+every_route = pytest.mark.parametrize("route", ROUTES)
+
+
+def _batch(item, body):
+    return [{"item": "a", "price": 7}, {"item": item, **body}]
+
+
+class Shop:
+    """Has the ticket `early` with these rules, and the goods `a` and `b` without any."""
+
+    def __init__(self, level=levels.NEWEST, **rules):
+        self._client = WiredFrontend(level=level).client
+        size = "capacity" if "capacity" in rules else "stock"
+        items = [{"item": "hall", "price": 0, size: 10}, {"item": "early", "price": 1, size: 8}]
+        items[1] |= rules
+        assert self._send("POST", "/v1/items", {"items": items}).status_code == 201
+
+    def _send(self, method, path, body=None):
+        return self._client.open(path, method=method, json=body, headers=OPERATOR)
+
+    def change(self, route, item, body):
+        """The response to a change."""
+        return self._send(*ROUTES[route](item, body))
+
+    def items(self):
+        """All items by id."""
+        return {each["item"]: each for each in self._send("GET", "/v1/items").json["items"]}
+
+    def rules(self):
+        """The rules that the ticket has."""
+        return {name: value for name in RULES if (value := self.items()["early"].get(name))}
+
+
+@every_route
+@pytest.mark.parametrize("unset", [UNSET_0_3, UNSET_0_4, UNSET], ids=["0.3", "0.4", "0.5"])
+def test_a_change_that_would_lose_rules_is_rejected(route, unset):
+    """That includes a change of a rule, and nothing in the batch is written."""
+    shop = Shop(**RULES)
+    before = shop.items()
+    for given in ({}, {"price": 150}, {"limit_per_customer": 3}, {"capacity": 5}, WINDOW):
+        response = shop.change(route, "early", unset | given)
+        assert response.status_code == 400, given
+        prefix, _, name = response.json["field"].rpartition(".")
+        assert (prefix, name in RULES) == ("" if route == "single" else "items[1]", True)
+    assert shop.items() == before
+
+
+@every_route
+def test_a_room_keeps_its_capacity_and_a_ticket_its_room(route):
+    """Each would lose a single rule. The ticket's own limit is set to the value that it has."""
+    shop = Shop(capacity=8, uses={"hall": 1})
+    assert shop.change(route, "hall", UNSET | {"title": "Hall"}).status_code == 400
+    assert shop.change(route, "early", UNSET | {"capacity": 8}).status_code == 400
+
+
+def test_a_sale_window_that_is_sent_again_keeps_the_room():
+    """A script sets both times on every run, and knows nothing of the room."""
+    shop = Shop(uses={"hall": 1}, **WINDOW)
+    assert shop.change("single", "early", UNSET | WINDOW).status_code == 400
+
+
+@pytest.mark.parametrize("level", [5, 6])
+def test_rules_are_kept_before_an_upgrade_is_finalized(level):
+    """Such a store reads items in another way."""
+    shop = Shop(level, **OLD_RULES)
+    assert shop.change("single", "early", UNSET | {"price": 150}).status_code == 400
+    assert shop.change("single", "b", UNSET_0_3 | {"price": 150}).status_code == 200
+    assert shop.rules() == OLD_RULES
+
+
+@every_route
+def test_nulls_that_remove_nothing_are_accepted(route):
+    """The item has no rules, or the change repeats those that it has."""
+    shop = Shop(capacity=8, uses={"hall": 1})
+    for item, rules in (("b", {}), ("early", shop.rules())):
+        assert shop.change(route, item, UNSET | rules | {"price": 150}).status_code == 200
+        assert route == "preview" or shop.items()[item]["price"] == 150
+
+
+@every_route
+@pytest.mark.parametrize(
+    ("body", "removed"),
+    [
+        (dict.fromkeys(RULES), RULES),
+        (dict.fromkeys(RULES) | {"price": 5, "stock": 3, "if_revision": None}, RULES),
+        ({"uses": None, "title": None, "price": 5}, ["uses"]),
+        (UNSET | RULES | {"uses": {}}, ["uses"]),
+        (UNSET | RULES | dict.fromkeys(WINDOW), WINDOW),
+        *((UNSET | RULES | {name: None}, [name]) for name in RULES),
+    ],
+)
+def test_a_deliberate_removal_works(route, body, removed):
+    """The last cases are from a client that sends every field, and has copied the other rules."""
+    shop = Shop(**RULES)
+    assert shop.change(route, "early", body).status_code == 200
+    assert route == "preview" or shop.rules().keys() == RULES.keys() - removed
+
+
+@every_route
+def test_an_unknown_item_is_not_found(route):
+    """It has no rules to lose."""
+    assert Shop().change(route, "none", UNSET | {"price": 1}).status_code == 404
+
+
+@pytest.mark.parametrize("name", OURS)
+def test_the_document_suits_oapi_codegen(name):
+    """`make test-go` runs the generator itself, but CI does not."""
+    parts = document(find_edition(name))["components"]
+    assert not parts["schemas"].keys() & parts["parameters"].keys()
+    for schema in map(parts["schemas"].get, ("ItemChange", "BatchedItemChange")):
+        omitted = {name for name, each in schema["properties"].items() if each.get("x-omitempty")}
+        assert omitted == schema["properties"].keys() - {"item"}
+
+
+def test_an_edition_may_refer_to_the_former_parameter(monkeypatch):
+    """The document of 0.6.0 named it `Item`."""
+    text = """paths: {"/x/{item}": {get: {responses: {},
+      parameters: [{$ref: "#/components/parameters/Item"}]}}}"""
+    edition = find_edition("shop")
+    monkeypatch.setattr(type(edition), "openapi", lambda _: text)
+    found = document(edition)
+    [parameter] = found["paths"]["/x/{item}"]["get"]["parameters"]
+    assert found["components"]["parameters"][parameter["$ref"].split("/")[-1]]["name"] == "item"

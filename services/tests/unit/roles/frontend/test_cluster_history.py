@@ -1,0 +1,242 @@
+"""Frontends that keep one history together: one of them starts, another dies, all show the same."""
+
+from __future__ import annotations
+
+import pytest
+
+from emporium._core.contracts.messages.frontend_reports import FrontendReport, ShowHistory
+from emporium._core.ops.clock import ManualClock
+from emporium._core.ops.errors import Unreachable
+from emporium._roles.frontend.monitor.checks import Verdict
+from emporium._roles.frontend.monitor.history import WINDOW_MS, ObservedChange
+from emporium._roles.frontend.monitor.observer import REPORT_MS, ClusterObserver
+from emporium._roles.frontend.monitor.peers import Peers
+from emporium._roles.frontend.monitor.sales_meter import SalesMeter
+from emporium._roles.frontend.routing.cluster_client import ClusterClient
+from emporium._roles.frontend.routing.view import ClusterView
+from tests.support.fakes.fake_store import FakeStore
+from tests.support.fakes.fakes import FakeConnections
+
+ADDRESSES = {"catalog": ("h:8001", "h:8002", "h:8003"), "order": ("h:8011", "h:8012", "h:8013")}
+
+
+class Frontend:
+    """One frontend: its observer, and its link to the others."""
+
+    def __init__(self, world: World, replica: int) -> None:
+        self.world, self.replica = world, replica
+        self.connections = FakeConnections(FakeStore())
+        cluster = ClusterClient(ClusterView(ADDRESSES, 1e9), self.connections, world.clock)
+        self.meter = SalesMeter(world.clock)
+        self.peers = Peers(replica, ("h:8000", "h:8010", "h:8020"), 1_000.0)
+        self.verdict = Verdict()
+        self.observer = ClusterObserver(
+            *(cluster, self.meter, self.peers, self, lambda: self.verdict, world.clock)
+        )
+
+    def send(self, replica: int, report: FrontendReport) -> None:
+        """Reports arrive at once."""
+        if replica in self.world.frontends:
+            self.world.frontends[replica].peers.receive(report, self.world.clock.now_ms())
+
+    def fetch(self, replica: int, wanted: ShowHistory, timeout_ms: float) -> object:
+        """So do histories."""
+        if replica not in self.world.frontends:
+            raise Unreachable(f"nothing within {timeout_ms} ms", sent=False)
+        return self.world.frontends[replica].observer.part(wanted.after)
+
+    def changes(self) -> list[tuple[int, str, int]]:
+        """Number, kind and process of each change."""
+        return [(each.number, each.what, each.replica) for each in self.observer.history.changes]
+
+
+class World:
+    """Frontends on one clock that all hear the same replicas."""
+
+    def __init__(self, *running: int) -> None:
+        self.clock = ManualClock()
+        self.frontends: dict[int, Frontend] = {}
+        for replica in running:
+            self.start(replica)
+
+    def start(self, replica: int) -> Frontend:
+        """Start a frontend, which hears every replica for the first time."""
+        made = self.frontends[replica] = Frontend(self, replica)
+        made.connections.heartbeat_all()
+        return made
+
+    def run(self, ms: float) -> None:
+        """Let the time pass."""
+        for _ in range(int(ms / REPORT_MS)):
+            self.clock.advance(REPORT_MS)
+            for frontend in self.frontends.values():
+                frontend.observer.tick()
+
+    def lead(self, replica: int, epoch: int) -> None:
+        """Another catalog leads."""
+        for frontend in self.frontends.values():
+            frontend.connections.heartbeat("catalog", replica, leading=True, epoch=epoch)
+
+
+def test_the_first_start_is_no_news_and_is_known() -> None:
+    """The history begins with a store that works."""
+    world = World(0, 1)
+    world.run(3_000)
+    first = world.frontends[0].observer
+    assert world.frontends[0].changes() == []
+    known = {(each.what, each.role, each.replica) for each in first.history.known()}
+    assert ("leader", "catalog", 0) in known
+    assert ("healthy", "frontend", 1) in known
+
+
+def test_every_frontend_has_the_same_changes() -> None:
+    """With the same numbers and times."""
+    world = World(0, 1)
+    world.run(3_000)
+    world.lead(1, 2)
+    world.run(1_000)
+    first, second = (world.frontends[each].observer for each in (0, 1))
+    assert world.frontends[0].changes() == [(1, "leader", 1)]
+    assert list(first.history.changes) == list(second.history.changes)
+    assert first.part(0) == second.part(0)
+
+
+def test_a_frontend_that_starts_takes_the_history_over() -> None:
+    """Its own start adds one change, at the others: it is there."""
+    world = World(0)
+    world.run(3_000)
+    world.lead(1, 2)
+    world.run(5_000)
+    late = world.start(1)
+    late.connections.heartbeat("catalog", 1, leading=True, epoch=2)
+    world.run(2_000)
+    assert late.changes() == [(1, "leader", 1), (2, "healthy", 1)]
+    assert late.observer.part(0) == world.frontends[0].observer.part(0)
+
+
+def test_when_the_historian_dies_the_next_oldest_continues() -> None:
+    """Nothing is there twice, nothing is missing, numbers go on."""
+    world = World(0)
+    world.run(250)
+    world.start(1)
+    world.run(250)
+    world.start(2)
+    world.run(3_000)
+    world.lead(1, 2)
+    world.run(500)
+    del world.frontends[0]
+    world.lead(2, 3)
+    world.run(3_000)
+    expected = [(1, "leader", 1), (2, "leader", 2), (3, "silent", 0)]
+    assert world.frontends[1].changes() == expected
+    assert world.frontends[2].changes() == expected
+    world.start(0)  # again, as the youngest: it keeps no history
+    world.run(2_000)
+    assert world.frontends[0].changes() == [*expected, (4, "healthy", 0)]
+
+
+def test_what_is_old_is_forgotten_but_not_who_led() -> None:
+    """The first bar of a timeline needs it; numbers go on."""
+    world = World(0)
+    world.run(3_000)
+    world.lead(1, 2)
+    world.run(1_000)
+    world.run(WINDOW_MS + 1_000)
+    history = world.frontends[0].observer.history
+    assert not history.changes
+    leaders = [each for each in history.known() if each.what == "leader"]
+    assert {(each.role, each.replica) for each in leaders} == {("catalog", 1), ("order", 0)}
+    world.lead(2, 3)
+    world.run(1_000)
+    assert world.frontends[0].changes() == [(2, "leader", 2)]
+
+
+def test_the_store_has_stopped_while_customers_wait() -> None:
+    """Wherever they wait, every frontend says so; and it ends with the first purchase."""
+    world = World(0, 1)
+    world.run(3_000)
+    first, second = (world.frontends[each] for each in (0, 1))
+    with first.meter.purchase():
+        world.run(250)
+    with first.meter.purchase():
+        since = world.clock.stamp_ms()
+        world.run(2_000)
+        assert first.observer.stopped_since() == since
+        assert second.observer.stopped_since() == since
+        assert second.observer.gap_seconds() == {"gap_seconds": 2.0, "longest_gap_seconds": 2.0}
+    world.run(500)
+    assert first.observer.stopped_since() is None
+    assert second.observer.stopped_since() is None
+    world.run(4_000)
+    assert second.observer.gap_seconds() == {"gap_seconds": 0.0, "longest_gap_seconds": 2.0}
+
+
+def test_every_frontend_counts_what_any_has_lost() -> None:
+    """Each has looked for the purchases that it has acknowledged itself. All together are as fresh
+    as the oldest check; one that has never checked is as old as its frontend."""
+    world = World(0, 1, 2)
+    first, second, third = world.frontends.values()
+    started = world.clock.stamp_ms()
+    world.run(3_000)
+    now = world.clock.stamp_ms()
+    assert first.observer.checks() == Verdict()
+    first.verdict = Verdict(1, 0, 0, replicas_equal=True, at=now)
+    second.verdict = Verdict(2, 0, 0, replicas_equal=True, at=now - 700)
+    world.run(500)
+    assert first.observer.checks() == Verdict(3, 0, 0, replicas_equal=True, at=started)
+    third.verdict = second.verdict
+    world.run(500)
+    assert first.observer.checks() == Verdict(5, 0, 0, replicas_equal=True, at=now - 700)
+
+
+def test_other_sources_add_to_the_history() -> None:
+    """A kill by the supervisor, with the time that it knows."""
+    world = World(0)
+    world.run(3_000)
+    at = world.clock.stamp_ms() - 20
+    world.frontends[0].observer.observe([ObservedChange(at, "kill", "order", 2)])
+    world.run(500)
+    (change,) = world.frontends[0].observer.history.changes
+    assert (change.at, change.what, change.replica) == (at, "kill", 2)
+
+
+def test_a_group_without_a_leader_is_logged_as_that(caplog: pytest.LogCaptureFixture) -> None:
+    """Not as a replica with the id -1."""
+    world = World(0)
+    connections = world.frontends[0].connections
+    with caplog.at_level("INFO", "emporium"):
+        for replica in range(3):
+            connections.heartbeat("catalog", replica, leading=False, epoch=1)
+    logged = [(each.getMessage(), vars(each)["fields"]) for each in caplog.records]
+    assert ("no leader", {"of": "catalog"}) in logged
+
+
+@pytest.mark.parametrize("step_ms", [-3_600_000, -8_000, 60_000, 3_600_000])
+def test_statistics_go_on_after_a_clock_step(step_ms: int) -> None:
+    """The step happens during a purchase, and is no downtime. A later outage is."""
+    world = World(0, 1)
+    first, clock = world.frontends[0], world.clock
+
+    def sell(per_tick: int) -> None:
+        for _ in range(32):
+            for frontend in [*world.frontends.values()] * per_tick:
+                with frontend.meter.purchase():
+                    frontend.meter.read()
+            world.run(REPORT_MS)
+
+    sell(1)
+    world.lead(1, 2)
+    sell(1)
+    with first.meter.purchase():
+        clock.set_stamp(clock.stamp_ms() + step_ms)
+    sell(2)
+    assert first.observer.sales.figures()["purchases_per_second"] == 16
+    assert not any(first.observer.gap_seconds().values())
+    changes, late = first.changes(), world.start(2)
+    with first.meter.purchase():
+        world.run(2_000)
+        assert late.observer.stopped_since() == clock.stamp_ms() - 2_000
+    assert late.changes()[:-1] == changes
+    part = late.observer.part(0)
+    times = [each.at for each in (*part.known, *part.changes, *part.seconds)]
+    assert max(part.began, *times) <= clock.stamp_ms()

@@ -1,0 +1,239 @@
+"""What a page of another site must not do, at every role; and programs go on as ever."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable
+
+import pytest
+from flask.testing import FlaskClient
+
+from emporium._core.http.web import cross_site, web
+from emporium._core.ops.config.settings import read
+from tests.support.in_memory.frontend import OPERATOR, make_frontend
+from tests.unit.roles.cache import test_cache_routes as test_cache
+from tests.unit.roles.catalog import test_catalog_routes as test_catalog
+from tests.unit.roles.frontend.api.test_frontend_v1 import is_problem
+from tests.unit.roles.order import test_order_routes as test_order
+
+SITE, ORIGIN, REFERER = "Sec-Fetch-Site", "Origin", "Referer"
+FOREIGN = [
+    *({SITE: site} for site in ("cross-site", "same-site", "", "same-origin, cross-site")),
+    *({ORIGIN: origin} for origin in ("http://other.example", "null", "http://localhost:81", "")),
+    {ORIGIN: "ftp://localhost"},
+    {REFERER: "https://other.example/page"},
+    {SITE: "cross-site", ORIGIN: "http://localhost"},
+]
+OWN: list[dict[str, str]] = [
+    {},
+    {SITE: "same-origin"},
+    {SITE: "none"},
+    {ORIGIN: "http://localhost"},
+    {ORIGIN: "HTTPS://LOCALHOST", REFERER: "https://localhost/"},
+]
+CHANGING = {
+    "frontend": {"/buy", "/buy/<number>"},
+    "catalog": {"/update", "/shutdown", "/recover"},
+    "order": {"/buy"},
+    "cache": {"/invalidate_cache"},
+}
+"""The routes that change something at a GET."""
+LOOKING = {
+    "frontend": {
+        *("/", "/lookup", "/lookup/<number>", "/search", "/search/<rest:topic>", "/v1/items"),
+        *("/v1/items/<item>", "/v1/orders", "/v1/orders/<number>", "/v1/purchases/<request_id>"),
+        *("/v1/cluster", "/v1/cluster/events", "/v1/cluster/history", "/v1/openapi.json"),
+        *("/page/<rest:file>", "/v1/ledger", "/v1/audit", "/v1/scenarios", "/v1/cluster/upgrade"),
+        "/v1/cluster/clock",
+        "/v1/cluster/resume-sales",
+        "/v1/availability",
+        "/v1/item-export",
+        "/v1/item-writes/<request_id>",
+        *("/v1/events", "/v1/access", "/v1/sales", "/v1/orders.csv", "/v1/orders/<number>/history"),
+    },
+    "catalog": {"/query_by_item", "/query_by_topic", "/v1/digest", "/v1/faults", "/v1/status"},
+    "order": {"/v1/digest", "/v1/faults", "/v1/status"},
+    "cache": {"/lookup", "/search", "/v1/status"},
+}
+"""Those that only look: a new route is put into one of the two, on purpose."""
+
+
+def frontend() -> FlaskClient:
+    """With the operators' routes open, as under `--faults`."""
+    return make_frontend(faults=True).client
+
+
+ROLES: dict[str, Callable[[], FlaskClient]] = {
+    "frontend": frontend,
+    "catalog": lambda: test_catalog.make(faults=True)[0],
+    "order": lambda: test_order.make()[0],
+    "cache": lambda: test_cache.Cache().client,
+}
+
+
+def example(rule: str) -> str:
+    """A path by this rule."""
+    path = rule.replace("<number>", "1").replace("<item>", "1")
+    return path.replace("<request_id>", "a" * 16).replace("<rest:topic>", "t")
+
+
+def gets(client: FlaskClient) -> set[str]:
+    """The rules that take GET."""
+    rules = client.application.url_map.iter_rules()
+    return {rule.rule for rule in rules if "GET" in (rule.methods or ())}
+
+
+@pytest.mark.parametrize("headers", FOREIGN, ids=str)
+@pytest.mark.parametrize("role", ROLES)
+def test_another_sites_page_changes_nothing(role: str, headers: dict[str, str]) -> None:
+    """403 for every method but those that look, and for the GET routes of the seeds that do
+    something, whatever the operators' routes are open to."""
+    client = ROLES[role]()
+    asked = 0
+    for rule in client.application.url_map.iter_rules():
+        path = example(rule.rule)
+        for method in sorted((rule.methods or set()) - {"HEAD"}):
+            if method == "GET" and rule.rule not in CHANGING[role]:
+                continue
+            answer = client.open(path, method=method, headers=headers)
+            assert is_problem(answer, 403, "forbidden"), (method, path, answer.get_data())
+            assert answer.get_json()["definite"] is True
+            asked += 1
+    assert asked >= len(CHANGING[role])
+
+
+@pytest.mark.parametrize("role", ROLES)
+def test_each_route_that_changes_something_at_a_get_is_known_as_one(role: str) -> None:
+    """A GET that only looks is let through from anywhere: browsers follow links. A new route must
+    be one of the two kinds."""
+    client = ROLES[role]()
+    refused, all_rules = set(), gets(client)
+    for rule in all_rules - {"/v1/cluster/events"}:
+        if client.get(example(rule), headers={SITE: "cross-site"}).status_code == 403:
+            refused.add(rule)
+    assert refused == CHANGING[role]
+    assert all_rules - refused == LOOKING[role]
+
+
+@pytest.mark.parametrize("role", ROLES)
+def test_every_answer_ends_with_a_newline(role: str) -> None:
+    """Whatever it is: terminals and line-wise programs want it so."""
+    client = ROLES[role]()
+    for rule in gets(client) - {"/v1/cluster/events"}:
+        answer = client.get(example(rule))
+        assert answer.data.endswith(b"\n"), rule
+        assert answer.headers["Content-Length"] == str(len(answer.data))
+        assert not answer.data.endswith(b"\n\n"), rule
+
+
+@pytest.mark.parametrize("role", ROLES)
+def test_no_method_is_answered_that_the_documents_dont_tell_of(role: str) -> None:
+    """405 with those that are."""
+    client = ROLES[role]()
+    known: dict[str, set[str]] = defaultdict(set)
+    for rule in client.application.url_map.iter_rules():
+        known[rule.rule] |= rule.methods or set()
+    for path, methods in known.items():
+        for method in {"OPTIONS", "PUT", "DELETE", "TRACE"} - methods:
+            answer = client.open(example(path), method=method, headers=OPERATOR)
+            assert is_problem(answer, 405, "method-not-allowed"), (method, path)
+            assert set(answer.headers["Allow"].split(", ")) == methods
+
+
+class BrokenError(Exception):
+    """No client sends it on purpose."""
+
+
+@pytest.mark.parametrize("role", ROLES)
+def test_a_look_that_breaks_has_done_nothing(role: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """500 is definite for what can't change anything, and for nothing else."""
+    client = ROLES[role]()
+    views = client.application.view_functions
+
+    def broken(name: str) -> Callable[..., object]:
+        def view(**_: object) -> object:
+            if name in changing:
+                web.changes_something()
+            raise BrokenError
+
+        return view
+
+    rules = {rule.endpoint: rule for rule in client.application.url_map.iter_rules()}
+    changing = {name for name, rule in rules.items() if rule.rule in CHANGING[role]}
+    for name in views:
+        monkeypatch.setitem(views, name, broken(name))
+    for name, rule in rules.items():
+        method = "GET" if "GET" in (rule.methods or ()) else "POST"
+        if method in (rule.methods or ()):
+            answer = client.open(example(rule.rule), method=method)
+            assert is_problem(answer, 500, "internal")
+            looks = method == "GET" and name not in changing
+            assert answer.get_json()["definite"] is looks, rule
+
+
+def test_a_page_without_a_name_to_compare_with_is_another_sites() -> None:
+    """Old programs send no Host; a browser that sends an Origin does."""
+    assert cross_site.foreign_page({"HTTP_ORIGIN": "null"}) == ORIGIN
+    assert cross_site.foreign_page({}) == ""
+
+
+@pytest.mark.parametrize("headers", OWN, ids=str)
+def test_programs_the_shops_own_page_and_typed_addresses_buy(headers: dict[str, str]) -> None:
+    """The seeds' programs send no such header."""
+    shop = make_frontend()
+    assert shop.client.get("/buy?item_number=1", headers=headers).get_json() == {
+        "result": "Success"
+    }
+    assert len(shop.store.sales) == 1
+
+
+@pytest.mark.parametrize(
+    ("host", "ours"),
+    [
+        *((name, True) for name in ("localhost", "localhost:8000", "LocalHost", "a.localhost:1")),
+        *((name, True) for name in ("127.0.0.1", "127.9.9.9:80", "[::1]", "[::1]:8000", "shop:1")),
+        *((name, False) for name in ("other.example", "other.example:8000", "127.0.0.1.example")),
+        *(
+            (name, False)
+            for name in ("", "[::1]x.example", "localhost.example", "10.0.0.1", "[::2]:1", "shop.x")
+        ),
+    ],
+)
+def test_on_this_machine_the_shop_answers_to_its_own_names_alone(host: str, *, ours: bool) -> None:
+    """A page can give its name the address 127.0.0.1; then nothing else tells it from the shop."""
+    environ = {"HTTP_HOST": host}
+    assert cross_site.foreign_host(environ, frozenset({"shop"})) is not ours
+    assert not cross_site.foreign_host(environ, None)
+    assert not cross_site.foreign_host({}, frozenset())
+
+
+@pytest.mark.parametrize("path", ["/", "/v1/items/1", "/v1/cluster", "/buy/1", "/nowhere"])
+def test_a_foleader_name_is_answered_with_nothing_of_the_shop(path: str) -> None:
+    """Reads too: the page would be of the same origin. A foreign name is in no answer."""
+    shop = make_frontend(hosts=frozenset())
+    answer = shop.client.get(path, headers={"Host": "other.example"})
+    assert is_problem(answer, 403, "forbidden")
+    assert "other.example" not in answer.get_data(as_text=True) + str(answer.headers)
+    assert shop.store.sales == []
+    assert shop.client.get("/v1/items/1", headers={"Host": "127.0.0.1:8000"}).status_code == 200
+
+
+@pytest.mark.parametrize(
+    ("host", "names"), [("127.0.0.1", {"127.0.0.1", "here"}), ("::1", {"127.0.0.1", "here"})]
+)
+def test_the_names_of_a_shop_on_this_machine_are_those_of_its_settings(
+    host: str, names: set[str]
+) -> None:
+    """And elsewhere, as in a pod, it answers to any: its users gave it the name."""
+    environ = {"EMPORIUM_HOST": host, "EMPORIUM_FRONTEND": "here:8000"}
+    assert web.start_limits(read(environ, "frontend")).hosts == frozenset(names)
+
+
+@pytest.mark.parametrize("path", ["//v1//items", "//other.example/..", "/v1/items/", "//buy/1"])
+def test_no_answer_leads_to_the_host_of_the_request(path: str) -> None:
+    """No redirect takes its target from the request."""
+    shop = make_frontend()
+    said = {"Host": "other.example"}
+    answer = shop.client.get("/", headers=said, environ_overrides={"PATH_INFO": path})
+    assert "Location" not in answer.headers
+    assert "other.example" not in answer.get_data(as_text=True)

@@ -1,0 +1,134 @@
+"""The divergence monitor, over real catalog state machines."""
+
+import pytest
+
+from emporium._core.contracts.messages.catalog_requests import AskDigest
+from emporium._core.http.overload.request_queue import RequestPermits
+from emporium._core.ops.errors import NotServing
+from emporium._roles.catalog.service import CatalogService
+from emporium._roles.frontend.monitor.audit import Auditor
+from emporium._roles.frontend.monitor.checks import LATE_MS, Checks
+from emporium._roles.frontend.monitor.divergence import DivergenceMonitor
+from emporium._roles.frontend.routing.copies import NoCopies
+from emporium._roles.frontend.routing.reading import Reader
+from tests.support.fakes.fake_context import Replica
+from tests.support.in_memory.catalog_data import change, open_catalog
+from tests.support.in_memory.frontend import PATIENT_MS, make_frontend
+
+
+class Group:
+    """Three catalog replicas and a frontend's monitor."""
+
+    def __init__(self):
+        self.shop = make_frontend()
+        self.shop.connections.rule = self._respond
+        self.versions = {f"catalog-{number}": 4 for number in range(3)}
+        self.monitor = DivergenceMonitor(self.shop.cluster, self.versions.copy, self.shop.clock)
+        self.replicas = {}
+        for number in range(3):
+            self.replace(number, "first")
+
+    def replace(self, number, incarnation, group="group"):
+        """Start a replica from the initial state."""
+        state = open_catalog()
+        self.replicas[number] = Replica(state, CatalogService(state))
+        self.replicas[number].context.group = group
+        self.shop.connections.heartbeat("catalog", number, incarnation=incarnation, group=group)
+
+    def corrupt(self, number):
+        """Change only the stock of one replica."""
+        inventory = self.replicas[number].machine.inventory
+        inventory.change(inventory.get("2"), None, 1)
+
+    def diverged_at(self, *indexes):
+        """The monitor's result after each replica has applied the log up to its index."""
+        for replica, last in zip(self.replicas.values(), indexes, strict=True):
+            for index in range(replica.context.applied + 1, last + 1):
+                replica.machine.apply(index, change(f"restock-{index}", "1", None, 1))
+                replica.context.applied = index
+        self.monitor.check()
+        return [int(name[-1]) for name in self.monitor.found.diverged]
+
+    def _respond(self, _role, number, query):
+        if number not in self.replicas:
+            raise NotServing("silent")
+        self.replicas[number].ask(query)
+        return self.replicas[number].context.take_said()[0].payload
+
+
+@pytest.fixture
+def group():
+    """A group whose replicas are equal."""
+    return Group()
+
+
+@pytest.mark.parametrize("indexes", [(5, 5, 5), (70, 45, 60)], ids=["idle", "under load"])
+def test_the_minority_is_named(group, indexes):
+    """Under load, no two replicas respond at the same index."""
+    assert group.diverged_at(*indexes) == []
+    group.corrupt(1)
+    assert group.diverged_at(*(3 * index for index in indexes)) == [1]
+
+
+def test_a_tie_names_both_until_a_third_replica_decides(group):
+    """Later ties with the outvoted replica do not blame a correct one."""
+    group.corrupt(0)
+    assert group.diverged_at(5, 5, 4) == [0, 1]
+    assert group.diverged_at(5, 5, 5) == [0]
+    assert group.diverged_at(7, 7, 6) == [0]
+
+
+def test_older_checkpoints_and_timeouts_do_not_clear_the_alarm(group):
+    """Otherwise the alert's waiting period would restart."""
+    assert group.diverged_at(40, 40, 40) == []
+    group.corrupt(2)
+    assert group.diverged_at(41, 41, 41) == [2]
+    assert group.diverged_at(44, 43, 42) == [2]
+    del group.replicas[2]
+    assert group.diverged_at(45, 45) == [2]
+
+
+def test_a_rebuilt_replica_is_not_diverged(group):
+    """That holds both before and after its state transfer."""
+    group.corrupt(2)
+    assert group.diverged_at(40, 40, 40) == [2]
+    group.replace(2, "second")
+    assert group.diverged_at(40, 40, 2) == []
+    group.replicas[2].machine.resume(group.replicas[0].machine.head())
+    group.replicas[2].context.applied = 40
+    assert group.diverged_at(70, 70, 70) == []
+
+
+def test_a_restored_group_is_not_compared_with_its_predecessor(group):
+    """It has other states at the same indexes."""
+    assert group.diverged_at(40, 40, 40) == []
+    group.replace(0, "second", "restored")
+    group.corrupt(0)
+    assert group.diverged_at(40, 40, 40) == []
+
+
+@pytest.mark.parametrize("corrupt", [[], [2]])
+def test_an_older_release_is_sent_one_query_that_it_knows(group, corrupt):
+    """An unknown record would close its stream."""
+    group.versions["catalog-2"] = 3
+    group.shop.connections.heartbeat("catalog", 2, commit=5, group="group")
+    for number in corrupt:
+        group.corrupt(number)
+    assert group.diverged_at(5, 5, 5) == group.diverged_at(5, 5, 5) == corrupt
+    assert [call[2] for call in group.shop.connections.calls if call[1] == 2] == [AskDigest()]
+
+
+@pytest.mark.parametrize(("limit", "counts"), [(3, (1, 1, 2)), (2, (0, 0, 0))])
+def test_unchanged_and_large_catalogs_are_not_audited(group, monkeypatch, limit, counts):
+    """An audit transfers all items from every replica."""
+    monkeypatch.setattr("emporium._roles.frontend.monitor.checks.MAX_AUDITED_ITEMS", limit)
+    shop = make_frontend()
+    reader = Reader(shop.cluster, NoCopies(), RequestPermits(4).line(), PATIENT_MS, 100.0)
+    checks = Checks(reader, Auditor(shop.cluster, shop.clock), shop.clock, group.monitor)
+    for index, audits in zip((5, 5, 6), counts, strict=True):
+        group.diverged_at(index, index, index)
+        shop.clock.advance(LATE_MS)
+        checks.check()
+        assert shop.connections.calls.count(("catalog", 0, AskDigest())) == audits
+        assert checks.verdict.replicas_equal is (True if audits else None)
+        assert checks.verdict.at == shop.clock.stamp_ms()

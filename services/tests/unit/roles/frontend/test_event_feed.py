@@ -1,0 +1,259 @@
+"""The event feed over fake order replicas. The tests run the watcher's rounds themselves."""
+
+import json
+from unittest.mock import patch
+
+import pytest
+
+from emporium._core.contracts.messages.catalog_requests import LedgerLength, LedgerPart
+from emporium._core.contracts.messages.events import ItemBatch, ItemState, Line, OrderChange
+from emporium._core.contracts.messages.failures import LevelTooLow, Unavailable
+from emporium._core.contracts.messages.ledger_rows import LedgerRows
+from emporium._core.contracts.messages.shop_requests import (
+    AwaitFeed,
+    CursorInvalid,
+    FeedEntry,
+    FeedPage,
+    ReadFeed,
+)
+from emporium._core.ledger import event_keys
+from emporium._core.ops import errors
+from emporium._core.ops.coroutines import run_blocking
+from emporium._roles.frontend.events.cursors import Cursor, CursorGone
+from emporium._roles.frontend.events.feed import EventFeed
+from emporium._roles.frontend.events.source import FeedSource
+from tests.support.in_memory.frontend import OPERATOR, make_frontend
+from tests.support.in_memory.loop_server import Loop
+from tests.support.in_memory.wired_shop import WiredShop, cart, edit
+
+ITEMS = tuple(ItemState(name, name, "", 100, 5) for name in "ab")
+HOLD = OrderChange(1, "held", "", "buy", "ada", 1_000, 61_000, (Line("a", 2, 100),))
+CHAIN = "a" * 32
+END = Cursor(1, CHAIN)
+
+
+class Bench:
+    """A frontend whose order replicas return one entry per page."""
+
+    def __init__(self, loop):
+        self.loop, self.polls = loop, {}
+        self.changes = [ItemBatch("baseline", ITEMS)]
+        self.failure = None
+        self.hint = LedgerLength(1)
+        self.frontend = make_frontend(request_timeout_ms=500)
+        self.frontend.connections.rule = self._respond
+        self.calls = self.frontend.connections.calls
+        self.feed = EventFeed(FeedSource(self.frontend.cluster, 200, 200), 3, 0)
+        self.watcher = self.feed.watcher
+
+    def _respond(self, role, replica, request):
+        if role == "catalog":
+            return self.frontend.store(role, replica, request)
+        if isinstance(request, AwaitFeed):
+            return self.hint
+        at = request.position
+        entries = tuple(FeedEntry(at + 1, at * 1_000, each) for each in self.changes[at : at + 1])
+        return self.failure or FeedPage(entries, at + len(entries), CHAIN, len(self.changes))
+
+    def get(self, **query):
+        return self.frontend.client.get("/v1/events", query_string=query, headers=OPERATOR)
+
+    def park(self):
+        """Start a request on the event loop, and return its poll once it waits."""
+        with patch.object(self.watcher, "add", wraps=self.watcher.add) as add:
+            task = self.loop.start(self.feed.respond(END, 60_000))
+            self.loop.until(lambda: add.called or task.done())
+        if task.done():
+            pytest.fail(f"the request did not wait: {task.result()}")
+        poll = add.call_args.args[0]
+        self.polls[poll] = task
+        return poll
+
+    def resume(self, poll):
+        poll.end()
+        return json.loads(self.loop.finish(self.polls[poll]))
+
+
+@pytest.fixture
+def bench():
+    """A feed that has only its baseline."""
+    with Loop() as loop:
+        yield Bench(loop)
+
+
+def test_a_baseline_row_becomes_one_event_per_item(bench):
+    """All spellings of the start return the same events."""
+    events = bench.get().json["events"]
+    assert [(each["type"], each["item"]["item"]) for each in events] == [
+        ("item.created", "a"),
+        ("item.created", "b"),
+    ]
+    assert events[0]["id"] != events[1]["id"]
+    assert bench.get(after="").json["events"] == bench.get(after="0").json["events"] == events
+
+
+def test_the_cursor_at_the_end_leads_to_the_next_event(bench):
+    """An empty page keeps the cursor."""
+    cursor = bench.get().json["next"]
+    assert bench.get(after=cursor).json == {"events": [], "next": cursor}
+    bench.changes.append(HOLD)
+    (event,) = bench.get(after=cursor, wait="0.5").json["events"]
+    assert (event["type"], event["previous_state"]) == ("order.held", None)
+    assert event["order"]["total"] == 200
+    assert event["order"]["expires_at"] == "1970-01-01T00:01:01.000Z"
+
+
+def test_an_empty_baseline_does_not_look_like_the_end(bench):
+    """Rows without events are skipped."""
+    bench.changes = [ItemBatch("baseline", ()), ItemBatch("created", ITEMS)]
+    assert len(bench.get().json["events"]) == 2
+
+
+def _wire(bench, shop):
+    """Let `shop` respond in place of the fake order replicas."""
+    fake = bench.frontend.connections.rule
+    bench.frontend.connections.rule = lambda role, replica, request: (
+        shop.ask(request) if role == "order" else fake(role, replica, request)
+    )
+
+
+def test_the_end_is_the_cursor_after_the_last_page(bench):
+    """The response does not wait, and the next event follows its cursor."""
+    _wire(bench, shop := WiredShop())
+    for price in range(1, 300):
+        shop.operate(edit("a", price=price))
+    end = bench.get(after="end", wait=60).json
+    second_page = bench.get(after=bench.get().json["next"]).json
+    assert second_page["events"]
+    assert end == {"events": [], "next": second_page["next"]}
+    shop.ask(cart(("a", 1)))
+    assert [each["order"]["number"] for each in bench.get(after=end["next"]).json["events"]] == [1]
+
+
+def test_a_lagging_order_group_gives_no_early_end(bench):
+    """The request fails while the group lacks a write that the catalog has acknowledged."""
+    _wire(bench, shop := WiredShop())
+    shop.lost = (LedgerPart, LedgerRows)
+    shop.operate(edit("a", price=7))
+    assert bench.get(after="end").status_code == 503
+    shop.lost = ()
+    shop.wait(5_000)
+    assert bench.get(after=bench.get(after="end").json["next"]).json["events"] == []
+    assert bench.get().json["events"][-1]["item"]["price"] == 7
+
+
+def test_a_feed_without_its_baseline_has_no_end_yet(bench):
+    """A cursor from before the baseline would replay the feed, or get 410."""
+    _wire(bench, WiredShop())
+    with patch.object(event_keys, "BASELINE_END", "not recorded"):
+        assert bench.get(after="end").status_code == 503
+
+
+def test_the_end_needs_level_6(bench):
+    """A lower level is an error, and not a replay."""
+    _wire(bench, shop := WiredShop(level=5))
+    ask = shop.ask
+    shop.ask = lambda query: ask(query) if query.min_level <= 5 else LevelTooLow(query.min_level)
+    assert bench.get(after="end").json["type"].endswith(":feature-not-enabled")
+
+
+def test_malformed_parameters_are_named(bench):
+    """No replica is called."""
+    malformed = {
+        "after": (
+            *("x", "1", "-1", str(END)[:-1], f"{END}\n", f"{'9' * 30}-{CHAIN}", f"0-{CHAIN}"),
+            *("END", "end\n", "end0", "0end"),
+        ),
+        "wait": ("", "-1", "60.1", "nan", "inf", "1e999", "5s"),
+        "limit": ("1",),
+    }
+    for field, values in malformed.items():
+        for value in values:
+            response = bench.get(**{field: value})
+            assert (response.status_code, response.json["field"]) == (400, field), value
+    assert not bench.calls
+
+
+@pytest.mark.parametrize(("wait", "ms"), [("0.5", 500), ("30", 30_000), ("60", 30_000)])
+def test_a_poll_ends_long_before_a_proxy_gives_up(bench, wait, ms):
+    """After 60 s of silence, nginx marks the frontend as failed."""
+    empty = b'{"events": [], "next": "0"}'
+    with patch.object(EventFeed, "respond", return_value=empty) as respond:
+        assert bench.get(wait=wait).status_code == 200
+    assert respond.call_args.args[-1] == ms
+
+
+def test_a_store_below_level_3_has_no_feed(bench):
+    """The request does not wait."""
+    bench.failure = LevelTooLow(3)
+    assert bench.get(wait=5).json["type"].endswith(":feature-not-enabled")
+
+
+def test_polls_share_one_read_and_the_watcher_is_idle_without_them(bench):
+    """Later polls at a watched cursor need no read of their own."""
+    polls = [bench.park() for _ in range(3)]
+    bench.changes.append(HOLD)
+    bench.watcher.tick()
+    assert [len(bench.resume(poll)["events"]) for poll in polls] == [1, 1, 1]
+    bench.watcher.tick()
+    assert [type(request) for *_, request in bench.calls] == [ReadFeed, AwaitFeed, ReadFeed]
+
+
+@pytest.mark.parametrize("hint", [LedgerLength(0), LedgerLength(1), LedgerLength(9), None])
+def test_a_stale_or_silent_replica_neither_ends_a_poll_nor_hides_events(bench, hint):
+    """Only the linearizable read decides."""
+    bench.hint = hint
+    poll = bench.park()
+    bench.watcher.tick()
+    assert bench.watcher.waiting == 1
+    bench.changes.append(HOLD)
+    bench.watcher.tick()
+    assert bench.watcher.waiting == 0
+    assert bench.resume(poll)["events"]
+
+
+def test_an_outage_returns_an_empty_page_only_to_a_poll_that_saw_the_end(bench):
+    """An empty page must mean that the consumer has caught up."""
+    early = bench.park()
+    bench.failure = Unavailable("no leader")
+    late = bench.park()
+    bench.watcher.tick()
+    assert bench.watcher.waiting == 2
+    assert bench.resume(early) == {"events": [], "next": str(END)}
+    with pytest.raises(errors.NotServing):
+        bench.resume(late)
+
+
+def test_a_restore_ends_waiting_polls_with_410(bench):
+    """The resumed request reports the error."""
+    poll = bench.park()
+    bench.failure = CursorInvalid()
+    bench.watcher.tick()
+    assert bench.watcher.waiting == 0
+    with pytest.raises(CursorGone):
+        bench.resume(poll)
+
+
+def test_waiting_polls_are_bounded_but_reads_are_still_served(bench):
+    """An ended poll frees its slot."""
+    polls = [bench.park() for _ in range(3)]
+    with pytest.raises(errors.Overloaded):
+        bench.park()
+    assert json.loads(run_blocking(bench.feed.respond(Cursor(), 60_000)))["events"]
+    polls[0].end()
+    bench.park()
+
+
+def test_shutdown_ends_polls_and_rejects_new_polls(bench):
+    """The rejection sends consumers to another frontend."""
+    bench.park()
+    bench.watcher.close()
+    assert bench.watcher.waiting == 0
+    with pytest.raises(errors.NotServing):
+        bench.park()
+
+
+def test_a_poll_blocks_under_a_server_that_cannot_park_it(bench):
+    """It returns an empty page after its wait."""
+    assert json.loads(run_blocking(bench.feed.respond(END, 1))) == {"events": [], "next": str(END)}
+    assert bench.watcher.waiting == 0

@@ -1,0 +1,40 @@
+"""A frontend confirms that the store is below the level that a request needs."""
+
+import pytest
+
+from emporium._core.contracts.messages.failures import LevelTooLow, Malformed
+from emporium._core.contracts.messages.shop_requests import _ExtendedCreateItems, _ExtendedItemState
+from emporium._core.contracts.rules.extended import LevelProbe
+from emporium._core.ops import errors
+from emporium._core.replication.feature_levels import levels
+from tests.support.in_memory.cart_frontend import cart_frontend
+
+WRITE = _ExtendedCreateItems("key", (_ExtendedItemState("a", "A", "", 1, 1),))
+
+
+def frontend_whose_probe_gets(response):
+    """Its heartbeats announce level 3, and the first attempt of a write gets LevelTooLow."""
+    frontend, failures = cart_frontend(), [LevelTooLow(5)]
+    frontend.store.responses[LevelProbe] = response
+    frontend.connections.rule = lambda *call: failures.pop() if failures else frontend.store(*call)
+    return frontend
+
+
+def test_a_store_below_the_level_rejects_the_first_attempt():
+    """An earlier level in the heartbeats is no reason to retry."""
+    frontend = frontend_whose_probe_gets(LevelTooLow(5))
+    with pytest.raises(errors.FeatureNotEnabled, match="level 5"):
+        frontend.writer.submit("catalog", WRITE, "key", in_turn=False)
+    assert [request for *_, request in frontend.connections.calls].count(WRITE) == 1
+
+
+def test_a_replica_that_lags_behind_the_catalog_is_retried():
+    """The catalog has the level, so its service gets the probe."""
+    frontend = frontend_whose_probe_gets(Malformed("payload", "is unknown here"))
+    assert frontend.writer.submit("catalog", WRITE, "key", in_turn=False)[0].items
+
+
+@pytest.mark.parametrize("level", levels.FORMATS)
+def test_a_probe_is_never_sent_to_a_peer_of_level_4(level):
+    """The connection manager withholds a record above the peer's level."""
+    assert levels.required_by(LevelProbe(level)) == max(level, 5)

@@ -1,0 +1,79 @@
+"""Whom a frontend serves: private orders, the purchase rate, and while it is being stopped."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from emporium._core.contracts.messages.shop_requests import KeyedConfirmation
+from emporium._core.ops.telemetry.audit_log import MAX_SUMS, AuditLog
+from tests.support.in_memory.cart_frontend import cart_frontend
+from tests.support.in_memory.frontend import OPERATOR, Frontend, make_frontend
+
+
+def buy(shop: Frontend, key: str) -> int:
+    """The status of a purchase."""
+    body, headers = {"item": "1", "quantity": 1}, {"Idempotency-Key": key * 16}
+    return shop.client.post("/v1/orders", json=body, headers=headers).status_code
+
+
+@pytest.mark.parametrize("path", ["/v1/audit", "/v1/ledger"])
+def test_private_orders_hide_the_sales(path: str) -> None:
+    """Only an operator sees them."""
+    client = make_frontend(private=True).client
+    assert client.get(path).status_code == 401
+    assert client.get(path, headers=OPERATOR).status_code == 200
+
+
+def test_an_item_write_names_the_manage_token_under_the_released_title() -> None:
+    """Only the detail differs from that of an operator route."""
+    problem = make_frontend().client.patch("/v1/items/1", json={"price": 1}).get_json()
+    assert (problem["status"], problem["title"]) == (401, "Operator token required")
+    assert "the manage or operator token" in problem["detail"]
+
+
+def test_a_frontend_sells_nothing_after_it_acknowledges_its_own_pause() -> None:
+    """The signal follows the response; when that call returns, the frontend has been resumed."""
+    shop = make_frontend(supervised=True)
+    fault = {"action": "pause", "target": "frontend-0"}
+    with shop.client.post("/v1/cluster/faults", json=fault, headers=OPERATOR) as response:
+        assert response.get_json()["done"] is False
+        assert buy(shop, "a") == 503
+    assert buy(shop, "a") == 201
+
+
+def test_retries_do_not_use_up_the_purchase_rate() -> None:
+    """They are served above the rate, too; a rejected key earns no free retry."""
+    shop = make_frontend(purchases=2)
+    assert [buy(shop, key) for key in "aaabcca"] == [201, 200, 200, 201, 429, 429, 200]
+
+
+@pytest.mark.parametrize("path", ["/orders/1", "/orders?order_number=1", "/v1/orders/1"])
+def test_an_invalid_token_cannot_read_with_a_key(path: str) -> None:
+    """The response does not depend on whether the order exists."""
+    client = make_frontend(private=True, edition="toys").client
+    for scheme, status in (("Bearer", 401), ("Basic", 404)):
+        headers = {"Authorization": f"{scheme} stale", "Idempotency-Key": "k" * 16}
+        assert client.get(path, headers=headers).status_code == status
+
+
+@pytest.mark.parametrize(("more", "status"), [({}, 201), ({"hold_seconds": 60}, 401)])
+def test_open_ordering_rejects_an_invalid_token_if_the_key_is_secret(
+    more: dict[str, int], status: int
+) -> None:
+    """Its caller could not confirm the hold."""
+    headers = {"Authorization": "Bearer stale", "Idempotency-Key": "k" * 16}
+    body = {"item": "1", "quantity": 1} | more
+    response = make_frontend().client.post("/v1/orders", json=body, headers=headers)
+    assert response.status_code == status
+
+
+def test_unchecked_keys_do_not_fill_the_audit_log(tmp_path: Path) -> None:
+    """The catalog compares a confirmation's key, so without its outcome any key may be right."""
+    shop = cart_frontend(KeyedConfirmation.min_level, audit=AuditLog("x", 0, str(tmp_path)))
+    shop.connections.rule = lambda *_: object()
+    for number in range(1, 2 * MAX_SUMS):
+        response = shop.client.post(f"/v1/orders/{number}/confirm?request_id={'k' * 16}")
+        assert response.status_code == 503
+    assert (tmp_path / "audit/x-0.log").read_text().count("outcome=unknown") == MAX_SUMS + 1

@@ -1,0 +1,42 @@
+"""Calls while this frontend reaches a leader only through a follower (PROTOCOL 2.7)."""
+
+import pytest
+
+from emporium._core.contracts.messages.order_requests import ReadOrder
+from emporium._core.ops import errors
+from emporium._roles.frontend.monitor.controls import Controls
+from emporium._roles.frontend.monitor.upgrade import Upgrade
+from emporium._roles.frontend.routing.cluster_client import ClusterClient
+from tests.simulation.small_shop import Shop
+from tests.support.in_memory.frontend import FakeConnections, FakeStore
+
+
+@pytest.fixture
+def cluster():
+    """A client whose view is cut from both leaders, which are the replicas 0."""
+    shop = Shop()
+    for role in ("catalog", "order"):
+        shop.cut(shop.frontend, shop.leader(role))
+    shop.idle(4)
+    return ClusterClient(shop.frontend.view, FakeConnections(FakeStore()))
+
+
+def test_a_switchover_fails_at_once_and_names_the_leader(cluster):
+    """Followers do not forward it."""
+    with pytest.raises(errors.NotServing, match="order-0"):
+        Controls(cluster, None).switchover("order", 1)
+
+
+def test_finalizing_fails_at_once_and_names_the_leader(cluster, monkeypatch):
+    """Followers do not forward it."""
+    monkeypatch.setattr(Upgrade, "level", lambda _: 1)
+    with pytest.raises(errors.NotServing, match="catalog-0"):
+        Upgrade(cluster, dict).finalize()
+
+
+def test_a_write_is_not_sent_to_the_unreachable_leader(cluster):
+    """Its target may have been chosen just before the route changed."""
+    deadline = cluster.now_ms() + 5_000
+    with pytest.raises(errors.Unreachable) as raised:
+        cluster.call("order", 0, ReadOrder(1, "local"), deadline, within_leadership=True)
+    assert raised.value.definite

@@ -1,0 +1,25 @@
+"""A simulated store delay is not reported as write downtime."""
+
+from __future__ import annotations
+
+import pytest
+
+from emporium._roles.frontend.routing.cluster_client import ClusterClient
+from tests.unit.roles.frontend.test_cluster_history import World
+
+
+@pytest.mark.parametrize(("took_ms", "stopped"), [(3_000, False), (5_000, True)])
+def test_only_a_wait_beyond_the_delay_is_downtime(
+    monkeypatch: pytest.MonkeyPatch, took_ms: int, *, stopped: bool
+) -> None:
+    """Both while the customer waits, and afterwards in the history."""
+    monkeypatch.setattr(ClusterClient, "store_delay_ms", 3_000)
+    world = World(0, 1)
+    world.run(3_000)
+    frontend = world.frontends[0]
+    for _ in range(2):
+        with frontend.meter.purchase():
+            world.run(took_ms)
+            assert bool(frontend.observer.stopped_since()) is stopped
+    world.run(4_000)
+    assert bool(frontend.observer.gaps()) is stopped

@@ -1,0 +1,231 @@
+"""The checks of the promises find each planted fault, and a sound store has none."""
+
+from __future__ import annotations
+
+import itertools
+import json
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+from emporium._core.contracts.messages.catalog_requests import StateDigest
+from emporium._core.contracts.messages.order_requests import OrderDigest, OrderPage, Purchase
+from emporium._core.ops.errors import NotServing
+from emporium._roles.frontend.monitor.audit import FRESH_MS
+from emporium._roles.frontend.monitor.checks import LATE_MS
+from tests.support.in_memory.frontend import Frontend, make_frontend
+
+
+def sold(orders: int) -> Frontend:
+    """A shop that has sold something and told its customers."""
+    shop = make_frontend()
+    shop.store.items["1"] = replace(shop.store.items["1"], stock=1_000)
+    for number in range(orders):
+        purchase = Purchase("1", 1, "buy", f"customer-{number:08}", forwarded=False)
+        shop.writer.purchase(purchase)
+    shop.checks.check()
+    return shop
+
+
+def verdict(shop: Frontend) -> tuple[int | None, int | None, int | None, bool | None]:
+    """After the next checks, which audit."""
+    for _ in range(3):
+        shop.clock.advance(LATE_MS + 1)
+        shop.checks.check()
+    found = shop.checks.verdict
+    assert found.at == shop.clock.stamp_ms()
+    return found.lost, found.double, found.oversold, found.replicas_equal
+
+
+def test_a_sound_store_keeps_its_promises() -> None:
+    """However many pages of orders it has."""
+    shop = sold(300)
+    assert verdict(shop) == (0, 0, 0, True)
+    assert shop.checks.auditor.last.good
+
+
+def lose_last(shop: Frontend) -> None:
+    """The newest order is forgotten."""
+    shop.store.sales.pop()
+
+
+def swap(shop: Frontend) -> None:
+    """Another customer has the number of an acknowledged order."""
+    sales = shop.store.sales
+    sales[-1] = replace(sales[-1], request_id="somebody-else-0001", chain="other")
+
+
+@pytest.mark.parametrize("plant", [lose_last, swap])
+def test_a_lost_purchase_is_counted(plant: Callable[[Frontend], None]) -> None:
+    """It was acknowledged."""
+    shop = sold(5)
+    plant(shop)
+    assert verdict(shop)[0] == 1
+
+
+def test_a_purchase_is_compared_though_its_number_was_read_before() -> None:
+    """Its customer was told late that he has the number of another one's order."""
+    shop = sold(5)
+    shop.checks.acknowledged(replace(shop.store.sales[-1], request_id="late-customer-0001"))
+    assert verdict(shop)[0] == 1
+
+
+def test_a_ledger_that_is_read_anew_has_lost_nothing_meanwhile(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """A check that doesn't come to its end says nothing."""
+    shop = sold(50)
+    shop.clock.advance(LATE_MS + 1)
+    before = shop.checks.verdict
+    monkeypatch.setattr("emporium._roles.frontend.monitor.checks.MOST_PAGES", 2)
+    monkeypatch.setattr("tests.support.fakes.fake_store.PAGE_ORDERS", 20)
+    shop.store.sales[:] = [replace(sale, chain="other") for sale in shop.store.sales]
+    with pytest.raises(NotServing):
+        shop.checks.check()
+    assert shop.checks.verdict == before
+    monkeypatch.undo()
+    assert verdict(shop)[0] == 0
+
+
+def test_a_double_order_is_counted() -> None:
+    """One request id, two orders: the customer has paid twice."""
+    shop = sold(5)
+    last = shop.store.sales[-1]
+    shop.store.sales.append(replace(last, number=last.number + 1))
+    assert verdict(shop)[1] == 1
+
+
+def test_an_order_that_fills_a_page_hides_no_later_order(monkeypatch):
+    """A large cart does that."""
+    monkeypatch.setattr("tests.support.fakes.fake_store.PAGE_ORDERS", 1)
+    assert verdict(sold(5)) == (0, 0, 0, True)
+
+
+def test_an_oversold_item_is_counted() -> None:
+    """Its stock is below zero."""
+    shop = sold(5)
+    shop.store.items["2"] = replace(shop.store.items["2"], stock=-1)
+    assert verdict(shop)[2] == 1
+    assert not shop.checks.auditor.last.good
+
+
+def test_a_replica_that_differs_is_found() -> None:
+    """At the same index it has another digest."""
+    shop = sold(5)
+    rule = shop.connections.rule
+
+    def other(role: str, replica: int, payload: object) -> object:
+        answer = rule(role, replica, payload)
+        return (
+            replace(answer, digest="x") if isinstance(answer, OrderDigest) and replica else answer
+        )
+
+    shop.connections.rule = other
+    assert verdict(shop)[3] is False
+
+
+def test_stock_and_orders_that_contradict_each_other_are_found() -> None:
+    """The orders say that more was sold than the catalog says."""
+    shop = sold(5)
+    rule = shop.connections.rule
+
+    def other(role: str, replica: int, payload: object) -> object:
+        answer = rule(role, replica, payload)
+        if not isinstance(answer, OrderDigest):
+            return answer
+        items = json.loads(answer.items)
+        items["1"]["bought"] += 1
+        return replace(answer, items=json.dumps(items))
+
+    shop.connections.rule = other
+    verdict(shop)
+    assert not shop.checks.auditor.last.good
+
+
+def without(shop: Frontend, *silent: tuple[str, int]) -> Frontend:
+    """These replicas say nothing any more."""
+    rule = shop.connections.rule
+
+    def other(role: str, replica: int, payload: object) -> object:
+        if (role, replica) in silent:
+            raise NotServing("silent")
+        return rule(role, replica, payload)
+
+    shop.connections.rule = other
+    return shop
+
+
+def audited(shop: Frontend) -> Any:
+    """The answer of `/v1/audit`, by a new audit."""
+    shop.clock.advance(FRESH_MS)
+    return shop.client.get("/v1/audit").json
+
+
+def test_a_lone_answer_is_equal_to_nothing() -> None:
+    """One order replica answers: there is nothing to compare it with."""
+    audit = audited(without(sold(5), ("order", 1), ("order", 2)))
+    assert (audit["good"], audit["replicas_equal"]) == (None, None)
+    equal = {f"{each['role']}-{each['id']}": each["equal"] for each in audit["replicas"]}
+    assert equal == dict.fromkeys(("catalog-0", "catalog-1", "catalog-2"), True) | dict.fromkeys(
+        ("order-0", "order-1", "order-2")
+    )
+
+
+def test_stock_without_orders_isnt_said_to_add_up() -> None:
+    """No order replica answers: the stock is compared with nothing."""
+    audit = audited(without(sold(5), *(("order", replica) for replica in range(3))))
+    assert (audit["good"], audit["replicas_equal"]) == (None, None)
+
+
+def test_replicas_that_are_never_asked_at_one_index_are_compared_over_time() -> None:
+    """Under load each answers at a later index."""
+    shop, asked = sold(5), itertools.count()
+    rule = shop.connections.rule
+
+    def moving(role: str, replica: int, payload: object) -> object:
+        answer = rule(role, replica, payload)
+        if not isinstance(answer, StateDigest | OrderDigest):
+            return answer
+        index = next(asked) // 6 + replica  # six are asked in each round
+        return replace(answer, applied=index, digest=f"{role} at {index}")
+
+    shop.connections.rule = moving
+    audit = audited(shop)
+    assert (audit["good"], audit["replicas_equal"]) == (True, True)
+
+
+def test_nothing_is_known_before_the_first_check() -> None:
+    """Zeros would say that nothing was lost."""
+    shop = make_frontend()
+    unknown = dict.fromkeys(("lost", "double", "oversold", "replicas_equal", "at"))
+    cluster: Any = shop.client.get("/v1/cluster").json
+    assert cluster["checks"] == unknown
+
+
+def test_checks_that_fail_leave_the_old_time() -> None:
+    """Without a catalog nobody knows whether something is oversold."""
+    shop = sold(5)
+    before = shop.checks.verdict
+    without(shop, *(("catalog", replica) for replica in range(3)))
+    shop.clock.advance(LATE_MS)
+    with pytest.raises(NotServing):
+        shop.checks.check()
+    assert shop.checks.verdict == before
+    assert shop.client.get("/v1/audit").status_code == 503
+
+
+def test_an_old_ledger_isnt_read_whole() -> None:
+    """The checks begin with the newest orders, and then follow."""
+    shop = make_frontend()
+    asked: list[int] = []
+
+    def rule(_role: str, _replica: int, payload: object) -> object:
+        asked.append(getattr(payload, "after", -1))
+        return OrderPage((), 10_000_000)
+
+    shop.connections.rule = rule
+    with pytest.raises(NotServing, match="catalog"):
+        shop.checks.check()
+    assert min(each for each in asked if each >= 0) > 9_000_000

@@ -1,0 +1,12 @@
+"""Runs a test of the order service with each kind of order."""
+
+import pytest
+
+from tests.support.in_memory.orders_bench import Orders
+
+
+@pytest.fixture(params=["purchase", "cart"])
+def kind(request, monkeypatch):
+    """With `cart`, the bench sends each purchase as a cart of one line."""
+    monkeypatch.setattr(Orders, "carts", request.param == "cart")
+    return request.param

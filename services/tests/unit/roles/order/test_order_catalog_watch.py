@@ -1,0 +1,113 @@
+"""Which leader of the catalog the order group follows."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from emporium._roles.order.catalog_watch import SILENCE_MS, CatalogWatch
+from tests.support.fakes.fake_context import heartbeat
+from tests.support.in_memory.catalog_data import START
+
+
+def watching(now: float = 0.0, **changed: Any) -> CatalogWatch:
+    """A watch that has heard one heartbeat."""
+    watch = CatalogWatch()
+    assert watch.observe(heartbeat(**changed), now)
+    return watch
+
+
+def view(watch: CatalogWatch) -> tuple[str, int, int, int, int]:
+    """All that it tells."""
+    return watch.group, watch.leader, watch.epoch, watch.stamp, watch.number
+
+
+def test_before_any_heartbeat_no_leader_is_known() -> None:
+    """No group, no replica, no epoch, no time."""
+    assert view(CatalogWatch()) == ("", -1, 0, 0, 0)
+
+
+@pytest.mark.parametrize("now", [0.0, 1.0, SILENCE_MS, 1_000_000.0])
+def test_the_first_leader_is_followed_whenever_it_is_heard(now: float) -> None:
+    """Also right after the process began, whose clock may start anywhere."""
+    watch = watching(now, replica=2, epoch=3, stamp=START)
+    assert view(watch) == ("catalog-group", 2, 3, START, 1)
+
+
+@pytest.mark.parametrize(
+    "changed", [{"role": "order"}, {"leading": False}, {"group": ""}, {"group": "", "epoch": 9}]
+)
+def test_what_is_no_leader_of_a_catalog_is_not_followed(changed: dict[str, Any]) -> None:
+    """Another role, a backup, a replica that has no group yet."""
+    watch = CatalogWatch()
+    assert not watch.observe(heartbeat(**changed), 1.0)
+    assert view(watch) == ("", -1, 0, 0, 0)
+
+
+def test_the_same_leader_again_is_none_newer_and_brings_its_time() -> None:
+    """Time of the catalog never goes back, though heartbeats overtake each other."""
+    watch = watching(replica=1, epoch=3, stamp=START)
+    assert not watch.observe(heartbeat(replica=1, epoch=3, stamp=START + 5), 1.0)
+    assert not watch.observe(heartbeat(replica=1, epoch=3, stamp=START + 2), 2.0)
+    assert view(watch) == ("catalog-group", 1, 3, START + 5, 1)
+
+
+@pytest.mark.parametrize(("replica", "epoch"), [(1, 4), (2, 3), (2, 4)])
+def test_a_higher_epoch_or_another_replica_is_a_newer_leader(replica: int, epoch: int) -> None:
+    """The same replica may leader again; of a hint only the epoch may have been right."""
+    watch = watching(replica=1, epoch=3, stamp=START)
+    assert watch.observe(heartbeat(replica=replica, epoch=epoch, stamp=START + 5), 1.0)
+    assert view(watch) == ("catalog-group", replica, epoch, START + 5, 2)
+
+
+def test_a_lower_epoch_is_not_followed() -> None:
+    """That leader is over, and so is its time."""
+    watch = watching(replica=1, epoch=3, stamp=START)
+    assert not watch.observe(heartbeat(replica=2, epoch=2, stamp=START + 5), 1.0)
+    assert view(watch) == ("catalog-group", 1, 3, START, 1)
+
+
+def test_another_group_is_followed_only_after_a_silence() -> None:
+    """Counted from the last heartbeat of the leader that is known, not from its first."""
+    watch = watching(1_000.0, epoch=12, stamp=START)
+    watch.observe(heartbeat(epoch=12, stamp=START), 2_000.0)
+    other = heartbeat(epoch=1, group="other", stamp=START - 9)
+    assert not watch.observe(other, 2_000.0 + SILENCE_MS - 1)
+    assert view(watch) == ("catalog-group", 0, 12, START, 1)
+    assert watch.observe(other, 2_000.0 + SILENCE_MS)
+    assert view(watch) == ("other", 0, 1, START - 9, 2)
+
+
+def test_a_catalog_restored_without_any_time_begins_its_time_anew() -> None:
+    """Nothing of the old group's time is left, not even a millisecond."""
+    watch = watching(0.0, stamp=START)
+    assert watch.observe(heartbeat(group="other", stamp=0), SILENCE_MS)
+    assert watch.stamp == 0
+
+
+@pytest.mark.parametrize("primary", [0, 2])
+def test_a_hint_of_a_newer_epoch_is_followed(primary: int) -> None:
+    """Before the first heartbeat of that leader."""
+    watch = watching(replica=1, epoch=3, stamp=START)
+    assert watch.hint(primary, 4)
+    assert view(watch) == ("catalog-group", primary, 4, START, 2)
+    assert not watch.observe(heartbeat(replica=primary, epoch=4, stamp=START), 1.0)
+
+
+@pytest.mark.parametrize(("primary", "epoch"), [(-1, 9), (2, 3), (2, 2), (-1, 3)])
+def test_a_hint_without_a_newer_leader_changes_nothing(primary: int, epoch: int) -> None:
+    """Who gave it doesn't know more than we do."""
+    watch = watching(replica=1, epoch=3, stamp=START)
+    assert not watch.hint(primary, epoch)
+    assert view(watch) == ("catalog-group", 1, 3, START, 1)
+
+
+@pytest.mark.parametrize("epoch", [2, 3])
+def test_a_rolled_back_catalog_is_followed_after_a_silence(epoch):
+    """It counts as a newer leader, so the order leader compares the ledgers again."""
+    watch = watching(replica=1, epoch=3, commit=50)
+    rolled_back = heartbeat(replica=1, epoch=epoch, commit=10)
+    assert not watch.observe(rolled_back, SILENCE_MS - 1)
+    assert watch.observe(rolled_back, SILENCE_MS)
+    assert watch.epoch == epoch

@@ -1,0 +1,296 @@
+"""The order service and its leaderships: registration, leadership transfer, forwarding."""
+
+from __future__ import annotations
+
+import pytest
+
+from emporium._core.contracts.messages.catalog_requests import (
+    FollowLedger,
+    LedgerMismatch,
+    LedgerPart,
+    OrdersBehind,
+    OrdersRegistered,
+    RegisterOrders,
+    StockTaken,
+    TakeFenced,
+    TakeStock,
+)
+from emporium._core.contracts.messages.failures import (
+    NotLeader,
+    OutcomeUnknown,
+    Overloaded,
+    Unavailable,
+)
+from emporium._core.contracts.messages.order_requests import (
+    OrderRecorded,
+    Purchase,
+    PurchaseRefused,
+)
+from emporium._core.contracts.rules.limits import EPOCH, GROUP
+from emporium._core.replication.effects import NOT_LEADER
+from emporium._roles.order.forwarding import BUFFER_LIMIT
+from tests.support.fakes.fake_context import Said, heartbeat
+from tests.support.in_memory.catalog_data import START
+from tests.support.in_memory.orders_bench import (
+    SALES,
+    Orders,
+    buy,
+    only_purchases,
+    purchase,
+    registered,
+)
+
+pytestmark = pytest.mark.usefixtures("kind")
+
+
+def test_a_purchase_waits_for_the_registration() -> None:
+    """No take before the catalog has registered this leader."""
+    replica = Orders(group="mine", epoch=3)
+    replica.ask(purchase())
+    replica.see(heartbeat())
+    assert replica.none(TakeStock)
+    call = replica.call(RegisterOrders)
+    assert call.payload == RegisterOrders("mine", 3, 0, "")
+    replica.hear(call, None)
+    replica.wait(50)
+    replica.hear(replica.call(RegisterOrders), OrdersRegistered(START))
+    replica.hear(replica.call(TakeStock), StockTaken(SALES[0]))
+    replica.commit()
+    assert isinstance(replica.said().payload, OrderRecorded)
+
+
+def test_one_sale_is_enough_to_be_behind() -> None:
+    """Its order is rebuilt, too."""
+    replica = Orders()
+    replica.see(heartbeat())
+    replica.hear(replica.call(RegisterOrders), OrdersBehind(1))
+    assert not replica.none(FollowLedger)
+    replica.page(SALES[0])
+    assert replica.call(RegisterOrders).payload == RegisterOrders("group", 1, 1, SALES[0].chain)
+
+
+def test_a_new_group_rebuilds_itself_before_it_is_registered() -> None:
+    """Behind: the ledger first, at full speed, then the question again with the new watermark."""
+    replica = Orders()
+    replica.see(heartbeat())
+    replica.hear(replica.call(RegisterOrders), OrdersBehind(5))
+    assert replica.none(RegisterOrders)
+    replica.page(*SALES[:3], length=5)
+    assert replica.none(RegisterOrders)
+    replica.page(*SALES[3:5])
+    call = replica.call(RegisterOrders)
+    assert call.payload == RegisterOrders("group", 1, 5, SALES[4].chain)
+    assert replica.orders.status()["copying_ledger"]
+    replica.hear(call, OrdersRegistered(START))
+    assert not replica.orders.status()["copying_ledger"]
+    assert buy(replica, 6).payload == OrderRecorded(SALES[5], repeated=False)
+
+
+@pytest.mark.parametrize("by", ["registration", "restored"])
+def test_a_catalog_without_our_past_stops_purchases_until_it_is_back(by: str, kind) -> None:
+    """Refused with the reason, definitely; tailing stops; the question is repeated."""
+    replica = registered()
+    buy(replica, 1)
+    if by == "restored":
+        replica.wait(3_000)
+        replica.see(heartbeat(group="other"))
+    else:
+        replica.context.epoch = 2
+        replica.wait(1)
+    replica.context.take_pushes()
+    replica.hear(replica.call(RegisterOrders), LedgerMismatch(0, "x"))
+    replica.ask(purchase(2))
+    said = replica.said().payload
+    assert isinstance(said, Unavailable)
+    assert replica.orders.status()["ledger_mismatch"] is True  # an alert asks for it
+    replica.ask(purchase(1))  # only the catalog has the current state of a cart
+    recorded = OrderRecorded(SALES[0], repeated=True)
+    assert replica.said().payload == (recorded if kind == "purchase" else said)
+    assert replica.none(FollowLedger)
+    replica.wait(1_000)
+    replica.hear(replica.call(RegisterOrders), OrdersRegistered(START))
+    assert replica.orders.status()["ledger_mismatch"] is False
+    assert not replica.none(FollowLedger)
+    assert buy(replica, 2).payload == OrderRecorded(SALES[1], repeated=False)
+
+
+def test_with_the_leader_the_flights_end() -> None:
+    """A take was sent: unknown. None was: surely not done here, with a hint who leads."""
+    replica = registered()
+    replica.ask(purchase(1))
+    call = replica.call(TakeStock)
+    replica.context.leading, replica.context.leader, replica.context.epoch = False, 1, 2
+    replica.wait(1)
+    assert replica.said().payload == OutcomeUnknown("request-1")
+    replica.hear(call, StockTaken(SALES[0]))
+    assert not replica.context.proposed
+    waiting = Orders()
+    waiting.ask(purchase(1))
+    waiting.context.leading, waiting.context.leader, waiting.context.epoch = False, 2, 9
+    waiting.wait(1)
+    assert waiting.said().payload == NotLeader(2, 9)
+
+
+def test_every_leader_presents_itself_and_goes_on_after_its_watermark() -> None:
+    """A new epoch begins with its own registration, and with the orders that are in its log."""
+    replica = registered()
+    buy(replica, 1)
+    replica.context.take_pushes()
+    replica.context.epoch = 2
+    replica.wait(1)
+    call = replica.call(RegisterOrders)
+    assert call.payload == RegisterOrders("group", 2, 1, SALES[0].chain)
+    assert replica.none(FollowLedger), "the orders may not be in the ledger"
+    replica.hear(call, OrdersRegistered(START))
+    assert [each.message for each in replica.context.pushes] == [FollowLedger(1)]
+    assert buy(replica, 2).payload == OrderRecorded(SALES[1], repeated=False)
+
+
+def test_answers_of_an_earlier_leader_to_proposals_are_ignored() -> None:
+    """The sale is proposed again by the new leader, once."""
+    replica = registered()
+    replica.page(*SALES[:3])
+    replica.receive(LedgerPart(3, tuple(SALES[3:5]), 5, START))
+    stale, replica.context.proposed = replica.context.proposed, []
+    replica.context.epoch = 2
+    replica.wait(1)
+    replica.context.proposed = stale
+    replica.refuse(NOT_LEADER)
+    assert not replica.context.proposed
+    replica.hear(replica.call(RegisterOrders), OrdersRegistered(START))
+    assert replica.context.pushes[-1].message == FollowLedger(3)
+    replica.page(*SALES[3:5])
+    assert replica.state.watermark == 5
+
+
+# --- forwarding ---
+
+
+@only_purchases
+def test_a_backup_forwards_once_and_logs_its_own_client() -> None:
+    """Marked as forwarded; the answer is relayed; the primary logs nothing for it."""
+    backup = Orders(leading=False, replica=1, leader=0)
+    backup.ask(purchase())
+    call = backup.call(Purchase)
+    assert (call.role, call.replica) == ("order", 0)
+    assert call.payload == purchase(forwarded=True)
+    primary = registered()
+    primary.ask(call.payload)
+    primary.hear(primary.call(TakeStock), StockTaken(SALES[0]))
+    primary.commit()
+    assert not primary.context.activity
+    backup.context.now += 12
+    backup.hear(call, primary.said().payload)
+    said = backup.said()
+    assert said.payload == OrderRecorded(SALES[0], repeated=False)
+    assert said.timings == (("order", 12.0),)
+    assert backup.context.activity == ["bought book 1"]
+    backup.ask(purchase())
+    backup.hear(backup.call(Purchase), OrderRecorded(SALES[0], repeated=True))
+    assert backup.context.activity == ["bought book 1"]
+
+
+def test_a_forwarded_purchase_is_not_forwarded_again() -> None:
+    """421 with a hint."""
+    backup = Orders(leading=False, replica=1, epoch=6, leader=0)
+    backup.ask(purchase(forwarded=True))
+    assert backup.said().payload == NotLeader(0, 6)
+    assert backup.none(Purchase)
+
+
+@pytest.mark.parametrize("primary", [-1, 1])
+def test_a_purchase_waits_a_moment_without_a_leader(primary: int) -> None:
+    """Until another replica leads, or this one, or for a second at most."""
+    replica = Orders(leading=False, replica=1, epoch=6, leader=primary)
+    replica.ask(purchase(1), "one")
+    assert replica.orders.wake_at() == replica.context.now + 1_000
+    replica.wait(999)
+    assert not replica.context.said
+    replica.wait(1)
+    assert replica.said().payload == NotLeader(primary, 6)
+    replica.ask(purchase(2), "two")
+    replica.ask(purchase(2, forwarded=True), "three")
+    replica.context.leader = 2
+    replica.wait(1)
+    assert replica.call(Purchase).replica == 2
+    assert replica.said() == Said("three", NotLeader(2, 6), 0, ())
+    replica.context.leader = primary
+    replica.ask(purchase(3), "four")
+    replica.see(heartbeat())
+    replica.context.leading, replica.context.leader, replica.context.epoch = True, 1, 7
+    replica.wait(1)
+    replica.hear(replica.call(RegisterOrders), OrdersRegistered(START))
+    assert isinstance(replica.call(TakeStock).payload, TakeStock)
+
+
+def test_the_purchase_that_may_wait_least_for_a_leader_wakes_the_service() -> None:
+    """Its client gets the reply in time."""
+    replica = Orders(leading=False, leader=-1)
+    replica.ask(purchase(1), "one", within_ms=600)
+    replica.ask(purchase(2), "two", within_ms=300)
+    assert replica.orders.wake_at() == replica.context.now + 300
+    replica.wait(300)
+    assert replica.said() == Said("two", NotLeader(-1, 1), 0, ())
+
+
+def test_purchases_that_wait_for_a_leader_are_bounded() -> None:
+    """One too many is refused."""
+    replica = Orders(leading=False, leader=-1)
+    replica.ask(purchase(1), within_ms=10)
+    replica.wait(10)
+    assert isinstance(replica.said().payload, NotLeader), "it waits no more"
+    for number in range(BUFFER_LIMIT + 1):
+        replica.ask(purchase(request_id=f"r{number}"), number)
+    assert isinstance(replica.said().payload, Overloaded)
+
+
+def test_a_leader_that_transfers_still_answers_what_it_commits() -> None:
+    """Proposed orders are waited for; a take under way is unknown at once; what the core gives
+    up is unknown, too."""
+    replica = registered()
+    for number in (1, 2, 3):
+        replica.ask(purchase(number), number)
+    takes = replica.takes()
+    replica.hear(takes[0], StockTaken(SALES[0]))
+    replica.hear(takes[1], StockTaken(SALES[1]))
+    replica.context.leading = False
+    replica.wait(1)
+    assert replica.said() == Said(3, OutcomeUnknown("request-3"), 0, ())
+    late = replica.context.proposed.pop()
+    replica.commit()
+    said = replica.said()
+    assert (said.correlation_id, said.payload) == (1, OrderRecorded(SALES[0], repeated=False))
+    replica.context.proposed = [late]
+    replica.refuse()
+    assert replica.said() == Said(2, OutcomeUnknown("request-2"), 0, ())
+    assert not replica.orders._submissions._open
+
+
+def test_a_forwarded_call_that_is_lost_is_unknown() -> None:
+    """And what the primary says is relayed as it is."""
+    backup = Orders(leading=False, replica=1, leader=0)
+    for heard, expected in (
+        (None, OutcomeUnknown("request-1")),
+        (PurchaseRefused("out_of_stock"), PurchaseRefused("out_of_stock")),
+        (NotLeader(2, 4), NotLeader(2, 4)),
+    ):
+        backup.ask(purchase())
+        backup.hear(backup.call(Purchase), heard)
+        assert backup.said().payload == expected
+    backup.ask(purchase(), within_ms=100)
+    backup.wait(100)
+    assert backup.said().payload == OutcomeUnknown("request-1")
+
+
+def test_a_deposed_order_leader_raises_no_alarm() -> None:
+    """The catalog knows a newer leader of this group: purchases wait for it, and nothing is wrong
+    with the ledger. Another group in its place is an alarm."""
+    replica = Orders()
+    replica.see(heartbeat())
+    replica.hear(replica.call(RegisterOrders), TakeFenced(EPOCH, START))
+    assert replica.orders.status()["ledger_mismatch"] is False
+    assert not replica.context.events
+    assert replica.none(RegisterOrders)
+    replica.wait(1_000)
+    replica.hear(replica.call(RegisterOrders), TakeFenced(GROUP, START))
+    assert replica.orders.status()["ledger_mismatch"] is True

@@ -1,0 +1,390 @@
+"""The ledger follower: when it registers and asks for the ledger, and what follows from the
+answers."""
+
+from __future__ import annotations
+
+from math import inf
+from typing import Any
+
+import pytest
+
+from emporium._core.contracts.messages.catalog_requests import (
+    FollowLedger,
+    LedgerMismatch,
+    LedgerPart,
+    OrdersBehind,
+    OrdersRegistered,
+    RegisterOrders,
+    Sale,
+    TakeFenced,
+)
+from emporium._core.contracts.messages.failures import NotLeader
+from emporium._core.contracts.messages.order_requests import RecordSales
+from emporium._core.contracts.rules.limits import EPOCH, FOLLOWED_SALES, GROUP
+from emporium._core.node.pending_requests import PendingRequests
+from emporium._core.replication import wire
+from emporium._core.replication.effects import Call
+from emporium._roles.order.catalog_watch import CatalogWatch
+from emporium._roles.order.ledger_follower import (
+    MISMATCH_RETRY_MS,
+    RENEW_MS,
+    RETRY_MS,
+    LedgerFollower,
+)
+from emporium._roles.order.recorder import SaleRecorder
+from emporium._roles.order.sequencer import BUFFER_LIMIT
+from emporium._roles.order.state_machine import OrderState
+from tests.support.fakes.fake_context import FakeContext, heartbeat
+from tests.support.in_memory.catalog_data import START, sales_of
+
+ROOM = BUFFER_LIMIT // 2
+SALES = sales_of(ROOM + 1)
+LOST = LedgerMismatch(0, "x")
+
+
+class Feed:
+    """A follower over parts of its own; the test is the catalog."""
+
+    def __init__(self, **context: Any) -> None:
+        self.context = FakeContext(**context)
+        self.state = OrderState()
+        self.pending_requests = PendingRequests(100)
+        self.watch = CatalogWatch()
+        self.recorder = SaleRecorder(
+            self.state, self.pending_requests, lambda *_: None, lambda *_: None
+        )
+        self.registrations = 0
+        self.follower = LedgerFollower(
+            self.state,
+            self.pending_requests,
+            self.watch,
+            self.recorder,
+            self._registered,
+            self._observe,
+        )
+
+    def _registered(self, _context: object) -> None:
+        self.registrations += 1
+
+    def _observe(self, context: Any, *sales: Sale) -> None:
+        for sale in sales:
+            self.recorder.sequencer.add(sale)
+        self.recorder.flush(context)
+
+    def begin(self) -> None:
+        """A leader begins."""
+        self.recorder.start()
+        self.follower.start(self.context)
+
+    def see(self, **changed: Any) -> None:
+        """A heartbeat of the catalog's leader."""
+        self.watch.observe(heartbeat(stamp=START, **changed), self.context.now)
+
+    def due(self, after_ms: float = 0.0) -> list[Call]:
+        """The registrations that are sent when so much time has passed."""
+        self.context.now += after_ms
+        self.follower.tick(self.context)
+        return self.context.take_calls()
+
+    def asked(self, after_ms: float = 0.0) -> list[int]:
+        """The sales after which the ledger is asked for when so much time has passed."""
+        self.context.now += after_ms
+        self.follower.tick(self.context)
+        sent = self.context.take_pushes()
+        assert {(each.role, each.replica) for each in sent} <= {("catalog", self.watch.leader)}
+        assert all(isinstance(each.message, FollowLedger) for each in sent)
+        return [each.message.after for each in sent]
+
+    def bring(self, *sales: Sale, length: int = 0) -> None:
+        """A part of the ledger comes."""
+        after = sales[0].number - 1 if sales else 0
+        self.follower.observe(self.context, LedgerPart(after, sales, length, START + 7))
+
+    def hear(self, call: Call, payload: object) -> None:
+        """The answer to a call."""
+        self.pending_requests.resume(self.context, call.correlation_id, payload)
+
+    def record(self, *sales: Sale) -> None:
+        """The state takes them, by the log."""
+        for sale in sales:
+            self.context.applied += 1
+            self.state.apply(self.context.applied, wire.encode(RecordSales((sale,))))
+        self.recorder.flush(self.context)
+
+    def wakes_in(self) -> float:
+        """How long from now."""
+        return self.follower.wake_at() - self.context.now
+
+
+def begun(**context: Any) -> tuple[Feed, Call]:
+    """A feed whose leadership has begun, and its registration."""
+    feed = Feed(**context)
+    feed.see()
+    feed.begin()
+    [register] = feed.due()
+    return feed, register
+
+
+def registered() -> Feed:
+    """A feed that is registered, and has asked for the ledger."""
+    feed, register = begun()
+    feed.hear(register, OrdersRegistered(START))
+    assert feed.asked() == [0]
+    return feed
+
+
+# --- when it runs ---
+
+
+def test_before_its_leader_or_without_a_catalog_it_asks_nothing() -> None:
+    """And nothing wakes it."""
+    feed = Feed()
+    assert (feed.follower.registered, feed.follower.mismatch) == (False, "")
+    feed.see()
+    assert feed.due(10_000) == []
+    assert feed.follower.wake_at() == inf
+    alone = Feed()
+    alone.begin()
+    assert alone.due(10_000) == []
+    assert alone.follower.wake_at() == inf
+
+
+def test_a_leader_begins_with_its_registration() -> None:
+    """It has two seconds. Before the answer the ledger isn't asked for: the orders may not be in
+    it."""
+    feed = Feed(group="mine", epoch=3)
+    feed.see(replica=2)
+    feed.begin()
+    assert feed.wakes_in() == 0
+    [register] = feed.due()
+    assert register.payload == RegisterOrders("mine", 3, 0, "")
+    assert (register.role, register.replica) == ("catalog", 2)
+    assert register.deadline == feed.context.now + 2_000
+    assert feed.follower.wake_at() == inf
+    assert feed.due(1_000) == []
+    assert feed.asked() == []
+
+
+def test_a_leader_that_is_over_asks_nothing_and_has_no_mismatch() -> None:
+    """The next one has to be registered itself."""
+    feed = registered()
+    feed.follower.stop()
+    assert not feed.follower.registered
+    assert feed.follower.wake_at() == inf
+    feed.bring(SALES[0])
+    assert feed.recorder.sequencer.reach == 0
+    feed.begin()
+    [register] = feed.due()
+    feed.hear(register, LOST)
+    assert feed.follower.mismatch
+    feed.follower.stop()
+    assert not feed.follower.mismatch
+    assert feed.follower.wake_at() == inf
+    assert feed.due(10_000) == []
+
+
+def test_what_the_last_leader_waited_for_doesnt_hold_up_the_next() -> None:
+    """It registers at once, although the last one was far behind."""
+    feed, register = begun()
+    feed.hear(register, OrdersBehind(5))
+    feed.follower.stop()
+    feed.begin()
+    assert len(feed.due()) == 1
+    feed.hear(register, LOST)
+    assert not feed.follower.mismatch, "an answer to the last leader"
+
+
+# --- registration ---
+
+
+def test_a_lost_answer_is_asked_for_again_after_a_pause() -> None:
+    """Not before."""
+    feed, register = begun()
+    feed.hear(register, None)
+    assert feed.wakes_in() == RETRY_MS
+    assert feed.due(RETRY_MS - 1) == []
+    assert len(feed.due(1)) == 1
+
+
+@pytest.mark.parametrize(
+    ("primary", "epoch", "pause"), [(2, 5, 0), (-1, 5, RETRY_MS), (2, 1, RETRY_MS)]
+)
+def test_a_redirect_is_followed_at_once_if_it_names_a_newer_leader(
+    primary: int, epoch: int, pause: float
+) -> None:
+    """Else the question waits as after a lost one."""
+    feed, register = begun()
+    feed.hear(register, NotLeader(primary, epoch))
+    assert feed.wakes_in() == pause
+    if pause:
+        assert feed.due(pause - 1) == []
+    [again] = feed.due(1)
+    assert again.replica == (0 if pause else 2)
+
+
+def test_a_newer_leader_is_asked_at_once_and_the_old_answer_doesnt_count() -> None:
+    """Whether the old one has answered or not."""
+    feed, register = begun()
+    feed.see(replica=1, epoch=2)
+    feed.follower.look_again(feed.context)
+    [again] = feed.due()
+    assert again.replica == 1
+    feed.hear(register, OrdersRegistered(START))
+    assert not feed.follower.registered
+    feed.hear(again, None)
+    feed.see(replica=2, epoch=3)
+    feed.follower.look_again(feed.context)
+    assert len(feed.due()) == 1
+    going_on = registered()
+    going_on.see(replica=2, epoch=3)
+    going_on.follower.look_again(going_on.context)
+    assert going_on.due() == [], "the registration is in the catalog's log"
+    assert going_on.asked() == [0]
+
+
+@pytest.mark.parametrize(
+    "answer",
+    [OrdersRegistered(START + 7), TakeFenced(EPOCH, START + 7), TakeFenced(GROUP, START + 7)],
+)
+def test_every_answer_with_a_stamp_tells_the_catalogs_time(answer: object) -> None:
+    """Deadlines of takes are counted from it. The ledger has one, too."""
+    feed, register = begun()
+    feed.hear(register, answer)
+    assert feed.watch.stamp == START + 7
+    again = registered()
+    again.bring()
+    assert again.watch.stamp == START + 7
+
+
+def test_a_registration_isnt_repeated_unless_the_catalog_wants_it() -> None:
+    """It has fenced a take for its group."""
+    feed = registered()
+    assert feed.registrations == 1
+    assert feed.due(10_000) == []
+    assert not feed.context.events
+    feed.follower.register_again()
+    assert not feed.follower.registered
+    assert len(feed.due()) == 1
+
+
+def test_a_leader_that_is_behind_registers_when_it_has_caught_up() -> None:
+    """The ledger first."""
+    feed, register = begun()
+    feed.hear(register, OrdersBehind(2))
+    assert feed.asked() == [0]
+    feed.bring(*SALES[:2])
+    feed.record(SALES[0])
+    assert feed.due(10_000) == []
+    feed.record(SALES[1])
+    [register] = feed.due()
+    assert register.payload == RegisterOrders("group", 1, 2, SALES[1].chain)
+
+
+# --- mismatches ---
+
+
+@pytest.mark.parametrize("answer", [LOST, TakeFenced(GROUP, START)])
+def test_after_a_mismatch_only_the_registration_is_repeated(answer: object) -> None:
+    """Once a second; the log says when it begins and ends."""
+    feed, register = begun()
+    feed.hear(register, answer)
+    reason = feed.follower.mismatch
+    for _ in range(3):
+        assert feed.wakes_in() == MISMATCH_RETRY_MS
+        assert feed.due(MISMATCH_RETRY_MS - 1) == []
+        [register] = feed.due(1)
+        assert feed.asked() == []
+        feed.hear(register, answer)
+    assert feed.context.events == [f"ledger_mismatch {reason}"]
+    [register] = feed.due(MISMATCH_RETRY_MS)
+    feed.hear(register, OrdersRegistered(START))
+    assert (feed.follower.registered, feed.follower.mismatch) == (True, "")
+    assert [report.split()[0] for report in feed.context.events] == [
+        "ledger_mismatch",
+        "ledger_found",
+    ]
+    assert feed.asked() == [0]
+
+
+def test_another_mismatch_is_reported_too() -> None:
+    """The reason that purchases are refused with is the newest."""
+    feed, register = begun()
+    feed.hear(register, LOST)
+    [register] = feed.due(MISMATCH_RETRY_MS)
+    feed.hear(register, TakeFenced(GROUP, START))
+    assert "another order group" in feed.follower.mismatch
+    assert [report.split()[0] for report in feed.context.events] == ["ledger_mismatch"] * 2
+
+
+def test_a_mismatch_is_over_when_the_catalog_holds_the_past_and_more() -> None:
+    """The log says so, and the ledger is asked for at once."""
+    feed, register = begun()
+    feed.hear(register, LOST)
+    [register] = feed.due(MISMATCH_RETRY_MS)
+    feed.hear(register, OrdersBehind(5))
+    assert not feed.follower.mismatch
+    assert feed.context.events[-1].startswith("ledger_found")
+    assert feed.asked() == [0]
+
+
+def test_a_deposed_leader_asks_again_later_and_says_nothing() -> None:
+    """Nothing is wrong: a newer leader of its group takes the purchases."""
+    feed, register = begun()
+    feed.hear(register, TakeFenced(EPOCH, START))
+    assert feed.wakes_in() == MISMATCH_RETRY_MS
+    assert (feed.follower.mismatch, feed.context.events) == ("", [])
+
+
+# --- the ledger ---
+
+
+def test_the_wish_for_the_ledger_is_renewed() -> None:
+    """After a while, from the newest sale on: the last part may have been lost."""
+    feed = registered()
+    feed.bring(*SALES[:3])
+    assert feed.wakes_in() == RENEW_MS
+    assert feed.asked(RENEW_MS - 1) == []
+    assert feed.asked(1) == [3]
+
+
+def test_what_is_missing_is_asked_for_at_once_but_not_all_the_time() -> None:
+    """A pause after the last time, for what was asked for may be on its way."""
+    feed = registered()
+    feed.bring(SALES[4])
+    assert feed.asked(RETRY_MS - 1) == []
+    assert feed.asked(1) == [0]
+    feed.context.now += RETRY_MS
+    feed.bring(SALES[5])
+    assert feed.asked() == [0]
+    feed.bring(*SALES[:4])
+    assert feed.recorder.sequencer.reach == 6
+    assert feed.asked() == []
+
+
+def test_more_is_asked_for_before_the_catalog_stops() -> None:
+    """When half of what it sends unasked is here."""
+    feed = registered()
+    half = FOLLOWED_SALES // 2
+    feed.bring(*SALES[: half - 1])
+    assert feed.asked() == []
+    feed.bring(SALES[half - 1])
+    assert feed.asked() == [half]
+
+
+def test_without_room_the_ledger_isnt_asked_for() -> None:
+    """Until some of the sales are orders."""
+    feed = registered()
+    feed.bring(*SALES[:ROOM])
+    assert feed.asked(10_000) == []
+    assert feed.follower.wake_at() == inf
+    feed.record(SALES[0])
+    assert feed.asked() == [ROOM]
+
+
+def test_who_has_registered_again_follows_the_ledger_at_once() -> None:
+    """The catalog may be another one, which sends it nothing yet."""
+    feed = registered()
+    feed.follower.register_again()
+    [register] = feed.due()
+    feed.hear(register, OrdersRegistered(START))
+    assert feed.asked() == [0]

@@ -1,0 +1,150 @@
+"""The routes of an order replica."""
+
+from __future__ import annotations
+
+import pytest
+from flask.testing import FlaskClient
+
+from emporium._core.contracts.messages.failures import Overloaded
+from emporium._core.contracts.messages.order_requests import AskOrderDigest, OrderDigest
+from emporium._core.http.web import web
+from emporium._core.node.app import ReplicaDependencies, create_app
+from emporium._core.replication import messages as m
+from emporium._roles.editions import find_edition
+from tests.support.fakes.fake_store import FakeStore
+from tests.support.fakes.fakes import FakeReplica
+from tests.support.in_memory.frontend import OPERATOR, TOKEN
+from tests.unit.roles.frontend.api.test_frontend_v1 import is_problem
+
+KEY = "k" * 16
+
+
+def make() -> tuple[FlaskClient, FakeReplica, FakeStore]:
+    """An order replica's app."""
+    store = FakeStore()
+
+    def rule(role: str, replica: int, payload: object) -> object:
+        if isinstance(payload, AskOrderDigest):
+            return OrderDigest(9, "d", 1, "c", "{}")
+        return store(role, replica, payload)
+
+    replica = FakeReplica(rule, "order")
+    dependencies = ReplicaDependencies("order", replica, web.Limits(1_024, TOKEN))
+    app = create_app(dependencies, find_edition("bookstore"), AskOrderDigest())
+    return app.test_client(), replica, store
+
+
+def test_buy_sells_until_nothing_is_left() -> None:
+    """In the seed's words."""
+    client, _, _ = make()
+    told = [client.get("/buy?item_number=2").get_json()["result"] for _ in range(3)]
+    assert told == ["Success", "Success", "Failed"]
+
+
+def test_a_given_request_id_buys_once_and_comes_back() -> None:
+    """As parameter or as header."""
+    client, _, store = make()
+    for _ in range(2):
+        answer = client.get(f"/buy?item_number=1&request_id={KEY}")
+        assert answer.headers["Idempotency-Key"] == KEY
+        assert answer.headers["Cache-Control"] == "no-store"
+    client.get("/buy?item_number=1", headers={"Idempotency-Key": KEY})
+    assert [sale.request_id for sale in store.sales] == [KEY]
+    answer = client.get(f"/buy?item_number=2&request_id={KEY}")
+    assert is_problem(answer, 422, "conflict")
+
+
+def test_an_unknown_outcome_says_so() -> None:
+    """503 with the request id."""
+    client, replica, _ = make()
+    replica.rule = lambda _role, _replica, _payload: None
+    answer = client.get("/buy?item_number=1")
+    assert answer.status_code == 503
+    assert answer.get_json()["result"] == "Unknown"
+    assert answer.get_json()["request_id"] == answer.headers["Idempotency-Key"]
+
+
+def test_an_overload_is_told_with_a_time() -> None:
+    """Definitely not bought."""
+    client, replica, _ = make()
+    replica.rule = lambda _role, _replica, _payload: Overloaded(500)
+    answer = client.get("/buy?item_number=1")
+    assert is_problem(answer, 503, "overloaded")
+    assert answer.headers["Retry-After"] == "1"
+
+
+@pytest.mark.parametrize(
+    ("path", "status", "slug", "field"),
+    [
+        ("/buy", 400, "bad-request", "item_number"),
+        ("/buy?item_number=", 400, "bad-request", "item_number"),
+        ("/buy?item_number=1&quantity=1", 400, "bad-request", "quantity"),
+        ("/buy?item_number=1&request_id=x", 400, "bad-request", "request_id"),
+        ("/buy?item_number=1&item_number=2", 400, "bad-request", "item_number"),
+        ("/v1/status?x=1", 400, "bad-request", "x"),
+        ("/v1/digest?x=1", 400, "bad-request", "x"),
+        ("/buy_qty", 404, "not-found", ""),
+        ("/shutdown", 404, "not-found", ""),
+    ],
+)
+def test_bad_input_names_the_field(path: str, status: int, slug: str, field: str) -> None:
+    """And buys nothing."""
+    client, _, store = make()
+    assert is_problem(client.get(path, headers=OPERATOR), status, slug, field)
+    assert store.sales == []
+
+
+def test_head_and_post_buy_nothing() -> None:
+    """405."""
+    client, _, store = make()
+    assert client.head("/buy?item_number=1").status_code == 405
+    assert client.post("/buy?item_number=1").status_code == 405
+    assert store.sales == []
+
+
+def test_status_is_public_and_the_digest_an_operators() -> None:
+    """With its fields."""
+    client, _, _ = make()
+    assert client.get("/v1/status").get_json()["role"] == "order"
+    assert is_problem(client.get("/v1/digest"), 401, "unauthorized")
+    assert client.get("/v1/digest", headers=OPERATOR).get_json()["watermark"] == 1
+
+
+@pytest.mark.parametrize(
+    ("answer", "status", "slug"),
+    [
+        (m.VotersChanging(9, (0, 1, 2, 3)), 202, ""),
+        (m.VotersChanging(0, (0, 1, 2, 3)), 200, ""),
+        (m.ChangeRefused(m.NOT_LEADING, "", 2), 421, "misdirected"),
+        (m.ChangeRefused(m.CHANGING, "another change", 0), 409, "voters-busy"),
+        (m.ChangeRefused(m.NOT_READY, "not caught up", 0), 409, "voters-busy"),
+        (m.ChangeRefused(m.NO_MAJORITY, "only 0 is alive", 0), 422, "no-majority"),
+    ],
+)
+def test_an_operator_changes_the_voters(answer: object, status: int, slug: str) -> None:
+    """The replica is asked for it, and its reason is the answer."""
+    client, replica, _ = make()
+    asked: list[object] = []
+
+    def rule(_role: str, _replica: int, payload: object) -> object:
+        asked.append(payload)
+        return answer
+
+    replica.rule = rule
+    for open_route, voter in ((client.put, True), (client.delete, False)):
+        answered = open_route("/v1/voters/3", headers=OPERATOR)
+        assert asked.pop() == m.ChangeVoters(3, voter)
+        if slug:
+            assert is_problem(answered, status, slug)
+        else:
+            assert (answered.status_code, answered.get_json()) == (status, {"voters": [0, 1, 2, 3]})
+
+
+def test_only_an_operator_changes_the_voters() -> None:
+    """And only those ids that a group can have."""
+    client, replica, _ = make()
+    replica.rule = lambda *_: pytest.fail("nothing is asked")
+    assert is_problem(client.put("/v1/voters/3"), 401, "unauthorized")
+    assert is_problem(client.put("/v1/voters/5", headers=OPERATOR), 400, "bad-request", "voter")
+    body = client.delete("/v1/voters/3", headers=OPERATOR, json={})
+    assert is_problem(body, 400, "bad-request", "body")

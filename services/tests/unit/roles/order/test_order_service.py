@@ -1,0 +1,415 @@
+"""The order service: a purchase, exactly once, whatever happens to calls and answers."""
+
+from __future__ import annotations
+
+import pytest
+
+from emporium._core.contracts.messages.catalog_requests import (
+    SELL,
+    FindOutcome,
+    FollowLedger,
+    OrdersRegistered,
+    RegisterOrders,
+    StockTaken,
+    TakeConflict,
+    TakeFenced,
+    TakeRefused,
+    TakeStock,
+)
+from emporium._core.contracts.messages.failures import (
+    Malformed,
+    NotLeader,
+    OutcomeUnknown,
+    Overloaded,
+    Unavailable,
+)
+from emporium._core.contracts.messages.order_requests import (
+    FindPurchase,
+    OrderRecorded,
+    PurchaseConflict,
+    PurchaseRefused,
+    ReadOrder,
+)
+from emporium._core.replication.effects import OVERLOADED
+from emporium._roles.order.ledger_follower import RETRY_MS
+from emporium._roles.order.service import OrderService
+from emporium._roles.order.submissions import _MAX_OPEN, _MAX_QUEUED, RESUBMIT_MS
+from tests.support.fakes.fake_context import heartbeat
+from tests.support.in_memory.catalog_data import START, sales_of
+from tests.support.in_memory.orders_bench import SALES, buy, only_purchases, purchase, registered
+
+pytestmark = pytest.mark.usefixtures("kind")
+
+
+def test_a_purchase_takes_records_and_answers(kind) -> None:
+    """Take under the client's own id, order number = sale number, one `bought` line."""
+    replica = registered(group="mine", epoch=4)
+    replica.ask(purchase(), within_ms=2_000)
+    call = replica.call(TakeStock)
+    take = call.payload
+    assert (call.role, call.replica) == ("catalog", 0)
+    assert isinstance(take, TakeStock)
+    assert (take.request_id, take.order_group, take.order_epoch) == ("request-1", "mine", 4)
+    assert take.deadline_stamp == START + 2_000
+    replica.context.now += 7
+    replica.hear(call, StockTaken(SALES[0]))
+    assert not replica.context.said
+    replica.commit()
+    said = replica.said()
+    assert said.payload == OrderRecorded(SALES[0], repeated=False)
+    assert said.timings == (("catalog", 7.0),)
+    assert replica.context.activity == (["bought book 1"] if kind == "purchase" else [])
+
+
+@only_purchases
+def test_a_known_id_is_answered_from_the_state() -> None:
+    """No take, no line; another body is a conflict."""
+    replica = registered()
+    buy(replica, 1)
+    replica.context.activity.clear()
+    replica.ask(purchase())
+    said = replica.said()
+    assert said.payload == OrderRecorded(SALES[0], repeated=True)
+    replica.ask(purchase(quantity=2))
+    assert replica.said().payload == PurchaseConflict()
+    replica.ask(purchase(side=SELL))
+    assert replica.said().payload == PurchaseConflict()
+    assert replica.none(TakeStock)
+    assert not replica.context.activity
+
+
+def test_a_refusal_and_a_conflict_of_the_catalog_are_final() -> None:
+    """Told as they are; nothing is proposed."""
+    for fact, expected in (
+        (TakeRefused("out_of_stock"), PurchaseRefused("out_of_stock")),
+        (TakeConflict(), PurchaseConflict()),
+        (Malformed("item", "x"), Malformed("item", "x")),
+        (Overloaded(9), Overloaded(9)),
+    ):
+        replica = registered()
+        replica.ask(purchase())
+        replica.hear(replica.call(TakeStock), fact)
+        assert replica.said().payload == expected
+        assert not replica.context.proposed
+
+
+@only_purchases
+def test_concurrent_purchases_of_one_id_share_one_take() -> None:
+    """The first gets the order, the others the same as a repeat; one line."""
+    replica = registered()
+    for correlation_id in ("a", "b", "c"):
+        replica.ask(purchase(), correlation_id)
+    replica.ask(purchase(quantity=5), "d")
+    replica.hear(replica.call(TakeStock), StockTaken(SALES[0]))
+    replica.commit()
+    replica.service.tick(replica.context)
+    said = {reply.correlation_id: reply.payload for reply in replica.context.take_said()}
+    assert said == {
+        "a": OrderRecorded(SALES[0], repeated=False),
+        "b": OrderRecorded(SALES[0], repeated=True),
+        "c": OrderRecorded(SALES[0], repeated=True),
+        "d": PurchaseConflict(),
+    }
+    assert replica.context.activity == ["bought book 1"]
+
+
+def test_a_retry_keeps_its_outcome_while_another_purchase_misuses_its_key() -> None:
+    """Only the catalog knows which of the two used the key first."""
+    replica = registered()
+    replica.ask(purchase(quantity=9), "misuse")
+    replica.ask(purchase(), "retry")
+    replica.hear(replica.call(TakeStock), TakeConflict())
+    replica.service.tick(replica.context)
+    replica.hear(replica.call(TakeStock), TakeRefused("out_of_stock"))
+    said = {reply.correlation_id: reply.payload for reply in replica.context.take_said()}
+    assert said == {"misuse": PurchaseConflict(), "retry": PurchaseRefused("out_of_stock")}
+
+
+def test_requests_with_one_key_keep_their_own_deadlines() -> None:
+    """The catalog never responds, so none of them can be told that nothing was bought."""
+    replica = registered()
+    for name, within_ms in (("first", 100), ("early", 50), ("late", 300)):
+        replica.ask(purchase(), name, within_ms)
+    for wait_ms, name in ((50, "early"), (50, "first"), (200, "late")):
+        assert not replica.context.said
+        replica.wait(wait_ms)
+        said = replica.said()
+        assert (said.correlation_id, said.payload) == (name, OutcomeUnknown("request-1"))
+    assert len(replica.takes()) == 2
+
+
+def test_a_request_behind_an_unknown_outcome_gets_no_definite_failure() -> None:
+    """The earlier attempt may still buy."""
+    replica = registered()
+    replica.ask(purchase(), "first", 100)
+    replica.ask(purchase(), "retry", 120)
+    replica.takes()
+    replica.wait(100)
+    replica.said()
+    replica.hear(replica.call(TakeStock), Overloaded(5))
+    replica.wait(20)
+    assert replica.said().payload == OutcomeUnknown("request-1")
+
+
+@only_purchases
+def test_a_request_behind_one_that_timed_out_gets_its_order_as_new() -> None:
+    """Nobody else was told of it."""
+    replica, sale = registered(), sales_of(1, START + 5)[0]
+    replica.ask(purchase(), "first", 100)
+    replica.ask(purchase(), "retry")
+    replica.see(heartbeat(stamp=START + 100))
+    replica.wait(100)
+    replica.said()
+    replica.page(sale)
+    assert replica.said().payload == OrderRecorded(sale, repeated=False)
+
+
+def test_an_order_of_one_line_is_resubmitted_without_backoff() -> None:
+    """It adds little to the catalog's backlog."""
+    replica = registered()
+    replica.ask(purchase())
+    for _ in range(4):
+        replica.call(TakeStock)
+        replica.wait(RESUBMIT_MS)
+
+
+def test_the_deadline_of_a_request_that_was_answered_ends_no_later_one() -> None:
+    """Under the same key, with a deadline of its own."""
+    replica = registered()
+    replica.ask(purchase(), "first", 100)
+    replica.hear(replica.call(TakeStock), Malformed("item", "x"))
+    assert replica.said().correlation_id == "first"
+    replica.ask(purchase(), "again", 200)
+    replica.wait(100)
+    assert not replica.context.said
+
+
+def test_tables_are_bounded() -> None:
+    """One waiter and one in_flight too many are refused, definitely."""
+    replica = registered()
+    for correlation_id in range(_MAX_QUEUED + 2):
+        replica.ask(purchase(), correlation_id)
+    assert isinstance(replica.said().payload, Overloaded)
+    for number in range(_MAX_OPEN):
+        replica.ask(purchase(request_id=f"more-{number}"), number)
+    assert isinstance(replica.said().payload, Overloaded)
+    assert replica.none(FindOutcome)
+
+
+def test_nonsense_is_refused_with_its_field() -> None:
+    """Before anybody else is asked."""
+    replica = registered()
+    for payload, field in (
+        (purchase(quantity=0), "quantity"),
+        (purchase(request_id=""), "request_id"),
+        (ReadOrder(1, "x"), "read"),
+        (FindPurchase(""), "request_id"),
+        (StockTaken(SALES[0]), "payload"),
+    ):
+        replica.ask(payload)
+        said = replica.said().payload
+        assert isinstance(said, Malformed)
+        assert said.field.endswith(field)
+
+
+# --- sequence ---
+
+
+def test_orders_keep_the_ledgers_order_when_answers_overtake_each_other() -> None:
+    """Sale 2 waits for sale 1, and both are answered."""
+    replica = registered()
+    replica.ask(purchase(1), "one")
+    replica.ask(purchase(2), "two")
+    first, second = replica.takes()
+    replica.hear(second, StockTaken(SALES[1]))
+    replica.commit()
+    assert not replica.context.said
+    replica.hear(first, StockTaken(SALES[0]))
+    replica.commit()
+    assert [reply.correlation_id for reply in replica.context.take_said()] == ["one", "two"]
+    assert replica.state.watermark == 2
+
+
+@only_purchases
+def test_a_sale_whose_answer_was_lost_gets_its_order_from_the_ledger() -> None:
+    """The waiting client gets the order although the take's answer never came."""
+    replica = registered()
+    replica.ask(purchase(1))
+    replica.call(TakeStock)
+    replica.page(SALES[0])
+    assert replica.said().payload == OrderRecorded(SALES[0], repeated=False)
+
+
+def test_a_gap_is_fetched_at_once() -> None:
+    """Sale 3 is here, and 1 and 2 are missing: the ledger is followed after 0, not after 3."""
+    replica = registered()
+    replica.wait(RETRY_MS)
+    replica.context.take_pushes()
+    replica.ask(purchase(3))
+    replica.hear(replica.call(TakeStock), StockTaken(SALES[2]))
+    assert [each.message for each in replica.context.pushes] == [FollowLedger(0)]
+    replica.page(*SALES[:3])
+    assert replica.said().payload == OrderRecorded(SALES[2], repeated=False)
+    assert replica.state.watermark == 3
+
+
+def test_a_proposal_that_failed_is_made_again_in_order() -> None:
+    """Overloaded: after a pause the same sales, from the first that is missing."""
+    replica = registered()
+    replica.ask(purchase(1), "one")
+    replica.ask(purchase(2), "two")
+    for sale, call in zip(SALES, replica.takes(), strict=False):
+        replica.hear(call, StockTaken(sale))
+    replica.refuse(OVERLOADED)
+    assert not replica.context.said
+    replica.wait(50)
+    replica.commit()
+    assert [reply.payload for reply in replica.context.take_said()] == [
+        OrderRecorded(SALES[0], repeated=False),
+        OrderRecorded(SALES[1], repeated=False),
+    ]
+
+
+# --- retries ---
+
+
+def test_a_lost_take_is_repeated_under_the_same_id() -> None:
+    """After a pause at the same leader; then unknown when the deadline is over."""
+    replica = registered()
+    replica.ask(purchase(), within_ms=1_500)
+    for outcome, pause in (
+        (None, RESUBMIT_MS),
+        (OutcomeUnknown("request-1"), RETRY_MS),
+        (Unavailable("x"), RETRY_MS),
+        (NotLeader(-1, 0), RETRY_MS),
+    ):
+        call = replica.call(TakeStock)
+        assert isinstance(call.payload, TakeStock)
+        assert call.payload.request_id == "request-1"
+        replica.hear(call, outcome)
+        replica.wait(pause - 1)
+        assert replica.none(TakeStock)
+        replica.wait(1)
+    replica.wait(1_000)
+    assert replica.said().payload == OutcomeUnknown("request-1")
+    replica.wait(1_000)
+    assert not replica.context.said
+
+
+def test_a_newer_leader_of_the_catalog_is_asked_at_once() -> None:
+    """A late sale of the old one is still used, its late nonsense isn't."""
+    replica = registered()
+    replica.ask(purchase(1), "one")
+    replica.ask(purchase(2), "two")
+    old = replica.takes()
+    replica.see(heartbeat(replica=1, epoch=2, stamp=START + 500))
+    new = replica.takes()
+    assert [call.replica for call in new] == [1, 1]
+    assert [call.payload.request_id for call in new] == ["request-1", "request-2"]  # type: ignore[attr-defined]
+    replica.hear(old[1], Overloaded(5))
+    replica.hear(old[0], StockTaken(SALES[0]))
+    replica.commit()
+    assert replica.said().correlation_id == "one"
+    replica.hear(new[0], StockTaken(SALES[0]))
+    replica.hear(new[1], StockTaken(SALES[1]))
+    replica.commit()
+    assert replica.said().correlation_id == "two"
+    assert replica.state.watermark == 2
+
+
+def test_an_outcome_of_an_earlier_purchase_under_the_id_says_nothing_of_this_one() -> None:
+    """That one wasn't done; this one may be."""
+    replica = registered()
+    replica.ask(purchase(), within_ms=10)
+    first = replica.call(TakeStock)
+    replica.wait(10)
+    assert replica.said().payload == OutcomeUnknown("request-1")
+    replica.ask(purchase())
+    replica.hear(first, Overloaded(5))
+    assert not replica.context.said
+    replica.hear(replica.call(TakeStock), Overloaded(5))
+    assert replica.said().payload == Overloaded(5)
+
+
+def test_a_hint_of_the_old_primary_is_followed_at_once() -> None:
+    """NotLeader names the newer leader: no heartbeat is waited for."""
+    replica = registered()
+    replica.ask(purchase())
+    replica.hear(replica.call(TakeStock), NotLeader(2, 5))
+    assert replica.call(TakeStock).replica == 2
+
+
+def test_a_take_that_came_too_late_is_repeated_with_a_fresh_stamp() -> None:
+    """Fenced by its deadline: nothing was decided, so the same id goes again."""
+    replica = registered()
+    replica.ask(purchase(), within_ms=400)
+    replica.hear(replica.call(TakeStock), TakeFenced("deadline", START + 90_000))
+    again = replica.call(TakeStock).payload
+    assert isinstance(again, TakeStock)
+    assert again.deadline_stamp == START + 90_400
+
+
+def test_a_deadline_is_counted_from_the_catalogs_time_and_is_never_far() -> None:
+    """Newest stamp heard + at most 30 s; this replica's own clock plays no part."""
+    replica = registered(clock=5)
+    replica.see(heartbeat(stamp=START + 3))
+    replica.ask(purchase(), within_ms=10**6)
+    take = replica.call(TakeStock).payload
+    assert isinstance(take, TakeStock)
+    assert take.deadline_stamp == START + 3 + 30_000
+
+
+def test_a_deposed_leader_answers_unknown() -> None:
+    """A newer leader of this group takes already."""
+    replica = registered()
+    replica.ask(purchase())
+    replica.hear(replica.call(TakeStock), TakeFenced("epoch", START))
+    assert replica.said().payload == OutcomeUnknown("request-1")
+
+
+def test_an_unregistered_group_registers_again_and_the_purchase_waits() -> None:
+    """Fenced by its group: the catalog was restored; registration first, then the take."""
+    replica = registered()
+    replica.ask(purchase())
+    replica.hear(replica.call(TakeStock), TakeFenced("group", START))
+    assert replica.none(TakeStock)
+    replica.hear(replica.call(RegisterOrders), OrdersRegistered(START))
+    replica.hear(replica.call(TakeStock), StockTaken(SALES[0]))
+    replica.commit()
+    assert replica.said().payload == OrderRecorded(SALES[0], repeated=False)
+
+
+def test_an_overloaded_catalog_is_definite_for_a_first_take_only() -> None:
+    """A second take can't say what became of the first."""
+    replica = registered()
+    replica.ask(purchase(), within_ms=RESUBMIT_MS + 70)
+    replica.call(TakeStock)
+    replica.wait(RESUBMIT_MS)
+    replica.hear(replica.call(TakeStock), Overloaded(5))
+    assert not replica.context.said
+    replica.wait(70)
+    assert replica.said().payload == OutcomeUnknown("request-1")
+
+
+@only_purchases
+def test_a_shop_whose_customers_only_buy_asks_for_no_sell() -> None:
+    """Refused at once, at whatever replica and however it came there."""
+    replica = registered()
+    replica.service = OrderService(replica.service.state, sides=("buy",))  # type: ignore[attr-defined]
+    replica.ask(purchase(side=SELL))
+    said = replica.said().payload
+    assert isinstance(said, Malformed)
+    assert said.field == "side"
+    assert replica.none(TakeStock)
+
+
+def test_the_time_of_the_catalog_ends_with_the_first_word_of_the_sale() -> None:
+    """The ledger may bring it once more, while its order waits for the group."""
+    replica = registered()
+    replica.ask(purchase(1))
+    call = replica.call(TakeStock)
+    for _ in range(2):
+        replica.context.now += 7
+        replica.hear(call, StockTaken(SALES[0]))
+    replica.commit()
+    assert replica.said().timings == (("catalog", 7.0),)

@@ -1,0 +1,189 @@
+"""The order group's rule: only the next sale of the same ledger."""
+
+from __future__ import annotations
+
+import json
+import random
+from collections.abc import Callable
+
+import pytest
+from msgspec.structs import replace
+
+from emporium._core.contracts.messages.catalog_requests import BUY, SELL, Sale, StockTaken
+from emporium._core.contracts.messages.failures import Unavailable
+from emporium._core.contracts.messages.order_requests import RecordSales, SalesRecorded
+from emporium._core.ledger.json_text import BadState
+from emporium._core.replication import wire
+from emporium._core.replication.wire import Unsupported
+from emporium._roles.order.state_machine import OrderState
+from tests.support.in_memory.catalog_data import open_catalog, sales_of, take
+from tests.support.in_memory.restarts import old_snapshot, restarted, whole
+
+SALES = sales_of(30)
+
+
+def record(sale: Sale) -> str:
+    """The command."""
+    return wire.encode(RecordSales((sale,)))
+
+
+def with_orders(count: int) -> OrderState:
+    """A state with the first orders."""
+    state = OrderState()
+    state.start("")
+    for index, sale in enumerate(SALES[:count], start=2):
+        assert state.apply(index, record(sale)).fact == SalesRecorded(sale.number)
+    return state
+
+
+def test_the_next_sale_becomes_the_order_of_its_number() -> None:
+    """By number and by request id, with watermark, chain and stamp."""
+    state = with_orders(3)
+    assert (state.watermark, state.chain, state.stamp) == (3, SALES[2].chain, SALES[2].stamp)
+    assert state.orders.sale(2) == SALES[1]
+    assert state.orders.find("request-3") == SALES[2]
+    assert state.orders.sale(4) is None
+    assert json.loads(state.pieces_text()) == {"1": {"bought": 3, "sold_back": 0}}
+
+
+def test_what_customers_sell_back_is_counted_apart() -> None:
+    """Pieces by item and side, also after a restore."""
+    catalog, state = open_catalog(), OrderState()
+    for index, (item, side, quantity) in enumerate(
+        [("2", BUY, 3), ("1", BUY, 1), ("2", SELL, 2), ("2", BUY, 1)], start=3
+    ):
+        fact = catalog.apply(index, take(f"r{index}", item, quantity, side=side)).fact
+        assert isinstance(fact, StockTaken)
+        state.apply(index, record(fact.sale))
+    expected = {"1": {"bought": 1, "sold_back": 0}, "2": {"bought": 4, "sold_back": 2}}
+    assert json.loads(state.pieces_text()) == expected
+    assert json.loads(restarted(state).pieces_text()) == expected
+
+
+def test_a_state_begins_without_orders_whatever_was_there() -> None:
+    """Empty data, or another head, replaces all: orders, pieces, time."""
+    empty = OrderState()
+    assert (empty.watermark, empty.chain, empty.stamp, empty.pieces_text()) == (0, "", 0, "{}")
+    begins: list[Callable[[OrderState], object]] = [
+        lambda state: state.start(""),
+        lambda state: state.start("{}"),
+        lambda state: state.resume(empty.head()),
+    ]
+    for begin in begins:
+        state = with_orders(3)
+        begin(state)
+        assert whole(state) == whole(empty)
+        assert state.pieces_text() == "{}"
+
+
+def test_the_time_of_a_backup_is_kept() -> None:
+    """The newest order's is the least."""
+    plain = old_snapshot(with_orders(3))
+    for stamp, expected in ((SALES[2].stamp + 9, SALES[2].stamp + 9), (0, SALES[2].stamp)):
+        state = OrderState()
+        state.start(json.dumps({"restored": json.dumps({**plain, "stamp": stamp})}))
+        assert state.stamp == expected
+
+
+def test_digests_have_one_form() -> None:
+    """32 hexadecimal digits, another for every state."""
+    digests = [with_orders(count).digest() for count in range(4)]
+    assert len(set(digests)) == 4
+    assert all(len(digest) == 32 and int(digest, 16) >= 0 for digest in digests)
+
+
+def test_anything_else_is_refused_and_changes_nothing() -> None:
+    """A gap, another chain, another sale of an old number, an id that has an order."""
+    state = with_orders(3)
+    before = whole(state)
+    for sale in (
+        SALES[4],
+        replace(SALES[3], chain="0" * 32),
+        replace(SALES[3], quantity=2),
+        replace(SALES[1], request_id="x"),
+        replace(SALES[3], request_id="request-1"),
+        replace(SALES[3], number=0),
+        replace(SALES[3], number=-1),
+    ):
+        assert isinstance(state.apply(9, record(sale)).fact, Unavailable)
+    for command in ("", "[]", take("r1"), '["RecordSales", 3]'):
+        with pytest.raises(Unsupported):
+            state.apply(9, command)
+    assert whole(state) == before
+
+
+def test_a_sale_that_is_recorded_already_is_a_repeat() -> None:
+    """Proposed twice over two leaderships: one order."""
+    state = with_orders(3)
+    before = state.digest()
+    assert state.apply(9, record(SALES[1])).fact == SalesRecorded(3)
+    assert state.digest() == before
+
+
+def test_the_first_sale_needs_a_chain() -> None:
+    """The base isn't known before sale 1, but a sale without a chain is none."""
+    state = OrderState()
+    assert isinstance(state.apply(2, record(replace(SALES[0], chain=""))).fact, Unavailable)
+
+
+def test_a_restart_at_every_point_gives_the_same_end() -> None:
+    """Equal state and digest at every point, whatever the restart."""
+    straight = with_orders(len(SALES))
+    for point in range(len(SALES) + 1):
+        state = restarted(with_orders(point))
+        assert whole(state) == whole(with_orders(point))
+        for index, sale in enumerate(SALES[point:], start=2 + point):
+            state.apply(index, record(sale))
+        assert whole(state) == whole(straight)
+        assert state.digest() == straight.digest()
+        assert state.pieces_text() == straight.pieces_text()
+
+
+def test_a_backup_starts_a_new_group_with_the_same_orders() -> None:
+    """The new log's indexes mean nothing for the old orders."""
+    old = with_orders(5)
+    state = OrderState()
+    state.start(json.dumps({"restored": json.dumps(old_snapshot(old))}))
+    assert (state.watermark, state.chain) == (5, old.chain)
+    assert state.orders.visible(0) == 5
+    assert state.apply(2, record(SALES[5])).fact == SalesRecorded(6)
+
+
+def test_a_data_set_is_a_json_object() -> None:
+    """A list isn't taken for an empty one."""
+    for data in ("[]", "3", '"restored"'):
+        with pytest.raises(BadState, match="expected a JSON object"):
+            OrderState().start(data)
+
+
+def test_a_snapshot_that_makes_no_sense_is_refused() -> None:
+    """Sales out of sequence, no JSON object."""
+    plain = old_snapshot(with_orders(3))
+    for text in (
+        "no",
+        "[]",
+        "{}",
+        json.dumps({**plain, "orders": plain["orders"][::-1]}),
+    ):
+        with pytest.raises(BadState):
+            OrderState().resume(text)
+        with pytest.raises(BadState):
+            OrderState().start(json.dumps({"restored": text}))
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_random_proposals_give_the_ledger_and_nothing_else(seed: int) -> None:
+    """Whatever is proposed in whatever order, the orders are a prefix of the ledger."""
+    chance = random.Random(seed)
+    state = OrderState()
+    for index in range(2, 600):
+        sale = chance.choice(SALES)
+        if chance.random() < 0.3:
+            sale = replace(sale, number=chance.randrange(2, 40), request_id="other")
+        before = state.watermark
+        fact = state.apply(index, record(sale)).fact
+        recorded = state.orders.after(0, state.watermark, 99)
+        assert list(recorded) == SALES[: state.watermark]
+        assert state.watermark - before in (0, 1)
+        assert (fact == SalesRecorded(state.watermark)) == (sale in recorded)
+    assert state.watermark > 3

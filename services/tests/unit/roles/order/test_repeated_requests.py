@@ -1,0 +1,118 @@
+"""A response never claims more than the request did, however often the store has repeated it."""
+
+import pytest
+from msgspec.structs import replace
+
+from emporium._core.contracts.messages.catalog_requests import TakeDecided
+from emporium._core.contracts.messages.failures import OutcomeUnknown
+from emporium._core.contracts.messages.ledger_rows import LedgerRows
+from emporium._core.contracts.messages.order_requests import OrderMissing, Purchase
+from emporium._roles.order.service import OrderService
+from emporium._roles.order.state_machine import OrderState
+from emporium._roles.order.submissions import RESUBMIT_MS
+from tests.support.fakes.fake_context import FakeContext, Replica, heartbeat
+from tests.support.in_memory.wired_shop import WiredShop, cancel, cart, confirm, key
+
+pytestmark = pytest.mark.parametrize("sold", [True, False], ids=["sold", "recorded"])
+
+
+def purchase():
+    """A plain purchase under a new key."""
+    return Purchase("a", 1, "buy", key(), forwarded=False)
+
+
+def elect_successor(store, sold):
+    """Replace the order leader with one that has no order yet. Returns the former leader."""
+    former, context = store.orders, store.orders.context
+    state = OrderState()
+    state.level = store.order_state.level
+    successor = FakeContext(epoch=context.epoch + 1, now=context.now, clock=context.clock)
+    store.orders = Replica(state, OrderService(state, sold=sold), successor)
+    return former
+
+
+def test_a_purchase_is_new_for_only_one_of_two_leaders(sold):
+    """The retry waits at the successor when the sale arrives, without its cancellation."""
+    store, request = WiredShop(sold=sold), purchase()
+    assert not store.ask(request).repeated
+    store.wait(1)
+    elect_successor(store, sold)
+    store.orders.ask(request, "retry")
+    store.wait(0)
+    assert store.replies["retry"].repeated
+
+
+def test_a_sale_from_before_the_request_is_not_new_at_an_isolated_leader(sold):
+    """The first attempt has timed out. Meanwhile, a successor could have cancelled the order."""
+    store, request = WiredShop(sold=sold), purchase()
+    store.wait(1)
+    store.lost = (LedgerRows, TakeDecided)
+    store.orders.ask(request, "first", within_ms=100)
+    store.run()
+    for replica in (store.catalog, store.orders):
+        replica.wait(200)  # without a heartbeat
+    store.orders.ask(request, "retry")
+    store.run()
+    store.lost = ()
+    store.wait(1_000)
+    assert isinstance(store.replies["first"], OutcomeUnknown)
+    assert store.replies["retry"].repeated
+
+
+def test_a_purchase_that_waited_for_the_catalog_is_still_new(sold):
+    """Its own attempts do not make it a retry."""
+    store, request = WiredShop(sold=sold), purchase()
+    store.lost = (LedgerRows, TakeDecided)
+    assert store.ask(request) is None
+    store.wait(1_000)
+    store.lost = ()
+    store.wait(1_000)
+    assert not store.replies[0].repeated
+
+
+def test_purchases_are_new_after_the_catalog_has_lost_its_unlogged_time(sold):
+    """After a backward clock step, a restarted catalog resumes behind its last heartbeat."""
+    store = WiredShop(sold=sold)
+    store.wait(15_000)
+    store.catalog.context.clock -= 14_000
+    store.orders.see(heartbeat(epoch=2, stamp=store.catalog.context.clock))
+    assert not store.ask(purchase()).repeated
+
+
+@pytest.mark.parametrize("order", [1, -1], ids=["cart first", "purchase first"])
+def test_only_one_form_of_a_request_places_the_order(sold, order):
+    """A one-line cart and a plain purchase with its key are the same request."""
+    store, plain = WiredShop(sold=sold), purchase()
+    requests = [replace(cart(("a", 1)), request_id=plain.request_id), plain][::order]
+    assert [reply.repeated for reply in store.race(*requests)] == [False, True]
+    assert store.units("a") == (4, 0)
+
+
+def lose_the_response(store, request, meanwhile):
+    """The response to `request`, which the order leader submits again after `meanwhile`."""
+    store.lost = (TakeDecided,)
+    store.orders.ask(request, "resubmitted")
+    store.run()
+    store.lost = ()
+    store.ask(meanwhile)
+    store.wait(RESUBMIT_MS)
+    return store.replies["resubmitted"]
+
+
+def test_a_confirmation_that_was_cancelled_later_is_not_rejected(sold):
+    """A rejection would say that it had no effect. A later request does get one."""
+    store = WiredShop(sold=sold)
+    store.ask(cart(("a", 1), hold_seconds=60))
+    assert isinstance(lose_the_response(store, confirm(1), cancel(1)), OutcomeUnknown)
+    assert [change.state for change in store.feed()[-2:]] == ["confirmed", "cancelled"]
+    assert store.ask(confirm(1)).order.state == "cancelled"
+
+
+def test_other_resubmitted_requests_keep_their_outcomes(sold):
+    """No earlier attempt can have led to them by taking effect, or they report success."""
+    store = WiredShop(sold=sold)
+    store.ask(cart(("a", 1)))
+    assert lose_the_response(store, confirm(1), cancel(1)).order.state == "cancelled"
+    store.ask(cart(("a", 1), hold_seconds=60))
+    assert lose_the_response(store, cancel(2), confirm(2)).order.state == "cancelled"
+    assert lose_the_response(store, cancel(9), confirm(2)) == OrderMissing(9)

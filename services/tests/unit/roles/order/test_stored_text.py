@@ -1,0 +1,99 @@
+"""The order group verifies and stores ledger rows as the catalog wrote them."""
+
+import pytest
+
+from emporium._core.contracts.messages.catalog_requests import FindOutcome, StockTaken, TakeDecided
+from emporium._core.contracts.messages.ledger_rows import (
+    ROWS_LEVEL,
+    LedgerRows,
+    RecordRows,
+    RowTaken,
+)
+from emporium._core.contracts.messages.order_requests import Purchase
+from emporium._core.ledger.sales import first_chain, row_for_new_group
+from emporium._core.replication import wire
+from emporium._core.replication.feature_levels import levels
+from emporium._core.replication.messages import SetLevel
+from emporium._roles.order.state_machine import OrderState
+from tests.support.in_memory.restarts import restarted
+from tests.support.in_memory.wired_shop import WiredShop, cancel, cart, edit, key
+
+OLDER_LEVEL = ROWS_LEVEL - 1
+
+
+def trade(store):
+    """Add a row of each kind, and let the order group record them."""
+    store.ask(Purchase("a", 1, "buy", key(), forwarded=False))
+    held = store.ask(cart(("a", 1), customer='Zoë "\\,"', hold_seconds=60))
+    store.ask(cancel(held.order.number))
+    store.operate(edit("a", title='A,"title"'))
+    store.wait(100)
+
+
+def texts(state):
+    """The rows without their log indexes."""
+    return [row_for_new_group(text) for text in state.rows.texts()]
+
+
+def spaced_row(store):
+    """A valid next row, in a form that no encoding of its record would restore."""
+    ledger = store.state.ledger
+    change = '["OrderChange",1,"confirmed","","buy","",7,0,[["a", 1, 100]]]'
+    hashed = f'[{ledger.length + 1},"spaced",1,7,"",{change}'
+    return f'{hashed},"{first_chain(f"{ledger.chain}{hashed}]")}",0]'
+
+
+@pytest.mark.parametrize("direct", [False, True], ids=["stream", "response"])
+def test_a_row_is_verified_and_stored_without_encoding_it(direct):
+    """Its record decodes with a default, as it would after a field was added."""
+    store = WiredShop()
+    store.wait(100)
+    row, length = spaced_row(store), store.state.ledger.length
+    message = LedgerRows(length, (row,), length + 1, 0)
+    if direct:
+        message = TakeDecided(0, "spaced", RowTaken(store.state.ledger.record(1), row))
+    store.orders.receive(message)
+    store.wait(100)
+    assert not store.orders.service.status()["ledger_mismatch"]
+    assert texts(restarted(store.order_state))[-1] == row
+
+
+def test_a_row_whose_text_was_altered_is_a_mismatch():
+    """Even if it decodes to the same record."""
+    store = WiredShop()
+    store.wait(100)
+    row, length = spaced_row(store).replace(", 100", ",100"), store.state.ledger.length
+    store.orders.receive(LedgerRows(length, (row,), length + 1, 0))
+    assert store.orders.service.status()["ledger_mismatch"]
+    store.order_state.apply(99, wire.encode(RecordRows((row,))))
+    assert store.order_state.watermark == length
+
+
+@pytest.mark.parametrize("level", [OLDER_LEVEL, ROWS_LEVEL, levels.NEWEST])
+def test_rows_are_text_from_level_5(level):
+    """Release 0.2.0 must be able to read every message and entry until the upgrade is final."""
+    store = WiredShop(level=level)
+    trade(store)
+    commands = {type(wire.decode(each)) for each in store.orders.log}
+    found = store.operate(FindOutcome(store.state.ledger.record(2).request_id))
+    assert (RecordRows in commands) == (level >= ROWS_LEVEL)
+    assert type(found) is (RowTaken if level >= ROWS_LEVEL else StockTaken)
+    assert texts(store.order_state) == texts(store.state)
+
+
+def test_orders_are_recorded_while_only_the_catalog_has_the_newest_level():
+    """The order group follows the catalog's level with a delay."""
+    store = WiredShop(level=OLDER_LEVEL)
+    store.catalog.context.propose(None, wire.encode(SetLevel(levels.NEWEST)))
+    trade(store)
+    assert store.order_state.level == OLDER_LEVEL
+    assert texts(store.order_state) == texts(store.state)
+    store.set_level(levels.NEWEST)
+    trade(store)
+    assert texts(store.order_state) == texts(store.state)
+
+
+def test_rows_as_text_are_unsupported_below_their_level():
+    """A replica of that level would have stopped at this entry."""
+    with pytest.raises(wire.Unsupported):
+        OrderState().apply(1, wire.encode(RecordRows(())))
