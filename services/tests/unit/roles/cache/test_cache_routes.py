@@ -1,4 +1,4 @@
-"""The cache: its routes, and its answers to frontends."""
+"""A cache with a real lease holder: its responses to frontends, and its HTTP routes."""
 
 from __future__ import annotations
 
@@ -76,8 +76,7 @@ def cache() -> Cache:
 # --- for frontends ---
 
 
-def test_a_frontend_misses_fills_and_hits(cache: Cache) -> None:
-    """With a line for each in the activity log."""
+def test_a_read_misses_before_a_fill_and_hits_after_it(cache: Cache) -> None:
     assert cache.service.answer(LookupCache("1")) == CacheMiss(SESSION, lease=True)
     fill = PutCache("item:1", ItemFound(VIEW), SESSION)
     assert cache.service.answer(fill) == Stored(stored=True)
@@ -92,8 +91,7 @@ def test_a_frontend_misses_fills_and_hits(cache: Cache) -> None:
     ]
 
 
-def test_an_invalidation_is_obeyed_acknowledged_and_logged(cache: Cache) -> None:
-    """One line for each item that it names."""
+def test_an_invalidation_drops_the_entry_and_is_acknowledged_and_logged(cache: Cache) -> None:
     cache.service.answer(PutCache("item:1", ItemFound(VIEW), SESSION))
     cache.connections.tell(0, Invalidate(SESSION, 8, ("item:1", "topic:t", "lists", "item:1")))
     assert cache.service.answer(LookupCache("1")) == CacheMiss(SESSION, lease=True)
@@ -103,8 +101,7 @@ def test_an_invalidation_is_obeyed_acknowledged_and_logged(cache: Cache) -> None
     assert refused == Stored(stored=False)
 
 
-def test_without_a_lease_nothing_is_answered_or_kept(cache: Cache) -> None:
-    """A miss says so."""
+def test_a_cache_that_has_returned_its_lease_misses(cache: Cache) -> None:
     cache.service.answer(PutCache("item:1", ItemFound(VIEW), SESSION))
     cache.cache_client.close()
     assert cache.service.answer(LookupCache("1")) == CacheMiss("", lease=False)
@@ -121,14 +118,16 @@ def test_without_a_lease_nothing_is_answered_or_kept(cache: Cache) -> None:
         PutCache("item:1", "text", SESSION),
     ],
 )
-def test_what_doesnt_fit_is_malformed(cache: Cache, payload: object) -> None:
-    """A key and a value of different things are never stored."""
+def test_an_unknown_request_or_a_fill_with_a_mismatched_key_is_rejected(
+    cache: Cache, payload: object
+) -> None:
     assert isinstance(cache.service.answer(payload), Malformed)
     assert cache.cache_client.copies() == {}
 
 
-def test_the_cache_client_asks_the_leader_of_the_heartbeats(cache: Cache) -> None:
-    """From its own thread, at once after the leader has changed."""
+def test_the_cache_requests_a_lease_from_the_leader_that_a_heartbeat_announces(
+    cache: Cache,
+) -> None:
     cache.cache_client.start()
     cache.connections.heartbeat("catalog", 1, epoch=2, leading=True)
     eventually(lambda: cache.connections.sent, "the holder asks the new leader")
@@ -143,8 +142,7 @@ def test_the_cache_client_asks_the_leader_of_the_heartbeats(cache: Cache) -> Non
 # --- routes ---
 
 
-def test_people_see_copies_and_misses(cache: Cache) -> None:
-    """The seed's routes; a miss has no result and the session."""
+def test_the_lookup_and_search_routes_miss_before_a_fill_and_hit_after_it(cache: Cache) -> None:
     miss = {"result": None, "session": SESSION}
     assert cache.client.get("/lookup?item_number=1").get_json() == miss
     assert cache.client.get("/search?topic=t").get_json() == miss
@@ -157,16 +155,16 @@ def test_people_see_copies_and_misses(cache: Cache) -> None:
 
 
 @pytest.mark.parametrize("changed", [{"session": "1-0-0"}, {"session": "x"}, {"commit_index": 1}])
-def test_nothing_is_stored_without_a_valid_fill(cache: Cache, changed: dict[str, Any]) -> None:
-    """Another session, or an index below the minimum index."""
+def test_a_fill_with_another_session_or_a_stale_index_is_not_stored(
+    cache: Cache, changed: dict[str, Any]
+) -> None:
     cache.connections.tell(0, Invalidate(SESSION, 7, ("item:1", "topic:t")))
     assert cache.put("/put_lookup_cache", {**FILL, **changed}).get_json() == {"result": "Failed"}
     assert cache.put("/put_search_cache", {**LIST, **changed}).get_json() == {"result": "Failed"}
     assert cache.cache_client.copies() == {}
 
 
-def test_an_operator_invalidates_an_item_everywhere(cache: Cache) -> None:
-    """Its own copy and the lists that show it."""
+def test_invalidating_an_item_drops_its_entry_and_the_lists_that_contain_it(cache: Cache) -> None:
     cache.put("/put_lookup_cache", FILL)
     cache.put("/put_search_cache", LIST)
     answer = cache.client.get("/invalidate_cache?item_number=1", headers=OPERATOR)
@@ -191,8 +189,9 @@ def test_an_operator_invalidates_an_item_everywhere(cache: Cache) -> None:
         ("/v1/status?x=1", "x"),
     ],
 )
-def test_a_bad_get_names_the_field(cache: Cache, path: str, field: str) -> None:
-    """Every route, every field."""
+def test_a_get_with_a_bad_parameter_returns_400_and_names_the_field(
+    cache: Cache, path: str, field: str
+) -> None:
     answer = cache.client.get(path, headers=OPERATOR)
     assert is_problem(answer, 400, "bad-request", field)
 
@@ -220,10 +219,9 @@ def test_a_bad_get_names_the_field(cache: Cache, path: str, field: str) -> None:
         ("/put_search_cache", {"x": 1}, "x"),
     ],
 )
-def test_a_bad_fill_names_the_field(
+def test_a_bad_fill_returns_400_and_names_the_field(
     cache: Cache, route: str, changed: dict[str, Any], field: str
 ) -> None:
-    """Every field."""
     good = FILL if route == "/put_lookup_cache" else LIST
     assert is_problem(cache.put(route, {**good, **changed}), 400, "bad-request", field)
     assert cache.cache_client.copies() == {}
@@ -237,15 +235,15 @@ def test_a_bad_fill_names_the_field(
         ("GET", "/invalidate_cache?item_number=1"),
     ],
 )
-def test_writing_is_for_operators(cache: Cache, method: str, path: str) -> None:
-    """401 without the token; 405 for another method."""
+def test_write_routes_need_the_operator_token_and_the_right_method(
+    cache: Cache, method: str, path: str
+) -> None:
     assert is_problem(cache.client.open(path, method=method), 401, "unauthorized")
     assert cache.client.open(path, method="PUT", headers=OPERATOR).status_code == 405
     assert cache.client.head("/invalidate_cache?item_number=1").status_code == 405
 
 
-def test_the_status_shows_lease_and_counters(cache: Cache) -> None:
-    """For people and metrics."""
+def test_the_status_shows_the_lease_and_the_counters(cache: Cache) -> None:
     told = cache.client.get("/v1/status").get_json()
     assert told["role"] == "cache"
     assert told["lease"] is True

@@ -1,4 +1,4 @@
-"""The cache service: what frontends ask, and the lines in the activity log."""
+"""The cache service: its responses to frontends, and its lines in the activity log."""
 
 from __future__ import annotations
 
@@ -82,10 +82,9 @@ def new_service(session: str = "s", minimum_index: int = 0) -> tuple[CacheServic
         ("lists", OF_ALL, SearchCache(""), ["put_search_cache,", "search,"]),
     ],
 )
-def test_what_is_filled_is_found_and_each_question_has_its_line(
+def test_a_filled_entry_is_a_hit_and_both_requests_are_logged(
     key: str, value: object, question: object, lines: list[str]
 ) -> None:
-    """An item, the list of a topic, and that of all items, each under its own key."""
     service, written = new_service()
     assert service.answer(PutCache(key, value, "s")) == Stored(stored=True)
     assert service.answer(question) == CacheHit(value)
@@ -93,8 +92,7 @@ def test_what_is_filled_is_found_and_each_question_has_its_line(
 
 
 @pytest.mark.parametrize("session", ["s", ""])
-def test_a_miss_tells_the_session_of_the_fill(session: str) -> None:
-    """And whether there is a lease to fill under."""
+def test_a_miss_reports_the_session_and_whether_the_cache_has_a_lease(session: str) -> None:
     service, written = new_service(session)
     assert service.answer(LookupCache("7")) == CacheMiss(session, lease=bool(session))
     assert service.answer(SearchCache("a")) == CacheMiss(session, lease=bool(session))
@@ -105,8 +103,9 @@ def test_a_miss_tells_the_session_of_the_fill(session: str) -> None:
     ("key", "value", "index"),
     [("item:7", FOUND, 12), ("topic:a", OF_A_TOPIC, 13), ("lists", OF_ALL, 14)],
 )
-def test_a_fill_is_as_new_as_its_value_says(key: str, value: object, index: int) -> None:
-    """A value that is older than the minimum index isn't stored, nor one of another session."""
+def test_a_fill_is_stored_only_with_a_recent_index_and_the_current_session(
+    key: str, value: object, index: int
+) -> None:
     assert new_service(minimum_index=index)[0].answer(PutCache(key, value, "s")) == Stored(
         stored=True
     )
@@ -128,8 +127,8 @@ def test_a_fill_is_as_new_as_its_value_says(key: str, value: object, index: int)
         ("item:7", None),
     ],
 )
-def test_a_fill_under_a_key_that_isnt_its_values_is_malformed(key: str, value: object) -> None:
-    """It would be answered to a question that it doesn't fit; nothing is logged of it."""
+def test_a_fill_whose_key_does_not_match_its_value_is_rejected(key: str, value: object) -> None:
+    """Otherwise a later read would get the value of a different query."""
     service, written = new_service()
     refused = service.answer(PutCache(key, value, "s"))
     assert isinstance(refused, Malformed)
@@ -138,8 +137,7 @@ def test_a_fill_under_a_key_that_isnt_its_values_is_malformed(key: str, value: o
     assert service.answer(LookupCache("7")) == CacheMiss("s", lease=True)
 
 
-def test_what_a_cache_isnt_asked_is_malformed() -> None:
-    """The answer names the kind of the request."""
+def test_a_cache_rejects_an_unknown_request() -> None:
     service, written = new_service()
     refused = service.answer(Stored(stored=True))
     assert isinstance(refused, Malformed)
@@ -148,15 +146,13 @@ def test_what_a_cache_isnt_asked_is_malformed() -> None:
     assert not written
 
 
-def test_an_invalidation_has_a_line_for_each_item_and_none_for_lists() -> None:
-    """Lists are dropped with the items that they show."""
+def test_an_invalidation_logs_a_line_for_each_item_and_none_for_lists() -> None:
     service, written = new_service()
     service.invalidated(Invalidate("s", 20, ("item:7", "topic:a", "lists", "item:3")))
     assert written == ["invalidate_cache,7", "invalidate_cache,3"]
 
 
-def test_an_operator_drops_every_copy_that_shows_an_item() -> None:
-    """That of the item and of the lists that have it; the answer names those that were there."""
+def test_dropping_an_item_removes_only_the_entries_that_contain_it() -> None:
     service, written = new_service()
     other = ItemList("b", (), 1)
     for key, value in (("item:7", FOUND), ("topic:a", OF_A_TOPIC), ("topic:b", other)):
@@ -168,14 +164,14 @@ def test_an_operator_drops_every_copy_that_shows_an_item() -> None:
     assert service.answer(SearchCache("b")) == CacheHit(other)
 
 
-def test_offers_miss_without_an_atomic_read():
-    """Copies that implement only `LeasedCopies` leave availability to the catalog."""
+def test_an_offers_read_misses_if_the_entry_store_has_no_atomic_read():
+    """A store that implements only `LeasedCopies` leaves availability to the catalog."""
     service = CacheService(Shelf("s"), lambda _: None)
     assert service.answer(PutCache("item:7", FOUND, "s")) == Stored(stored=True)
     assert isinstance(service.answer(ReadOffers(("7",))), CacheMiss)
 
 
-def test_offers_miss_on_an_entry_from_before_level_3():
+def test_an_offers_read_misses_on_an_entry_from_before_level_3():
     """Such an entry outlives an upgrade, and lacks the fields that availability needs."""
     query, details = ReadOffers(("7",)), ItemDetails("7", "Seven", "a", 700, 3, 12)
     assert cached_offers(query, {"item:7": FOUND}.get) is None

@@ -1,4 +1,4 @@
-"""Runs a test of the order service with each kind of order."""
+"""Runs a test of the order service twice: with plain purchases and with carts."""
 
 import pytest
 

@@ -1,9 +1,9 @@
-"""Both services against each other, with seeded misfortune: calls that are lost, late or answered
-twice over, leads that end, proposals that come to nothing, releases that lag.
+"""The catalog and order services together, under seeded faults.
 
-The groups are groups of one here, whose logs never lose a committed entry; the simulation has the
-whole protocol. What must hold at the end: every client's order is in the ledger once, under its
-own id, with its own body; both books agree; and everybody who asked is answered.
+The faults are lost and late messages, retries, failovers, dropped proposals and a lagging visible
+index. Each group has one replica, whose log never loses a committed entry; the simulation covers
+the whole protocol. At the end, every order must be in the ledger once, with its own idempotency key
+and body, the two groups must agree, and every retry must get a response.
 """
 
 from __future__ import annotations
@@ -249,7 +249,7 @@ def check(world: World) -> None:
 
 @pytest.mark.parametrize("seed", sampled(range(12), 2))
 def test_every_purchase_is_done_once_whatever_is_lost(seed: int) -> None:
-    """Trouble, then quiet: in the end everybody gets the one answer that is in the ledger."""
+    """After the faults stop, a retry of each request gets the outcome that the ledger has."""
     world = World(seed)
     for _ in range(STEPS):
         world.step()
@@ -275,8 +275,8 @@ def test_every_purchase_is_done_once_whatever_is_lost(seed: int) -> None:
 
 
 @pytest.mark.slow
-def test_the_trouble_is_real() -> None:
-    """Unknown outcomes, repeats and refusals all occur; else the test above shows little."""
+def test_the_injected_faults_cause_unknown_outcomes_retries_rejections_and_overload() -> None:
+    """Without these responses, the exactly-once test above would prove little."""
     seen: Counter[str] = Counter()
     for seed in range(3):
         world = World(seed)
@@ -328,10 +328,10 @@ def everything_visible(service: CatalogService, _context: object) -> int:
         ]
     ),
 )
-def test_a_planted_bug_is_seen(
+def test_the_exactly_once_test_detects_each_injected_bug(
     owner: type, name: str, bug: object, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Each in at least one of a few seeds, of which none fails without it."""
+    """At least one of eight seeds must fail. All of them pass without the bug."""
     monkeypatch.setattr(owner, name, bug)
     for seed in range(8):
         try:

@@ -1,4 +1,4 @@
-"""Orders that precede a change of `uses`, conditional edits, and lists at one ledger position."""
+"""Seat counts after a change of `uses`, conditional edits, and lists at one ledger position."""
 
 import random
 from collections import Counter
@@ -42,8 +42,11 @@ def figures(shop, name):
 
 @pytest.mark.parametrize("is_expired", [True, False], ids=["expired", "overdue"])
 @pytest.mark.parametrize(("level", "reason"), [(5, None), (6, "out_of_stock")])
-def test_a_late_payment_takes_the_current_uses(level, reason, is_expired):
-    """Level 5 must replay as it was released."""
+def test_a_late_payment_needs_seats_in_a_hall_added_after_the_hold_from_level_6(
+    level, reason, is_expired
+):
+    """Level 5 accepts the payment, because its logs must replay as they did when it was
+    released."""
     shop = venue(level=level)
     shop.ask(cart(("vip", 2), hold_seconds=1))
     change(shop, vip={"uses": HALL})
@@ -55,8 +58,8 @@ def test_a_late_payment_takes_the_current_uses(level, reason, is_expired):
     assert getattr(shop.ask(replacing(1, ("vip", 2))), "reason", None) == reason
 
 
-def test_earlier_sales_are_reported_deducted_once_and_returned():
-    """The hall never sells more than 40, and loses no seat."""
+def test_sales_from_before_a_hall_was_added_are_reported_deducted_once_and_returned_on_release():
+    """The hall never sells more than 40 seats, and loses none."""
     shop = venue()
     shop.ask(cart(("vip", 6)))
     shop.ask(cart(("vip", 4), hold_seconds=1))
@@ -73,8 +76,8 @@ def test_earlier_sales_are_reported_deducted_once_and_returned():
     assert seats(shop) == (40, 5, 0)
 
 
-def test_an_overfull_hall_sells_no_seat_that_becomes_free():
-    """Not even to the next order of the same log entry."""
+def test_an_overbooked_hall_does_not_sell_a_seat_that_becomes_free():
+    """This also applies to the next order in the same log entry."""
     shop = venue()
     for line in (("vip", 10), ("regular", 2), ("regular", 36)):
         shop.ask(cart(line))
@@ -86,7 +89,7 @@ def test_an_overfull_hall_sells_no_seat_that_becomes_free():
     assert shop.operate(ChangeItem("hall", None, 7, key())).view.stock == 2
 
 
-def test_a_ledger_from_before_the_count_is_not_restored_as_counted():
+def test_a_restore_stays_at_level_5_if_the_ledger_lacks_the_count_of_earlier_orders():
     """An archive names only its newest level. The restored store must be finalized again."""
     shop, levels = venue(level=5), []
     for step in (
@@ -101,14 +104,13 @@ def test_a_ledger_from_before_the_count_is_not_restored_as_counted():
     assert levels == [6, 5, 6]
 
 
-def test_only_the_store_sets_its_counts():
-    """A request that names them is invalid."""
+def test_a_request_that_sets_deducted_units_is_malformed():
     shop = venue()
     assert isinstance(change(shop, hall={"deducted_units": 5}), Malformed)
     assert isinstance(create(shop, annex=(1, {"deducted_units": 5})), Malformed)
 
 
-def test_two_people_cannot_restock_from_the_same_revision():
+def test_only_one_of_two_restocks_conditional_on_the_same_revision_succeeds():
     """Orders do not change the revision, and a retry gets its first outcome."""
     shop = venue()
     seen = {"if_revision": figures(shop, "hall").revision}
@@ -122,8 +124,8 @@ def test_two_people_cannot_restock_from_the_same_revision():
     assert without_resets(both[0]).min_level == 6, "an older store must not drop the condition"
 
 
-def test_a_list_cannot_continue_in_another_history():
-    """A restore reuses positions."""
+def test_an_order_list_rejects_a_cursor_from_another_ledger():
+    """A restore reuses positions, so the cursor's hash must match too."""
     shop = venue()
     for position in (1, 999):
         assert (
@@ -206,7 +208,7 @@ class RandomSale:
 
 @pytest.mark.parametrize("seed", sampled(range(300), 2))
 def test_seats_and_money_add_up_after_random_edits_and_orders(seed):
-    """The sale begins at level 5. A download of two orders per page runs beside it."""
+    """The sale begins at level 5. A download of two orders per page runs concurrently."""
     sale = RandomSale(seed)
     shop, query, expected, listed = sale.shop, None, (), []
     for _ in range(25):

@@ -19,7 +19,7 @@ def test_repeated_lines_are_summed_before_the_stock_check(store):
     assert (line.quantity, store.units("a")) == (5, (0, 0))
 
 
-def test_a_rejected_cart_leaves_nothing(store):
+def test_a_rejected_cart_holds_no_stock_and_creates_no_order(store):
     """See medusajs/medusa#16825."""
     _, loser = store.race(cart(("b", 1)), cart(("a", 2), ("b", 1), hold_seconds=60))
     assert loser == Rejection("out_of_stock", 1, 0)
@@ -33,7 +33,7 @@ def test_concurrent_carts_never_allocate_more_than_the_stock(store):
     assert store.units("a") == (1, 4)
 
 
-def test_two_confirmations_make_one_order(store):
+def test_two_concurrent_confirmations_confirm_a_hold_once(store):
     """See saleor/saleor#12652."""
     store.ask(cart(("a", 2), hold_seconds=60))
     webhook, browser = store.race(confirm(1), confirm(1))
@@ -68,7 +68,7 @@ def test_exactly_one_of_confirmation_and_expiry_wins(store, ms, state, stock):
     assert [change.state for change in store.feed()[1:]] == ["held", state]
 
 
-def test_a_live_hold_always_confirms(store):
+def test_an_unexpired_hold_can_be_confirmed_despite_later_edits_of_its_item(store):
     """See vendurehq/vendure#3065."""
     store.ask(cart(("a", 3), customer="c", hold_seconds=60))
     store.operate(edit("a", stock=0, price=999, on_sale=False, limit_per_customer=1))
@@ -76,7 +76,7 @@ def test_a_live_hold_always_confirms(store):
     assert (order.state, order.lines[0].price, store.units("a")) == ("confirmed", 100, (0, 0))
 
 
-def test_one_cart_in_two_tabs_makes_one_order(store):
+def test_one_cart_submitted_from_two_tabs_creates_one_order(store):
     """See shopware/shopware#19943."""
     hold = cart(("a", 2), ("b", 1), hold_seconds=60)
     tabs = store.race(hold, hold)

@@ -1,4 +1,4 @@
-"""Orders, keys and reports across a reset of cluster time (PROTOCOL 3.3)."""
+"""Orders, idempotency keys and reports across a reset of cluster time (PROTOCOL 3.3)."""
 
 import pytest
 
@@ -42,8 +42,7 @@ def wall(shop):
     return shop.catalog.context.wall_clocks()[0]
 
 
-def test_sale_windows_follow_the_reset_and_not_its_preview(step):
-    """Both report the same effect."""
+def test_a_clock_reset_opens_and_closes_sale_windows_and_a_dry_run_only_reports_them(step):
     shop = shop_with(step)
     for item, time in (("a", wall(shop)), ("b", wall(shop) - step)):
         window = {"sale_starts_at": time - 9_000, "sale_ends_at": time + 9_000}
@@ -60,8 +59,8 @@ def test_sale_windows_follow_the_reset_and_not_its_preview(step):
     assert shop.ask(early) == rejected
 
 
-def test_concurrent_and_repeated_resets_move_the_time_once(step):
-    """Only the first writes a row."""
+def test_concurrent_and_repeated_clock_resets_move_the_time_once(step):
+    """Only the first reset writes a ledger row."""
     shop = shop_with(step)
     rows = shop.state.ledger.length
     reports = [*shop.race(RESET, RESET, to=shop.catalog), shop.operate(RESET)]
@@ -69,8 +68,8 @@ def test_concurrent_and_repeated_resets_move_the_time_once(step):
     assert (shop.state.ledger.length, shop.state.cluster_time) == (rows + 1, wall(shop))
 
 
-def test_holds_keep_their_remaining_time_in_every_read(step):
-    """The deadline of an expired hold stays, also through a second reset."""
+def test_holds_keep_their_remaining_time_after_a_clock_reset(step):
+    """Every kind of read shows the moved deadline. The deadline of an expired hold never moves."""
     shop = shop_with(step)
     carts = [cart(("a", 1), hold_seconds=seconds) for seconds in (1, 60, 60, 60)]
     placed = [shop.ask(each).order.expires_at for each in carts]
@@ -105,8 +104,8 @@ def test_holds_keep_their_remaining_time_in_every_read(step):
     assert shop.states()[4] == "expired"
 
 
-def test_keys_last_for_24_hours(step):
-    """That applies to rejections and to item changes."""
+def test_idempotency_keys_last_24_hours_across_a_clock_reset(step):
+    """The test covers the keys of rejections and of item changes."""
     shop = shop_with(step)
     rejected = shop.ask(order := cart(("b", 2)))
     shop.operate(restock := ChangeItem(item="b", price=None, restock=1, request_id=key()))
@@ -122,8 +121,8 @@ def test_keys_last_for_24_hours(step):
 
 
 @pytest.mark.parametrize(("left_ms", "fact"), [(-1, TakeFenced), (1, requests.OrderResult)])
-def test_an_attempt_from_before_the_reset_keeps_its_deadline(step, left_ms, fact):
-    """It was also stamped before the reset."""
+def test_a_request_from_before_a_clock_reset_keeps_its_deadline(step, left_ms, fact):
+    """The request's command was also stamped before the reset."""
     shop = shop_with(step)
     state, stamp = shop.state, shop.catalog.context.clock
     sender = (state.order_group, state.order_epoch)
@@ -135,7 +134,7 @@ def test_an_attempt_from_before_the_reset_keeps_its_deadline(step, left_ms, fact
 
 
 @pytest.mark.parametrize("recorded", [True, False])
-def test_only_a_new_purchase_is_reported_as_new(step, recorded):
+def test_a_new_purchase_and_a_retry_are_told_apart_after_a_clock_reset(step, recorded):
     """The order leader may learn of the reset together with the sale."""
     shop = shop_with(step)
     shop.lost = () if recorded else (object,)
@@ -152,8 +151,8 @@ def test_only_a_new_purchase_is_reported_as_new(step, recorded):
     assert [shop.replies[each].repeated for each in (0, 1)] == [True, False]
 
 
-def test_a_restart_and_a_rebuild_from_the_ledger_have_the_new_time(step):
-    """The automatic restock goes on, too."""
+def test_a_clock_reset_survives_a_restart_and_a_rebuild_from_the_ledger(step):
+    """The automatic restock also continues after the reset."""
     shop = shop_with(step, level=RESET.min_level, restock=RestockPlan(1, 7, 500))
     shop.ask(cart(("a", 1), hold_seconds=60))
     shop.operate(RESET)
@@ -168,8 +167,7 @@ def test_a_restart_and_a_rebuild_from_the_ledger_have_the_new_time(step):
         assert (state.holds.digest, state.level) == (shop.state.holds.digest, RESET.min_level)
 
 
-def test_the_sales_report_has_no_sales_in_the_future(step):
-    """Later sales appear at their own time."""
+def test_the_sales_report_has_no_sales_in_the_future_after_a_clock_reset(step):
     shop = shop_with(step)
     shop.ask(cart(("a", 1)))
     shop.operate(RESET)
@@ -179,7 +177,7 @@ def test_the_sales_report_has_no_sales_in_the_future(step):
     assert [units for units, _ in points if units] == [1] * (step < 0) + [2]
 
 
-def test_the_shop_checker_accepts_a_reset_before_its_run(step):
+def test_the_shop_checker_accepts_a_clock_reset_from_before_its_run(step):
     """Scenarios replay the store's whole feed."""
     shop, model = shop_with(step), ShopModel()
     for _ in range(2):
@@ -193,8 +191,8 @@ def test_the_shop_checker_accepts_a_reset_before_its_run(step):
     assert check([], events, model=model).passed
 
 
-def test_level_6_has_no_reset():
-    """Its release could not read the row."""
+def test_a_clock_reset_is_unsupported_at_level_6():
+    """A release of that level could not read the reset's ledger row."""
     shop = shop_with(DAY, level=6)
     digest = shop.state.digest()
     shop.operate(RESET)

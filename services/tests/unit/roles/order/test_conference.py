@@ -1,4 +1,7 @@
-"""Used items, replacements, conditional cancellations and sale windows, through both groups."""
+"""Shared stock, replacements, conditional cancellations and sale windows, through both groups.
+
+An item's `uses` names the items whose stock it also consumes, as a ticket uses a seat in a hall.
+"""
 
 import pytest
 from msgspec.structs import replace
@@ -84,7 +87,7 @@ def shop():
     assert made.order_state.totals_digest == made.state.totals_digest
 
 
-def test_ticket_types_share_the_hall(shop):
+def test_ticket_types_share_the_seats_of_their_hall(shop):
     """The response has only the ordered lines, and the feed also has the hall."""
     first, second, third = shop.race(cart(("pair", 1)), cart(("early", 1)), cart(("student", 1)))
     assert (lines(first), lines(second)) == ([("pair", 1, 100)], [("early", 1, 100)])
@@ -96,14 +99,14 @@ def test_ticket_types_share_the_hall(shop):
     ]
 
 
-def test_lines_are_summed_before_the_check(shop):
+def test_a_cart_is_rejected_if_its_lines_together_exceed_the_hall(shop):
     """Each line alone would fit."""
     assert shop.ask(cart(("early", 2), ("student", 2))).value == 3
     assert shop.units("hall") == (3, 0)
 
 
-def test_an_item_can_be_both_ordered_and_used(shop):
-    """Its line shows only the ordered units."""
+def test_an_item_can_be_ordered_directly_and_used_by_another_line_of_the_same_cart(shop):
+    """The item's own line shows only the directly ordered units."""
     shop.operate(edit("hall", on_sale=True))
     assert shop.ask(cart(("hall", 2), ("pair", 1))).reason == "out_of_stock"
     assert lines(shop.ask(cart(("hall", 1), ("pair", 1)))) == [("hall", 1, 100), ("pair", 1, 100)]
@@ -113,7 +116,7 @@ def test_an_item_can_be_both_ordered_and_used(shop):
 
 
 @pytest.mark.parametrize("end", ["cancel", "expire"])
-def test_an_order_returns_what_it_took_although_uses_have_changed(shop, end):
+def test_a_released_order_returns_its_original_units_after_uses_has_changed(shop, end):
     """The order's event records the used units."""
     shop.ask(cart(("pair", 1), customer="ann", hold_seconds=5))
     assert shop.units("hall") == (1, 2)
@@ -122,8 +125,7 @@ def test_an_order_returns_what_it_took_although_uses_have_changed(shop, end):
     assert [shop.units(each) for each in ("hall", "pair", "a")] == [(3, 0), (9, 0), (5, 0)]
 
 
-def test_a_limit_on_the_hall_covers_all_ticket_types(shop):
-    """The rejection names the hall."""
+def test_a_customer_limit_on_the_hall_covers_all_ticket_types(shop):
     shop.operate(edit("hall", limit_per_customer=2))
     assert shop.ask(cart(("early", 1))).reason == "customer_required"
     shop.ask(cart(("early", 1), customer="ann"))
@@ -132,8 +134,7 @@ def test_a_limit_on_the_hall_covers_all_ticket_types(shop):
     assert lines(shop.ask(cart(("student", 1), customer="ann")))
 
 
-def test_plain_purchases_and_sales_back_move_the_used_items(shop):
-    """Both are decided like carts."""
+def test_plain_purchases_and_sales_back_change_the_stock_of_used_items(shop):
     assert shop.ask(Purchase("pair", 1, "buy", key(), forwarded=False)).sale.quantity == 1
     refused = Purchase("pair", 1, "buy", key(), forwarded=False)
     for _ in range(2):
@@ -142,8 +143,7 @@ def test_plain_purchases_and_sales_back_move_the_used_items(shop):
     assert shop.units("hall") == (3, 0)
 
 
-def test_a_stored_rejection_names_the_used_item_after_a_restart_and_an_edit(shop):
-    """The rejection table keeps the item."""
+def test_a_stored_rejection_still_names_the_used_item_after_an_edit_and_a_restart(shop):
     request = cart(("student", 1), ("a", 1), ("pair", 2))
     first = shop.ask(request)
     change(shop, student={"uses": ()}, pair={"uses": ()})
@@ -151,7 +151,7 @@ def test_a_stored_rejection_names_the_used_item_after_a_restart_and_an_edit(shop
     assert shop.ask(request) == restart(shop).known(request) == first
 
 
-def test_used_items_count_toward_the_lines_of_a_cart(shop):
+def test_used_items_count_toward_the_line_limit_of_a_cart(shop):
     """The limit bounds the size of a ledger row."""
     names = [f"t{n}" for n in range(1_001)]
     create(shop, seat=(5_000, {}), **dict.fromkeys(names, (1, {"uses": (("seat", 1),)})))
@@ -159,8 +159,8 @@ def test_used_items_count_toward_the_lines_of_a_cart(shop):
     assert len(lines(shop.ask(cart(*[(each, 1) for each in names[1:]])))) == 1_000
 
 
-def test_small_carts_cannot_put_unbounded_used_lines_in_flight(shop):
-    """The order group sees these as small orders."""
+def test_a_burst_of_small_carts_with_many_used_items_is_partly_rejected_as_overload(shop):
+    """The order group sees these carts as small orders, so it cannot bound their used lines."""
     parts = [f"p{n}" for n in range(8)]
     bundles = [f"b{n}" for n in range(16)]
     create(shop, **dict.fromkeys(parts, (10**6, {})))
@@ -182,8 +182,8 @@ def test_small_carts_cannot_put_unbounded_used_lines_in_flight(shop):
         ({"a": {"sale_starts_at": 5, "sale_ends_at": 5}}, "sale_ends_at"),
     ],
 )
-def test_an_invalid_item_changes_nothing(shop, edits, field):
-    """Cycles, missing items, two levels and empty windows are rejected."""
+def test_a_batch_with_invalid_uses_or_an_empty_sale_window_changes_nothing(shop, edits, field):
+    """`uses` is invalid if it has a cycle, names a missing item or is nested."""
     before = shop.state.inventory.digest
     rejected = change(shop, student={"uses": ()}, **edits)
     assert (rejected.reason, rejected.line, rejected.field) == ("invalid_item", 1, field)
@@ -191,13 +191,13 @@ def test_an_invalid_item_changes_nothing(shop, edits, field):
     restart(shop)
 
 
-def test_one_batch_can_turn_a_used_item_into_a_user(shop):
-    """The rule applies to the result of the whole batch."""
+def test_a_used_item_can_get_uses_in_the_batch_that_removes_its_own_users(shop):
+    """The ban on nested `uses` applies to the result of the whole batch."""
     free = {name: {"uses": ()} for name in ("early", "student", "pair")}
     assert change(shop, hall={"uses": (("a", 1),)}, **free).items
 
 
-def test_a_data_set_with_invalid_uses_does_not_start():
+def test_the_catalog_does_not_start_from_a_data_set_that_uses_a_missing_item():
     """An order would otherwise stop every replica."""
     item = with_item_values(ItemState("a", "a", "", 1, 1), {"uses": HALL})
     with pytest.raises(BadState, match="hall"):
@@ -207,7 +207,7 @@ def test_a_data_set_with_invalid_uses_does_not_start():
 # --- replacements ---
 
 
-def test_a_partial_refund_keeps_price_and_seats_while_others_wait(shop):
+def test_a_partial_refund_keeps_its_price_and_seats_despite_concurrent_buyers(shop):
     """Price, sale status, limit and `uses` have all changed since the order."""
     shop.ask(cart(("early", 3), customer="ann"))
     shop.operate(edit("early", price=500, on_sale=False))
@@ -254,7 +254,7 @@ def test_a_rejected_replacement_changes_nothing(shop, request_of, reason):
     assert (shop.state.ledger.length, shop.units("hall")) == (rows, (1, 0))
 
 
-def test_a_retry_names_the_same_line_of_a_repeated_item(shop):
+def test_a_retry_of_a_rejected_replacement_names_the_same_line_of_a_repeated_item(shop):
     """Only the second line expects the old price, but the first already increases the item."""
     shop.ask(cart(("early", 1)))
     shop.operate(edit("early", price=500))
@@ -263,8 +263,7 @@ def test_a_retry_names_the_same_line_of_a_repeated_item(shop):
     assert shop.ask(request) == first
 
 
-def test_the_key_covers_the_replaced_order(shop):
-    """The same key with another `replaces` is a conflict."""
+def test_reusing_an_idempotency_key_to_replace_another_order_is_a_conflict(shop):
     placed = [shop.ask(cart(("early", 1))).order for _ in range(2)]
     request = replacing(1, ("early", 1), named=placed[0].request_id)
     assert links(shop.ask(request).order) == (1, 0)
@@ -273,8 +272,8 @@ def test_the_key_covers_the_replaced_order(shop):
 
 
 @pytest.mark.parametrize("state", ["held", "confirmed", "expired"])
-def test_an_order_has_one_successor(shop, state):
-    """Of two concurrent replacements, the second names the winner."""
+def test_only_one_of_two_concurrent_replacements_of_an_order_succeeds(shop, state):
+    """The rejection names the order that won."""
     shop.ask(cart(("early", 1), hold_seconds=0 if state == "confirmed" else 5))
     shop.wait(6_000 if state == "expired" else 0)
     won, lost = shop.race(replacing(1, ("early", 1)), replacing(1, ("student", 1)))
@@ -284,8 +283,8 @@ def test_an_order_has_one_successor(shop, state):
     assert links(shop.ask(confirm(1)).order) == (0, 2)
 
 
-def test_a_swap_invalidates_the_returned_items(shop):
-    """The new order has neither the ticket nor its hall."""
+def test_a_replacement_invalidates_the_cache_entries_of_the_returned_items(shop):
+    """The new order contains neither the returned ticket nor its hall."""
     shop.ask(cart(("early", 1)))
     outcomes, apply = [], shop.state.apply
     shop.state.apply = lambda *entry: outcomes.append(apply(*entry)) or outcomes[-1]
@@ -293,8 +292,7 @@ def test_a_swap_invalidates_the_returned_items(shop):
     assert {*map(item_key, ("a", "early", "hall"))} <= {*outcomes[-1].keys}
 
 
-def test_a_growing_line_takes_the_current_uses(shop):
-    """For all of its units."""
+def test_a_replacement_that_grows_a_line_applies_the_current_uses_to_all_its_units(shop):
     shop.ask(cart(("early", 1)))
     change(shop, early={"uses": (("a", 2),)})
     shop.ask(replacing(1, ("early", 2)))
@@ -308,8 +306,7 @@ def test_a_sale_back_cannot_be_replaced(shop):
     assert shop.units("a") == (7, 0)
 
 
-def test_a_lowered_limit_applies_only_to_an_increase(shop):
-    """A customer above the limit can keep or return units."""
+def test_a_lowered_customer_limit_rejects_only_replacements_that_add_units(shop):
     shop.ask(cart(("a", 4), customer="c"))
     shop.operate(edit("a", limit_per_customer=1))
     assert lines(shop.ask(replacing(1, ("a", 4)))) == [("a", 4, 100)]
@@ -317,8 +314,8 @@ def test_a_lowered_limit_applies_only_to_an_increase(shop):
     assert shop.ask(replacing(3, ("a", 4))).reason == "customer_limit"
 
 
-def test_a_hold_can_be_extended_at_the_hold_limit(shop, monkeypatch):
-    """The replaced hold makes room for its successor."""
+def test_a_replacement_can_extend_a_hold_at_the_limit_of_open_holds(shop, monkeypatch):
+    """The replaced hold no longer counts toward the limit."""
     monkeypatch.setattr(shop_limits, "MAX_OPEN_HOLDS", 1)
     shop.ask(cart(("a", 1), hold_seconds=60))
     assert shop.ask(cart(("a", 1), hold_seconds=60)).reason == "hold_limit"
@@ -332,7 +329,7 @@ def test_a_cancelled_order_cannot_be_replaced(shop):
     assert shop.ask(replacing(1, ("early", 1))).reason == "order_state"
 
 
-def test_a_late_payment_needs_stock_and_limit_but_keeps_its_price(shop):
+def test_a_late_payment_keeps_its_price_but_must_pass_the_stock_and_customer_limit_checks(shop):
     """An expired order has no units left to keep."""
     shop.operate(edit("hall", limit_per_customer=2))
     shop.ask(cart(("early", 2), customer="ann", hold_seconds=5))
@@ -359,8 +356,7 @@ def test_an_overdue_hold_expires_when_it_is_replaced(shop):
     assert (shop.states(), successors(shop)) == (["expired", "confirmed"], [2, 0])
 
 
-def test_a_transfer_moves_the_units_between_customers(shop):
-    """The new customer's limit applies."""
+def test_a_transfer_of_an_order_moves_its_units_to_the_limit_of_the_new_customer(shop):
     shop.operate(edit("hall", limit_per_customer=1))
     for name in ("ann", "bob"):
         shop.ask(cart(("early", 1), customer=name))
@@ -371,8 +367,8 @@ def test_a_transfer_moves_the_units_between_customers(shop):
         assert units == [{"hall": 0}, {"hall": 1}]
 
 
-def test_no_entry_of_the_order_group_and_no_feed_page_splits_a_replacement(shop, monkeypatch):
-    """Neither a read nor a recovered ledger can end between its rows."""
+def test_the_two_rows_of_a_replacement_stay_in_one_log_entry_and_one_feed_page(shop, monkeypatch):
+    """Neither a read nor a recovered ledger can end between the rows."""
     shop.ask(cart(("early", 1)))
     shop.ask(replacing(1, ("student", 1)))
     ledger = shop.state.ledger
@@ -390,8 +386,8 @@ def test_no_entry_of_the_order_group_and_no_feed_page_splits_a_replacement(shop,
 # --- conditional cancellations ---
 
 
-def test_a_stale_release_cannot_cancel_a_paid_order(shop):
-    """The condition is decided in log order."""
+def test_a_conditional_cancellation_applies_only_to_an_order_in_the_expected_state(shop):
+    """The condition is evaluated in log order, so a stale request cannot cancel a paid order."""
     for _ in range(2):
         shop.ask(cart(("early", 1), hold_seconds=5))
     replies = shop.race(confirm(1), cancel_if(1, "held"), cancel_if(2, "confirmed"))
@@ -404,8 +400,8 @@ def test_a_stale_release_cannot_cancel_a_paid_order(shop):
 # --- sale windows ---
 
 
-def test_the_window_includes_its_start_and_excludes_its_end(shop):
-    """Holds still confirm after the end, and kept units need no window."""
+def test_a_sale_window_includes_its_start_and_excludes_its_end(shop):
+    """A hold can still be confirmed after the end, and a replacement can keep its units."""
     start = shop.catalog.context.clock + 1_000
     change(shop, early={"sale_starts_at": start, "sale_ends_at": start + 1_000})
     change(shop, hall={"sale_ends_at": 1})  # like `on_sale`, it concerns only direct purchases
@@ -423,8 +419,8 @@ def test_the_window_includes_its_start_and_excludes_its_end(shop):
     assert lines(shop.ask(replacing(1, ("early", 1))))
 
 
-def test_early_attempts_leave_the_rejection_table_to_the_sale(shop):
-    """They are kept in the second table."""
+def test_rejections_before_a_sale_starts_do_not_fill_the_main_rejection_table(shop):
+    """They are kept in a second table, so that a retry is still rejected."""
     change(shop, early={"sale_starts_at": shop.catalog.context.clock + 1_000})
     attempts = [cart(("early", 1)) for _ in range(20)]
     assert {each.reason for each in shop.race(*attempts)} == {"not_on_sale"}
@@ -435,8 +431,9 @@ def test_early_attempts_leave_the_rejection_table_to_the_sale(shop):
     assert len(shop.state.refusals) == 1
 
 
-def test_a_rejection_fits_its_table_however_far_cancellations_have_raised_the_stock(shop):
-    """With `uses`, an order can need more units than any stock that the table can state."""
+def test_a_retry_gets_the_same_rejection_when_the_stock_exceeds_32_bits(shop):
+    """Cancellations can raise a stock beyond what the rejection table can store, and with `uses` an
+    order can need even more."""
     create(shop, gram=(0, {}), ton=(10**6, {"uses": (("gram", 10**6),)}))
     for _ in range(5):
         shop.operate(edit("gram", stock=10**9))

@@ -26,8 +26,8 @@ def store():
 
 
 @pytest.mark.slow
-def test_cancellations_count_with_the_lines_of_their_orders(store):
-    """The first one beyond the budget is rejected before it reaches the catalog."""
+def test_cancellations_of_large_orders_count_toward_the_limit_of_lines_in_flight(store):
+    """The first cancellation beyond the limit is rejected before it reaches the catalog."""
     admitted = 1 + MAX_LINES_IN_FLIGHT // len(LINES)
     for number in range(admitted + 1):
         store.ask(cart(*LINES, customer=f"c{number}"))
@@ -42,8 +42,8 @@ def _submitted(store):
     return [each.message.request for each in pushes if isinstance(each.message, shop.SubmitOrder)]
 
 
-def test_small_orders_overtake_large_ones_which_go_one_at_a_time(store):
-    """Those that do not get a turn are rejected without reaching the catalog."""
+def test_large_orders_are_submitted_one_at_a_time_and_small_orders_overtake_them(store):
+    """An order that times out in the queue is rejected without reaching the catalog."""
     first, second, small = cart(*LINES), cart(*LINES), cart(("a", 1))
     for name, request in enumerate((first, second, small)):
         store.orders.ask(request, name)
@@ -55,8 +55,8 @@ def test_small_orders_overtake_large_ones_which_go_one_at_a_time(store):
     assert second not in _submitted(store)
 
 
-def test_the_retry_of_a_large_order_in_flight_gets_no_definite_rejection(store):
-    """The first request may still buy."""
+def test_a_queued_retry_of_a_large_order_in_flight_times_out_with_an_unknown_outcome(store):
+    """A definite rejection would be wrong, because the first request may still succeed."""
     request = cart(*LINES)
     store.orders.ask(request, "first")
     store.orders.ask(request, "retry")
@@ -65,7 +65,7 @@ def test_the_retry_of_a_large_order_in_flight_gets_no_definite_rejection(store):
     assert (said.correlation_id, said.payload) == ("retry", OutcomeUnknown(request.request_id))
 
 
-def test_resubmissions_back_off(store):
+def test_resubmissions_of_a_large_order_back_off(store):
     """A catalog that is behind must not get a copy of every cart twice a second."""
     store.orders.ask(cart(*LINES[:20]), "cart")
     sent = []
@@ -77,7 +77,7 @@ def test_resubmissions_back_off(store):
 
 
 @pytest.mark.parametrize("cached", sampled([0, order_book.CACHED_UNITS]))
-def test_a_recent_customers_units_are_not_read_again(store, monkeypatch, cached):
+def test_the_units_of_a_recent_customer_are_cached_for_the_limit_check(store, monkeypatch, cached):
     """The limit holds with and without the cache."""
     monkeypatch.setattr(order_book, "CACHED_UNITS", cached)
     store.ask(cart(*LINES, customer="c"))
@@ -90,7 +90,7 @@ def test_a_recent_customers_units_are_not_read_again(store, monkeypatch, cached)
     assert bool(lookups.call_count) != bool(cached)
 
 
-def test_a_list_of_orders_decodes_no_other_rows(store):
+def test_listing_orders_decodes_only_the_order_rows(store):
     """Item batches between the orders may be far larger than the orders."""
     for price in range(4):
         store.operate(edit("a", price=price))

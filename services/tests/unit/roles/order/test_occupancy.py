@@ -51,8 +51,8 @@ def shop():
     return made
 
 
-def test_seats_move_with_a_room_swap_and_return_to_the_current_room(shop):
-    """Neither changes the room's revision."""
+def test_occupied_seats_move_with_a_room_swap_and_are_released_in_the_current_room(shop):
+    """Neither the swap nor the cancellation changes the room's revision."""
     revision = figures(shop, "small").revision
     change(shop, rock=into("big"), jazz=into("small"))
     assert (seats(shop, "small"), seats(shop, "big")) == ((30, 10), (60, 40))
@@ -62,9 +62,7 @@ def test_seats_move_with_a_room_swap_and_return_to_the_current_room(shop):
 
 
 @pytest.mark.parametrize("is_batch", [True, False])
-def test_a_sold_out_room_can_lose_seats(shop, is_batch):
-    """A restock changes the capacity, down to 0."""
-
+def test_a_negative_restock_lowers_the_capacity_of_a_sold_out_room_down_to_zero(shop, is_batch):
     def restock(units):
         single = ChangeItem("small", None, units, key())
         return shop.operate(edit("small", restock=units) if is_batch else single)
@@ -77,16 +75,16 @@ def test_a_sold_out_room_can_lose_seats(shop, is_batch):
     assert restart(shop).inventory["small"].capacity == 0
 
 
-def test_nothing_else_enlarges_a_room(shop):
-    """Not a stock, a sale to the store, or the automatic restock."""
+def test_a_room_is_not_enlarged_by_a_stock_edit_a_sale_back_or_the_automatic_restock(shop):
     assert shop.operate(edit("small", stock=40)).field == "stock"
     shop.ask(Purchase("rock", 1, "sell", key(), forwarded=False))
     assert seats(shop, "small") == (0, 40)
     assert [each.item for each in shop.state.inventory.below(2)] == ["b"]
 
 
-def test_a_capacity_is_removed_only_if_a_stock_can_replace_it(shop):
-    """A stock would take back the seats of moved orders, or the excess of an overfull room."""
+def test_a_capacity_cannot_be_removed_from_an_overbooked_room_or_one_with_moved_orders(shop):
+    """A plain stock would take back the seats of moved orders, or the excess of an overbooked
+    room."""
     change(shop, jazz={"uses": ()}, small={"capacity": 39})
     for name in ("big", "small"):
         assert change(shop, **{name: {"capacity": None}}).field == "capacity"
@@ -96,15 +94,14 @@ def test_a_capacity_is_removed_only_if_a_stock_can_replace_it(shop):
     assert seats(shop, "big") == (100, None)
 
 
-def test_a_moved_order_can_shrink_despite_the_new_rooms_limit(shop):
-    """It cannot grow."""
+def test_an_order_above_the_customer_limit_of_its_new_room_can_shrink_but_not_grow(shop):
     shop.ask(cart(("jazz", 5), customer="ann"))
     change(shop, jazz=into("small"), small={"limit_per_customer": 2, "capacity": 99})
     assert shop.ask(replacing(3, ("jazz", 6))).reason == "customer_limit"
     assert shop.ask(replacing(3, ("jazz", 4))).order.number == 4
 
 
-def test_a_rooms_limit_counts_the_tickets_that_are_in_it_now(shop):
+def test_the_customer_limit_of_a_room_counts_the_tickets_that_are_in_it_now(shop):
     """Ann's jazz tickets have left `big`, and Bob's are refunded."""
     for customer in ("ann", "bob"):
         shop.ask(cart(("jazz", 2), customer=customer))
@@ -118,7 +115,9 @@ def test_a_rooms_limit_counts_the_tickets_that_are_in_it_now(shop):
 
 
 @pytest.mark.parametrize("is_expired", [True, False], ids=["expired", "overdue"])
-def test_a_late_payment_has_no_claim_on_an_overfull_room(shop, is_expired):
+def test_a_late_payment_must_fit_the_current_capacity_and_customer_limit_of_its_room(
+    shop, is_expired
+):
     """The result does not depend on how soon the leader proposes expiry."""
     shop.ask(cart(("jazz", 3), hold_seconds=1, customer="ann"))
     change(shop, big={"capacity": 12})
@@ -131,7 +130,8 @@ def test_a_late_payment_has_no_claim_on_an_overfull_room(shop, is_expired):
 
 
 def test_a_replacement_can_require_its_items_to_be_on_sale(shop):
-    """A kept line still keeps its price, and outlasts its sale window."""
+    """A line that the replacement keeps retains its price, and ignores the end of its sale
+    window."""
 
     def replace(number):
         values = {"replaces": number, "require_on_sale": True}
@@ -145,8 +145,8 @@ def test_a_replacement_can_require_its_items_to_be_on_sale(shop):
     assert shop.ask(replacing(3, ("jazz", 10))).order.number == 4
 
 
-def test_a_hall_with_deducted_units_converts():
-    """Twice."""
+def test_setting_a_capacity_converts_deducted_units_into_occupied_seats():
+    """Setting the same capacity again changes nothing."""
     shop = venue(level=6)
     shop.ask(cart(("vip", 6), ("regular", 4)))
     change(shop, vip={"uses": HALL}, hall=DEDUCT)
@@ -158,8 +158,8 @@ def test_a_hall_with_deducted_units_converts():
     assert seats(shop, "hall") == (40, 0)
 
 
-def test_level_7_counts_the_orders_that_level_6_skipped():
-    """A ledger that ends before that count is not restored as counted."""
+def test_the_upgrade_to_level_7_counts_the_orders_that_level_6_skipped():
+    """A ledger that ends before that count is restored at level 6."""
     shop = venue(level=5)
     shop.ask(cart(("regular", 4)))
     change(shop, regular={"uses": ()})
@@ -171,8 +171,8 @@ def test_level_7_counts_the_orders_that_level_6_skipped():
     assert seats(shop, "hall") == (40, 0)
 
 
-def test_a_ticket_type_can_pass_through_more_rooms_than_it_has_balances(shop):
-    """Every room that it has left is empty, before and after the refunds."""
+def test_a_ticket_type_can_move_through_more_rooms_than_max_balances_and_leaves_each_empty(shop):
+    """The rooms are empty both before and after the refunds."""
     names = [f"room{number:02}" for number in range(MAX_BALANCES + 3)]
     create(shop, tour=(99, {}), **{name: room(50) for name in names})
     for name in names:
@@ -247,7 +247,7 @@ class RandomRooms:
 
 
 @pytest.mark.parametrize("seed", sampled(range(300), 3))
-def test_the_rule_holds_after_every_random_command(seed):
+def test_stock_equals_capacity_minus_occupied_seats_after_every_random_command(seed):
     """The store passes through three levels, and its ledger and snapshot give the same items."""
     sale = RandomRooms(seed)
     for level, steps in ((5, 15), (6, 15), (7, 90)):

@@ -1,4 +1,4 @@
-"""Which leader of the catalog the order group follows."""
+"""How the order group tracks the catalog's leader and log time."""
 
 from __future__ import annotations
 
@@ -23,14 +23,13 @@ def view(watch: CatalogWatch) -> tuple[str, int, int, int, int]:
     return watch.group, watch.leader, watch.epoch, watch.stamp, watch.number
 
 
-def test_before_any_heartbeat_no_leader_is_known() -> None:
-    """No group, no replica, no epoch, no time."""
+def test_no_catalog_leader_is_known_before_the_first_heartbeat() -> None:
     assert view(CatalogWatch()) == ("", -1, 0, 0, 0)
 
 
 @pytest.mark.parametrize("now", [0.0, 1.0, SILENCE_MS, 1_000_000.0])
-def test_the_first_leader_is_followed_whenever_it_is_heard(now: float) -> None:
-    """Also right after the process began, whose clock may start anywhere."""
+def test_the_first_catalog_leader_is_followed_at_any_clock_reading(now: float) -> None:
+    """The clock of a process that has just started may have any value."""
     watch = watching(now, replica=2, epoch=3, stamp=START)
     assert view(watch) == ("catalog-group", 2, 3, START, 1)
 
@@ -38,15 +37,16 @@ def test_the_first_leader_is_followed_whenever_it_is_heard(now: float) -> None:
 @pytest.mark.parametrize(
     "changed", [{"role": "order"}, {"leading": False}, {"group": ""}, {"group": "", "epoch": 9}]
 )
-def test_what_is_no_leader_of_a_catalog_is_not_followed(changed: dict[str, Any]) -> None:
-    """Another role, a backup, a replica that has no group yet."""
+def test_a_heartbeat_from_another_role_a_follower_or_a_replica_without_a_group_is_ignored(
+    changed: dict[str, Any],
+) -> None:
     watch = CatalogWatch()
     assert not watch.observe(heartbeat(**changed), 1.0)
     assert view(watch) == ("", -1, 0, 0, 0)
 
 
-def test_the_same_leader_again_is_none_newer_and_brings_its_time() -> None:
-    """Time of the catalog never goes back, though heartbeats overtake each other."""
+def test_heartbeats_of_the_known_leader_only_move_the_log_time_forward() -> None:
+    """Heartbeats can arrive out of order."""
     watch = watching(replica=1, epoch=3, stamp=START)
     assert not watch.observe(heartbeat(replica=1, epoch=3, stamp=START + 5), 1.0)
     assert not watch.observe(heartbeat(replica=1, epoch=3, stamp=START + 2), 2.0)
@@ -54,22 +54,24 @@ def test_the_same_leader_again_is_none_newer_and_brings_its_time() -> None:
 
 
 @pytest.mark.parametrize(("replica", "epoch"), [(1, 4), (2, 3), (2, 4)])
-def test_a_higher_epoch_or_another_replica_is_a_newer_leader(replica: int, epoch: int) -> None:
-    """The same replica may leader again; of a hint only the epoch may have been right."""
+def test_a_higher_epoch_or_another_replica_counts_as_a_newer_leader(
+    replica: int, epoch: int
+) -> None:
+    """The same replica may be elected again, and a hint may have been right only about the
+    epoch."""
     watch = watching(replica=1, epoch=3, stamp=START)
     assert watch.observe(heartbeat(replica=replica, epoch=epoch, stamp=START + 5), 1.0)
     assert view(watch) == ("catalog-group", replica, epoch, START + 5, 2)
 
 
-def test_a_lower_epoch_is_not_followed() -> None:
-    """That leader is over, and so is its time."""
+def test_a_heartbeat_with_a_lower_epoch_is_ignored() -> None:
     watch = watching(replica=1, epoch=3, stamp=START)
     assert not watch.observe(heartbeat(replica=2, epoch=2, stamp=START + 5), 1.0)
     assert view(watch) == ("catalog-group", 1, 3, START, 1)
 
 
-def test_another_group_is_followed_only_after_a_silence() -> None:
-    """Counted from the last heartbeat of the leader that is known, not from its first."""
+def test_another_catalog_group_is_followed_only_after_the_known_group_falls_silent() -> None:
+    """The silence is measured from the known leader's last heartbeat, not from its first."""
     watch = watching(1_000.0, epoch=12, stamp=START)
     watch.observe(heartbeat(epoch=12, stamp=START), 2_000.0)
     other = heartbeat(epoch=1, group="other", stamp=START - 9)
@@ -79,16 +81,16 @@ def test_another_group_is_followed_only_after_a_silence() -> None:
     assert view(watch) == ("other", 0, 1, START - 9, 2)
 
 
-def test_a_catalog_restored_without_any_time_begins_its_time_anew() -> None:
-    """Nothing of the old group's time is left, not even a millisecond."""
+def test_the_log_time_restarts_at_zero_with_a_restored_catalog_that_has_no_time() -> None:
     watch = watching(0.0, stamp=START)
     assert watch.observe(heartbeat(group="other", stamp=0), SILENCE_MS)
     assert watch.stamp == 0
 
 
 @pytest.mark.parametrize("primary", [0, 2])
-def test_a_hint_of_a_newer_epoch_is_followed(primary: int) -> None:
-    """Before the first heartbeat of that leader."""
+def test_a_leader_hint_with_a_newer_epoch_is_followed_before_any_heartbeat_of_that_epoch(
+    primary: int,
+) -> None:
     watch = watching(replica=1, epoch=3, stamp=START)
     assert watch.hint(primary, 4)
     assert view(watch) == ("catalog-group", primary, 4, START, 2)
@@ -96,15 +98,14 @@ def test_a_hint_of_a_newer_epoch_is_followed(primary: int) -> None:
 
 
 @pytest.mark.parametrize(("primary", "epoch"), [(-1, 9), (2, 3), (2, 2), (-1, 3)])
-def test_a_hint_without_a_newer_leader_changes_nothing(primary: int, epoch: int) -> None:
-    """Who gave it doesn't know more than we do."""
+def test_a_hint_that_names_no_newer_leader_is_ignored(primary: int, epoch: int) -> None:
     watch = watching(replica=1, epoch=3, stamp=START)
     assert not watch.hint(primary, epoch)
     assert view(watch) == ("catalog-group", 1, 3, START, 1)
 
 
 @pytest.mark.parametrize("epoch", [2, 3])
-def test_a_rolled_back_catalog_is_followed_after_a_silence(epoch):
+def test_a_rolled_back_catalog_is_followed_only_after_the_known_leader_falls_silent(epoch):
     """It counts as a newer leader, so the order leader compares the ledgers again."""
     watch = watching(replica=1, epoch=3, commit=50)
     rolled_back = heartbeat(replica=1, epoch=epoch, commit=10)

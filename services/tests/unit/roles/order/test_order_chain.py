@@ -1,4 +1,4 @@
-"""The order leader acknowledges only sales that joined its hash chain."""
+"""The order leader acknowledges only sales that continue its hash chain."""
 
 import pytest
 from msgspec.structs import replace
@@ -72,8 +72,8 @@ def look_up(replica, sale):
 
 @pytest.mark.parametrize("deliver", [stream, reply])
 @pytest.mark.parametrize("number", [1, 2, 3, 4])
-def test_a_contradicting_sale_is_never_acknowledged(leader, deliver, number):
-    """Its number is already used, is the next one, or is beyond a gap."""
+def test_a_sale_from_a_diverged_ledger_is_never_acknowledged(leader, deliver, number):
+    """The sale's number is already used, is the next number, or is beyond a gap."""
     leader.ask(purchase(request_id=KEY))
     deliver(leader, foreign(number))
     if number == 4:
@@ -100,15 +100,15 @@ def test_a_sale_beyond_a_gap_is_acknowledged_when_the_gap_closes(leader, deliver
     assert not mismatch(leader)
 
 
-def test_two_sales_with_one_number_beyond_a_gap_are_a_mismatch(leader):
-    """At most one of them can join the chain."""
+def test_two_different_sales_with_one_number_beyond_a_gap_are_a_ledger_mismatch(leader):
+    """At most one of them can continue the chain."""
     reply(leader, SALES[3])
     reply(leader, foreign(4))
     assert mismatch(leader)
 
 
 @pytest.mark.parametrize("earlier", SALES[:2])
-def test_a_second_sale_for_one_key_is_a_mismatch(leader, earlier):
+def test_a_second_sale_for_one_idempotency_key_is_a_ledger_mismatch(leader, earlier):
     """Its hash is valid, but the group could record neither it nor any later sale."""
     sale = replace(SALES[2], request_id=earlier.request_id)
     leader.page(replace(sale, chain=next_chain(SALES[1].chain, sale)))
@@ -116,7 +116,7 @@ def test_a_second_sale_for_one_key_is_a_mismatch(leader, earlier):
 
 
 @pytest.mark.parametrize("number", [1, 2, 3])
-def test_a_lookup_does_not_return_a_contradicting_sale(leader, number):
+def test_a_lookup_does_not_return_a_sale_from_a_diverged_ledger(leader, number):
     """The catalog's response is checked like any other sale."""
     look_up(leader, foreign(number))
     assert isinstance(leader.said().payload, Unavailable)
@@ -124,8 +124,8 @@ def test_a_lookup_does_not_return_a_contradicting_sale(leader, number):
 
 
 @pytest.mark.parametrize("valid", [True, False])
-def test_a_follower_returns_only_what_its_group_records(leader, valid):
-    """A follower cannot check a sale beyond its own orders."""
+def test_a_follower_returns_a_sale_only_after_its_group_has_recorded_it(leader, valid):
+    """A follower cannot verify a sale beyond its own orders."""
     leader.context.leading = False
     look_up(leader, SALES[2] if valid else foreign(3))
     assert not leader.context.said
@@ -134,7 +134,7 @@ def test_a_follower_returns_only_what_its_group_records(leader, valid):
     assert isinstance(leader.said().payload, Unavailable) != valid
 
 
-def test_the_mismatch_lasts_as_long_as_the_catalog_has_the_sale(leader):
+def test_a_ledger_mismatch_lasts_as_long_as_the_catalog_has_the_contradicting_sale(leader):
     """A registration alone would succeed, because the catalog has all earlier orders."""
     leader.page(foreign(3))
     for outcome in (StockTaken(foreign(3)), None, NoOutcome(KEY)):
@@ -146,7 +146,7 @@ def test_the_mismatch_lasts_as_long_as_the_catalog_has_the_sale(leader):
     assert buy(leader, 3).payload == OrderRecorded(SALES[2], repeated=False)
 
 
-def test_a_new_catalog_leader_is_checked_without_delaying_purchases(leader):
+def test_the_ledger_of_a_new_catalog_leader_is_verified_without_delaying_purchases(leader):
     """The check covers every acknowledged order and needs no new sale."""
     leader.see(heartbeat(replica=1, epoch=2))
     check = leader.call(RegisterOrders)
@@ -157,7 +157,7 @@ def test_a_new_catalog_leader_is_checked_without_delaying_purchases(leader):
     assert mismatch(leader)
 
 
-def test_a_second_release_of_an_order_is_not_recorded():
+def test_a_second_release_of_an_order_is_a_ledger_mismatch_and_is_not_recorded():
     """Its row continues the hash chain, and only its derived key shows the fault."""
     store = WiredShop()
     store.ask(cart(("a", 1)))

@@ -13,15 +13,13 @@ def opened(table: InFlightPurchases, number: int) -> InFlightPurchase:
     return table.open(purchase(number), 500)
 
 
-def test_with_nothing_in_flight_nothing_is_due() -> None:
-    """No retry."""
+def test_an_empty_table_has_no_retry_due() -> None:
     table = InFlightPurchases()
     assert table.wake_at() == inf
     assert table.due(1e9) == []
 
 
-def test_the_next_retry_wakes_the_service() -> None:
-    """The first of all."""
+def test_the_earliest_retry_sets_the_wake_up_time() -> None:
     table = InFlightPurchases()
     table.repeat(opened(table, 1), 450)
     assert table.wake_at() == 450
@@ -30,7 +28,6 @@ def test_the_next_retry_wakes_the_service() -> None:
 
 
 def test_a_retry_is_due_once_and_not_before_its_time() -> None:
-    """Who takes it out repeats it."""
     table = InFlightPurchases()
     in_flight = opened(table, 1)
     table.repeat(in_flight, 100)
@@ -40,8 +37,7 @@ def test_a_retry_is_due_once_and_not_before_its_time() -> None:
     assert table.wake_at() == inf
 
 
-def test_a_purchase_in_flight_that_is_settled_or_closed_is_not_repeated() -> None:
-    """Its take is to be sent at another time, its sale is here, or no request waits any more."""
+def test_a_rescheduled_settled_or_closed_purchase_is_not_retried_at_its_old_time() -> None:
     table = InFlightPurchases()
     later, settled, closed = (opened(table, number) for number in (1, 2, 3))
     for in_flight in (later, settled, closed):
@@ -55,8 +51,7 @@ def test_a_purchase_in_flight_that_is_settled_or_closed_is_not_repeated() -> Non
     assert list(table.by_id) == ["request-1", "request-2"]
 
 
-def test_the_end_of_a_purchase_in_flight_doesnt_end_a_later_one_under_its_id() -> None:
-    """Both were in flight, one after the other."""
+def test_closing_a_purchase_twice_does_not_close_a_later_purchase_with_the_same_key() -> None:
     table = InFlightPurchases()
     first = opened(table, 1)
     table.close(first)

@@ -1,5 +1,4 @@
-"""The order service and answers that come late, twice, or in the step in which a leadership
-ends."""
+"""The order service with responses that arrive late, twice, or just as it loses leadership."""
 
 from __future__ import annotations
 
@@ -74,8 +73,7 @@ def end_leadership(replica: Orders) -> None:
 
 
 @pytest.mark.parametrize("entry", list(ENTRIES))
-def test_the_end_of_a_leader_is_noticed_before_anything_else(entry: str) -> None:
-    """Whatever comes in first."""
+def test_the_service_notices_lost_leadership_before_it_handles_any_event(entry: str) -> None:
     replica = registered()
     replica.ask(purchase(1))
     end_leadership(replica)
@@ -83,8 +81,8 @@ def test_the_end_of_a_leader_is_noticed_before_anything_else(entry: str) -> None
     assert replica.context.said[0] == Said("t", OutcomeUnknown("request-1"), 0, ())
 
 
-def test_a_sale_that_comes_as_the_leader_ends_is_not_proposed() -> None:
-    """The log isn't this replica's any more; the ledger brings the sale to the next leader."""
+def test_a_sale_that_arrives_as_leadership_is_lost_is_not_proposed() -> None:
+    """The next leader gets the sale from the ledger."""
     replica = registered()
     replica.ask(purchase(1))
     call = replica.call(TakeStock)
@@ -94,8 +92,7 @@ def test_a_sale_that_comes_as_the_leader_ends_is_not_proposed() -> None:
     assert replica.said().payload == OutcomeUnknown("request-1")
 
 
-def test_with_the_leader_the_questions_to_the_catalog_end() -> None:
-    """And what was wrong with the ledger is the next leader's concern."""
+def test_a_former_leader_sends_nothing_more_to_the_catalog() -> None:
     replica = registered()
     replica.context.take_pushes()
     end_leadership(replica)
@@ -105,8 +102,8 @@ def test_with_the_leader_the_questions_to_the_catalog_end() -> None:
     assert not replica.context.pushes
 
 
-def test_a_new_leader_gives_up_what_the_last_one_still_waited_for() -> None:
-    """A proposal of the last leader whose answer hasn't come may come to nothing."""
+def test_a_reelected_leader_reports_a_pending_proposal_of_its_old_epoch_as_unknown() -> None:
+    """That proposal may never commit."""
     replica = registered()
     replica.ask(purchase(1))
     replica.hear(replica.call(TakeStock), StockTaken(SALES[0]))
@@ -122,8 +119,7 @@ def test_a_new_leader_gives_up_what_the_last_one_still_waited_for() -> None:
 
 
 @only_purchases
-def test_a_take_that_is_refused_after_its_sale_came_from_the_ledger_changes_nothing() -> None:
-    """The clients have got the order, once."""
+def test_a_rejection_that_arrives_after_the_sale_is_ignored() -> None:
     replica = registered()
     replica.ask(purchase(1))
     call = replica.call(TakeStock)
@@ -133,8 +129,8 @@ def test_a_take_that_is_refused_after_its_sale_came_from_the_ledger_changes_noth
     assert not replica.context.said
 
 
-def test_a_take_of_the_last_leader_says_nothing_of_an_order_that_is_proposed() -> None:
-    """The leadership transfer still commits it."""
+def test_a_late_failure_does_not_affect_an_order_proposed_before_a_leadership_transfer() -> None:
+    """The proposal still commits during the transfer."""
     replica = registered()
     replica.ask(purchase(1))
     call = replica.call(TakeStock)
@@ -146,8 +142,7 @@ def test_a_take_of_the_last_leader_says_nothing_of_an_order_that_is_proposed() -
     assert replica.said().payload == OrderRecorded(SALES[0], repeated=False)
 
 
-def test_of_two_takes_the_one_that_brings_the_sale_counts() -> None:
-    """The other one's answer doesn't, whatever it is."""
+def test_a_sale_from_one_attempt_wins_over_a_rejection_of_another_attempt() -> None:
     replica = registered()
     replica.ask(purchase(1))
     [old] = replica.takes()
@@ -160,9 +155,9 @@ def test_of_two_takes_the_one_that_brings_the_sale_counts() -> None:
     assert replica.said().payload == OrderRecorded(SALES[0], repeated=False)
 
 
-def test_a_sale_that_comes_just_before_its_take_is_repeated_stops_that() -> None:
-    """Also in the step that shows a newer leader of the catalog. A registration doesn't send it
-    again either."""
+def test_a_purchase_is_not_resubmitted_once_its_sale_has_arrived() -> None:
+    """This also holds in the step that shows a newer catalog leader, and after a new
+    registration."""
     replica = registered()
     replica.ask(purchase(1))
     [old] = replica.takes()
@@ -181,8 +176,8 @@ def test_a_sale_that_comes_just_before_its_take_is_repeated_stops_that() -> None
 # --- takes again ---
 
 
-def test_a_registration_sends_the_takes_that_wait_and_none_that_is_under_way() -> None:
-    """One is under way, one has brought its sale, and one was fenced."""
+def test_a_registration_resubmits_only_the_purchases_that_were_waiting_for_it() -> None:
+    """Of three purchases, one is in flight, one has its sale, and one was fenced."""
     replica = registered()
     for number in (2, 3, 4):
         replica.ask(purchase(number), number)
@@ -197,10 +192,9 @@ def test_a_registration_sends_the_takes_that_wait_and_none_that_is_under_way() -
 
 
 @pytest.mark.parametrize(("epoch", "followed"), [(5, [2]), (1, [])])
-def test_a_redirect_to_a_newer_leader_moves_the_ledger_feed_too(
+def test_a_redirect_moves_the_ledger_stream_only_if_it_names_a_newer_leader(
     epoch: int, followed: list[int]
 ) -> None:
-    """An older one leaves it where it is."""
     replica = registered()
     replica.context.take_pushes()
     replica.ask(purchase(1))
@@ -209,8 +203,8 @@ def test_a_redirect_to_a_newer_leader_moves_the_ledger_feed_too(
     assert [each.replica for each in sent] == followed
 
 
-def test_a_second_take_at_an_overloaded_catalog_is_repeated_after_a_pause() -> None:
-    """It isn't known what became of the first."""
+def test_a_resubmission_that_finds_the_catalog_overloaded_is_retried_after_a_pause() -> None:
+    """The outcome of the first attempt is still unknown."""
     replica = registered()
     replica.ask(purchase(1))
     replica.call(TakeStock)
@@ -223,8 +217,7 @@ def test_a_second_take_at_an_overloaded_catalog_is_repeated_after_a_pause() -> N
 
 
 @pytest.mark.parametrize("left_ms", [0.0, -5.0])
-def test_a_purchase_without_time_is_not_sent(left_ms: float) -> None:
-    """Its failure is definite."""
+def test_a_purchase_past_its_deadline_fails_without_reaching_the_catalog(left_ms: float) -> None:
     replica = registered()
     replica.ask(purchase(1), within_ms=left_ms)
     assert replica.none(TakeStock)
@@ -235,8 +228,8 @@ def test_a_purchase_without_time_is_not_sent(left_ms: float) -> None:
 
 
 @only_purchases
-def test_a_sale_under_the_same_id_that_was_another_purchase_is_a_conflict() -> None:
-    """It comes from the ledger while the take is under way; nothing is logged as bought."""
+def test_a_sale_of_another_purchase_under_the_same_key_is_a_conflict() -> None:
+    """The sale arrives from the ledger while the request is in flight. No purchase is logged."""
     replica = registered()
     replica.ask(purchase(1, quantity=2))
     replica.page(SALES[0])
@@ -244,8 +237,7 @@ def test_a_sale_under_the_same_id_that_was_another_purchase_is_a_conflict() -> N
     assert not replica.context.activity
 
 
-def test_when_no_flight_has_place_who_has_one_may_still_be_joined() -> None:
-    """It costs no purchase in flight."""
+def test_at_the_limit_of_open_purchases_a_retry_is_accepted_and_a_new_key_is_rejected() -> None:
     replica = registered()
     for number in range(_MAX_OPEN):
         replica.ask(purchase(request_id=f"r{number}"), number)
@@ -257,8 +249,7 @@ def test_when_no_flight_has_place_who_has_one_may_still_be_joined() -> None:
     assert isinstance(said.payload, Overloaded)
 
 
-def test_too_many_open_questions_are_refused() -> None:
-    """Whatever is asked, until some are answered."""
+def test_requests_beyond_the_limit_of_open_requests_are_rejected_until_some_finish() -> None:
     replica = Orders()
     for number in range(OPEN_LIMIT):
         replica.orders.request(replica.context, Request(number, ReadOrder(1, "local"), inf))
@@ -271,8 +262,7 @@ def test_too_many_open_questions_are_refused() -> None:
     assert not isinstance(replica.said().payload, Overloaded)
 
 
-def test_a_late_refusal_ends_no_later_purchase_that_has_no_take_yet() -> None:
-    """Under the same id: the customer tries again while this leader registers once more."""
+def test_a_late_rejection_does_not_end_a_retry_that_waits_for_registration() -> None:
     replica = registered()
     replica.ask(purchase(1), "first", 100)
     late = replica.call(TakeStock)
@@ -285,8 +275,7 @@ def test_a_late_refusal_ends_no_later_purchase_that_has_no_take_yet() -> None:
     assert not replica.context.said
 
 
-def test_a_late_refusal_ends_no_later_purchase_with_a_take_of_its_own() -> None:
-    """What became of that one is still to come."""
+def test_a_late_rejection_does_not_end_a_retry_that_has_its_own_attempt_in_flight() -> None:
     replica = registered()
     replica.ask(purchase(1), "first", 100)
     late = replica.call(TakeStock)
@@ -301,8 +290,8 @@ def test_a_late_refusal_ends_no_later_purchase_with_a_take_of_its_own() -> None:
 
 
 @only_purchases
-def test_a_sale_counts_however_it_is_told() -> None:
-    """The catalog repeats the outcome of a take that it knows, beside the ledger."""
+def test_a_sale_in_a_direct_response_is_recorded_like_a_sale_from_the_ledger_stream() -> None:
+    """The catalog responds directly if it already knows the outcome of a request."""
     replica = registered()
     replica.ask(purchase(1))
     number: Any = replica.call(TakeStock).correlation_id
@@ -311,8 +300,8 @@ def test_a_sale_counts_however_it_is_told() -> None:
     assert replica.said().payload == OrderRecorded(SALES[0], repeated=False)
 
 
-def test_orders_of_a_backup_were_not_missed() -> None:
-    """They came with the data set of the group."""
+def test_orders_restored_from_a_backup_do_not_count_as_missed_orders() -> None:
+    """They came with the group's data set."""
     replica = registered()
     for sale in SALES[:3]:
         replica.state.orders.append(0, sale)
@@ -320,8 +309,8 @@ def test_orders_of_a_backup_were_not_missed() -> None:
 
 
 @only_purchases
-def test_a_sale_without_a_take_of_this_leader_took_it_no_time() -> None:
-    """An earlier leader's take brought it, while this one registers once more."""
+def test_a_sale_that_this_leader_did_not_request_reports_no_catalog_latency() -> None:
+    """An earlier leader requested the sale, which arrives while this leader registers again."""
     replica = registered()
     replica.ask(purchase(2), "other", 1_000)
     replica.hear(replica.call(TakeStock), TakeFenced("group", START))

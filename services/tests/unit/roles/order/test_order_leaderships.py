@@ -1,4 +1,4 @@
-"""The order service and its leaderships: registration, leadership transfer, forwarding."""
+"""The order service across leader changes: registration, leadership transfer and forwarding."""
 
 from __future__ import annotations
 
@@ -43,8 +43,7 @@ from tests.support.in_memory.orders_bench import (
 pytestmark = pytest.mark.usefixtures("kind")
 
 
-def test_a_purchase_waits_for_the_registration() -> None:
-    """No take before the catalog has registered this leader."""
+def test_a_purchase_waits_until_the_leader_has_registered_with_the_catalog() -> None:
     replica = Orders(group="mine", epoch=3)
     replica.ask(purchase())
     replica.see(heartbeat())
@@ -59,8 +58,7 @@ def test_a_purchase_waits_for_the_registration() -> None:
     assert isinstance(replica.said().payload, OrderRecorded)
 
 
-def test_one_sale_is_enough_to_be_behind() -> None:
-    """Its order is rebuilt, too."""
+def test_a_leader_that_is_one_sale_behind_copies_that_sale_before_it_registers() -> None:
     replica = Orders()
     replica.see(heartbeat())
     replica.hear(replica.call(RegisterOrders), OrdersBehind(1))
@@ -69,8 +67,7 @@ def test_one_sale_is_enough_to_be_behind() -> None:
     assert replica.call(RegisterOrders).payload == RegisterOrders("group", 1, 1, SALES[0].chain)
 
 
-def test_a_new_group_rebuilds_itself_before_it_is_registered() -> None:
-    """Behind: the ledger first, at full speed, then the question again with the new watermark."""
+def test_a_new_group_copies_the_whole_ledger_before_it_registers() -> None:
     replica = Orders()
     replica.see(heartbeat())
     replica.hear(replica.call(RegisterOrders), OrdersBehind(5))
@@ -87,8 +84,8 @@ def test_a_new_group_rebuilds_itself_before_it_is_registered() -> None:
 
 
 @pytest.mark.parametrize("by", ["registration", "restored"])
-def test_a_catalog_without_our_past_stops_purchases_until_it_is_back(by: str, kind) -> None:
-    """Refused with the reason, definitely; tailing stops; the question is repeated."""
+def test_a_ledger_mismatch_rejects_purchases_until_the_catalog_matches_again(by: str, kind) -> None:
+    """Meanwhile the leader does not follow the ledger, and retries its registration."""
     replica = registered()
     buy(replica, 1)
     if by == "restored":
@@ -114,8 +111,7 @@ def test_a_catalog_without_our_past_stops_purchases_until_it_is_back(by: str, ki
     assert buy(replica, 2).payload == OrderRecorded(SALES[1], repeated=False)
 
 
-def test_with_the_leader_the_flights_end() -> None:
-    """A take was sent: unknown. None was: surely not done here, with a hint who leads."""
+def test_lost_leadership_fails_sent_purchases_as_unknown_and_redirects_unsent_purchases() -> None:
     replica = registered()
     replica.ask(purchase(1))
     call = replica.call(TakeStock)
@@ -131,8 +127,7 @@ def test_with_the_leader_the_flights_end() -> None:
     assert waiting.said().payload == NotLeader(2, 9)
 
 
-def test_every_leader_presents_itself_and_goes_on_after_its_watermark() -> None:
-    """A new epoch begins with its own registration, and with the orders that are in its log."""
+def test_a_new_leader_registers_and_then_follows_the_ledger_from_its_watermark() -> None:
     replica = registered()
     buy(replica, 1)
     replica.context.take_pushes()
@@ -146,8 +141,8 @@ def test_every_leader_presents_itself_and_goes_on_after_its_watermark() -> None:
     assert buy(replica, 2).payload == OrderRecorded(SALES[1], repeated=False)
 
 
-def test_answers_of_an_earlier_leader_to_proposals_are_ignored() -> None:
-    """The sale is proposed again by the new leader, once."""
+def test_a_new_leader_ignores_the_results_of_proposals_from_an_earlier_epoch() -> None:
+    """The new leader proposes the sales again, once."""
     replica = registered()
     replica.page(*SALES[:3])
     replica.receive(LedgerPart(3, tuple(SALES[3:5]), 5, START))
@@ -167,8 +162,8 @@ def test_answers_of_an_earlier_leader_to_proposals_are_ignored() -> None:
 
 
 @only_purchases
-def test_a_backup_forwards_once_and_logs_its_own_client() -> None:
-    """Marked as forwarded; the answer is relayed; the primary logs nothing for it."""
+def test_a_follower_forwards_a_purchase_relays_the_response_and_logs_the_sale_once() -> None:
+    """The leader writes no activity line for a forwarded purchase."""
     backup = Orders(leading=False, replica=1, leader=0)
     backup.ask(purchase())
     call = backup.call(Purchase)
@@ -191,7 +186,6 @@ def test_a_backup_forwards_once_and_logs_its_own_client() -> None:
 
 
 def test_a_forwarded_purchase_is_not_forwarded_again() -> None:
-    """421 with a hint."""
     backup = Orders(leading=False, replica=1, epoch=6, leader=0)
     backup.ask(purchase(forwarded=True))
     assert backup.said().payload == NotLeader(0, 6)
@@ -199,8 +193,7 @@ def test_a_forwarded_purchase_is_not_forwarded_again() -> None:
 
 
 @pytest.mark.parametrize("primary", [-1, 1])
-def test_a_purchase_waits_a_moment_without_a_leader(primary: int) -> None:
-    """Until another replica leads, or this one, or for a second at most."""
+def test_a_purchase_waits_at_most_a_second_for_a_leader_to_be_elected(primary: int) -> None:
     replica = Orders(leading=False, replica=1, epoch=6, leader=primary)
     replica.ask(purchase(1), "one")
     assert replica.orders.wake_at() == replica.context.now + 1_000
@@ -223,8 +216,9 @@ def test_a_purchase_waits_a_moment_without_a_leader(primary: int) -> None:
     assert isinstance(replica.call(TakeStock).payload, TakeStock)
 
 
-def test_the_purchase_that_may_wait_least_for_a_leader_wakes_the_service() -> None:
-    """Its client gets the reply in time."""
+def test_the_earliest_deadline_of_the_purchases_waiting_for_a_leader_sets_the_wake_up_time() -> (
+    None
+):
     replica = Orders(leading=False, leader=-1)
     replica.ask(purchase(1), "one", within_ms=600)
     replica.ask(purchase(2), "two", within_ms=300)
@@ -233,8 +227,7 @@ def test_the_purchase_that_may_wait_least_for_a_leader_wakes_the_service() -> No
     assert replica.said() == Said("two", NotLeader(-1, 1), 0, ())
 
 
-def test_purchases_that_wait_for_a_leader_are_bounded() -> None:
-    """One too many is refused."""
+def test_too_many_purchases_waiting_for_a_leader_are_rejected_as_overload() -> None:
     replica = Orders(leading=False, leader=-1)
     replica.ask(purchase(1), within_ms=10)
     replica.wait(10)
@@ -244,9 +237,9 @@ def test_purchases_that_wait_for_a_leader_are_bounded() -> None:
     assert isinstance(replica.said().payload, Overloaded)
 
 
-def test_a_leader_that_transfers_still_answers_what_it_commits() -> None:
-    """Proposed orders are waited for; a take under way is unknown at once; what the core gives
-    up is unknown, too."""
+def test_during_a_leadership_transfer_only_purchases_that_commit_are_acknowledged() -> None:
+    """A purchase still at the catalog gets an unknown outcome at once. A proposed purchase gets it
+    if its proposal fails."""
     replica = registered()
     for number in (1, 2, 3):
         replica.ask(purchase(number), number)
@@ -266,8 +259,7 @@ def test_a_leader_that_transfers_still_answers_what_it_commits() -> None:
     assert not replica.orders._submissions._open
 
 
-def test_a_forwarded_call_that_is_lost_is_unknown() -> None:
-    """And what the primary says is relayed as it is."""
+def test_a_follower_relays_rejections_and_reports_a_lost_forwarded_purchase_as_unknown() -> None:
     backup = Orders(leading=False, replica=1, leader=0)
     for heard, expected in (
         (None, OutcomeUnknown("request-1")),
@@ -282,9 +274,8 @@ def test_a_forwarded_call_that_is_lost_is_unknown() -> None:
     assert backup.said().payload == OutcomeUnknown("request-1")
 
 
-def test_a_deposed_order_leader_raises_no_alarm() -> None:
-    """The catalog knows a newer leader of this group: purchases wait for it, and nothing is wrong
-    with the ledger. Another group in its place is an alarm."""
+def test_a_leader_fenced_by_a_newer_epoch_reports_no_ledger_mismatch() -> None:
+    """Being fenced by another order group is a mismatch."""
     replica = Orders()
     replica.see(heartbeat())
     replica.hear(replica.call(RegisterOrders), TakeFenced(EPOCH, START))

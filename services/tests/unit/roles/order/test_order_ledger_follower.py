@@ -1,5 +1,4 @@
-"""The ledger follower: when it registers and asks for the ledger, and what follows from the
-answers."""
+"""When the ledger follower registers and requests the ledger, and how it handles the responses."""
 
 from __future__ import annotations
 
@@ -136,8 +135,7 @@ def registered() -> Feed:
 # --- when it runs ---
 
 
-def test_before_its_leader_or_without_a_catalog_it_asks_nothing() -> None:
-    """And nothing wakes it."""
+def test_nothing_is_sent_before_leadership_starts_or_while_no_catalog_is_known() -> None:
     feed = Feed()
     assert (feed.follower.registered, feed.follower.mismatch) == (False, "")
     feed.see()
@@ -149,9 +147,9 @@ def test_before_its_leader_or_without_a_catalog_it_asks_nothing() -> None:
     assert alone.follower.wake_at() == inf
 
 
-def test_a_leader_begins_with_its_registration() -> None:
-    """It has two seconds. Before the answer the ledger isn't asked for: the orders may not be in
-    it."""
+def test_a_new_leader_registers_before_it_requests_the_ledger() -> None:
+    """Until the catalog responds, the leader does not know whether the ledger contains its
+    orders."""
     feed = Feed(group="mine", epoch=3)
     feed.see(replica=2)
     feed.begin()
@@ -165,8 +163,7 @@ def test_a_leader_begins_with_its_registration() -> None:
     assert feed.asked() == []
 
 
-def test_a_leader_that_is_over_asks_nothing_and_has_no_mismatch() -> None:
-    """The next one has to be registered itself."""
+def test_a_former_leader_sends_nothing_and_clears_its_registration_and_mismatch() -> None:
     feed = registered()
     feed.follower.stop()
     assert not feed.follower.registered
@@ -183,8 +180,7 @@ def test_a_leader_that_is_over_asks_nothing_and_has_no_mismatch() -> None:
     assert feed.due(10_000) == []
 
 
-def test_what_the_last_leader_waited_for_doesnt_hold_up_the_next() -> None:
-    """It registers at once, although the last one was far behind."""
+def test_a_new_leader_registers_at_once_although_the_previous_leader_was_behind() -> None:
     feed, register = begun()
     feed.hear(register, OrdersBehind(5))
     feed.follower.stop()
@@ -197,8 +193,7 @@ def test_what_the_last_leader_waited_for_doesnt_hold_up_the_next() -> None:
 # --- registration ---
 
 
-def test_a_lost_answer_is_asked_for_again_after_a_pause() -> None:
-    """Not before."""
+def test_a_registration_without_a_response_is_retried_after_a_pause() -> None:
     feed, register = begun()
     feed.hear(register, None)
     assert feed.wakes_in() == RETRY_MS
@@ -209,10 +204,9 @@ def test_a_lost_answer_is_asked_for_again_after_a_pause() -> None:
 @pytest.mark.parametrize(
     ("primary", "epoch", "pause"), [(2, 5, 0), (-1, 5, RETRY_MS), (2, 1, RETRY_MS)]
 )
-def test_a_redirect_is_followed_at_once_if_it_names_a_newer_leader(
+def test_a_redirected_registration_is_retried_at_once_only_for_a_newer_leader(
     primary: int, epoch: int, pause: float
 ) -> None:
-    """Else the question waits as after a lost one."""
     feed, register = begun()
     feed.hear(register, NotLeader(primary, epoch))
     assert feed.wakes_in() == pause
@@ -222,8 +216,10 @@ def test_a_redirect_is_followed_at_once_if_it_names_a_newer_leader(
     assert again.replica == (0 if pause else 2)
 
 
-def test_a_newer_leader_is_asked_at_once_and_the_old_answer_doesnt_count() -> None:
-    """Whether the old one has answered or not."""
+def test_a_pending_registration_moves_to_a_new_catalog_leader_and_ignores_the_old_response() -> (
+    None
+):
+    """A completed registration is not repeated, because it is in the catalog's log."""
     feed, register = begun()
     feed.see(replica=1, epoch=2)
     feed.follower.look_again(feed.context)
@@ -246,8 +242,8 @@ def test_a_newer_leader_is_asked_at_once_and_the_old_answer_doesnt_count() -> No
     "answer",
     [OrdersRegistered(START + 7), TakeFenced(EPOCH, START + 7), TakeFenced(GROUP, START + 7)],
 )
-def test_every_answer_with_a_stamp_tells_the_catalogs_time(answer: object) -> None:
-    """Deadlines of takes are counted from it. The ledger has one, too."""
+def test_every_response_with_a_timestamp_updates_the_known_catalog_time(answer: object) -> None:
+    """Deadlines of stock deductions are computed from that time."""
     feed, register = begun()
     feed.hear(register, answer)
     assert feed.watch.stamp == START + 7
@@ -256,8 +252,8 @@ def test_every_answer_with_a_stamp_tells_the_catalogs_time(answer: object) -> No
     assert again.watch.stamp == START + 7
 
 
-def test_a_registration_isnt_repeated_unless_the_catalog_wants_it() -> None:
-    """It has fenced a take for its group."""
+def test_a_successful_registration_is_repeated_only_on_demand() -> None:
+    """The service demands it when the catalog fences a request because of its group."""
     feed = registered()
     assert feed.registrations == 1
     assert feed.due(10_000) == []
@@ -268,7 +264,6 @@ def test_a_registration_isnt_repeated_unless_the_catalog_wants_it() -> None:
 
 
 def test_a_leader_that_is_behind_registers_when_it_has_caught_up() -> None:
-    """The ledger first."""
     feed, register = begun()
     feed.hear(register, OrdersBehind(2))
     assert feed.asked() == [0]
@@ -284,8 +279,8 @@ def test_a_leader_that_is_behind_registers_when_it_has_caught_up() -> None:
 
 
 @pytest.mark.parametrize("answer", [LOST, TakeFenced(GROUP, START)])
-def test_after_a_mismatch_only_the_registration_is_repeated(answer: object) -> None:
-    """Once a second; the log says when it begins and ends."""
+def test_after_a_ledger_mismatch_only_the_registration_is_retried(answer: object) -> None:
+    """The event log records the start and the end of the mismatch once each."""
     feed, register = begun()
     feed.hear(register, answer)
     reason = feed.follower.mismatch
@@ -306,8 +301,7 @@ def test_after_a_mismatch_only_the_registration_is_repeated(answer: object) -> N
     assert feed.asked() == [0]
 
 
-def test_another_mismatch_is_reported_too() -> None:
-    """The reason that purchases are refused with is the newest."""
+def test_a_mismatch_with_a_new_reason_is_logged_and_replaces_the_old_reason() -> None:
     feed, register = begun()
     feed.hear(register, LOST)
     [register] = feed.due(MISMATCH_RETRY_MS)
@@ -316,8 +310,7 @@ def test_another_mismatch_is_reported_too() -> None:
     assert [report.split()[0] for report in feed.context.events] == ["ledger_mismatch"] * 2
 
 
-def test_a_mismatch_is_over_when_the_catalog_holds_the_past_and_more() -> None:
-    """The log says so, and the ledger is asked for at once."""
+def test_a_mismatch_ends_when_the_catalog_has_all_recorded_orders_and_more() -> None:
     feed, register = begun()
     feed.hear(register, LOST)
     [register] = feed.due(MISMATCH_RETRY_MS)
@@ -327,8 +320,8 @@ def test_a_mismatch_is_over_when_the_catalog_holds_the_past_and_more() -> None:
     assert feed.asked() == [0]
 
 
-def test_a_deposed_leader_asks_again_later_and_says_nothing() -> None:
-    """Nothing is wrong: a newer leader of its group takes the purchases."""
+def test_a_deposed_leader_retries_its_registration_later_and_reports_no_mismatch() -> None:
+    """Nothing is wrong: a newer leader of the same group handles the purchases."""
     feed, register = begun()
     feed.hear(register, TakeFenced(EPOCH, START))
     assert feed.wakes_in() == MISMATCH_RETRY_MS
@@ -338,8 +331,8 @@ def test_a_deposed_leader_asks_again_later_and_says_nothing() -> None:
 # --- the ledger ---
 
 
-def test_the_wish_for_the_ledger_is_renewed() -> None:
-    """After a while, from the newest sale on: the last part may have been lost."""
+def test_the_ledger_subscription_is_renewed_periodically_from_the_newest_sale() -> None:
+    """The last part of the ledger may have been lost."""
     feed = registered()
     feed.bring(*SALES[:3])
     assert feed.wakes_in() == RENEW_MS
@@ -347,8 +340,8 @@ def test_the_wish_for_the_ledger_is_renewed() -> None:
     assert feed.asked(1) == [3]
 
 
-def test_what_is_missing_is_asked_for_at_once_but_not_all_the_time() -> None:
-    """A pause after the last time, for what was asked for may be on its way."""
+def test_missing_sales_are_requested_at_once_but_at_most_once_per_retry_interval() -> None:
+    """The sales that were last requested may still be on their way."""
     feed = registered()
     feed.bring(SALES[4])
     assert feed.asked(RETRY_MS - 1) == []
@@ -361,8 +354,8 @@ def test_what_is_missing_is_asked_for_at_once_but_not_all_the_time() -> None:
     assert feed.asked() == []
 
 
-def test_more_is_asked_for_before_the_catalog_stops() -> None:
-    """When half of what it sends unasked is here."""
+def test_more_sales_are_requested_when_half_of_the_stream_window_has_arrived() -> None:
+    """The catalog sends at most `FOLLOWED_SALES` sales for one request."""
     feed = registered()
     half = FOLLOWED_SALES // 2
     feed.bring(*SALES[: half - 1])
@@ -371,8 +364,7 @@ def test_more_is_asked_for_before_the_catalog_stops() -> None:
     assert feed.asked() == [half]
 
 
-def test_without_room_the_ledger_isnt_asked_for() -> None:
-    """Until some of the sales are orders."""
+def test_the_ledger_is_not_requested_while_the_buffer_lacks_space() -> None:
     feed = registered()
     feed.bring(*SALES[:ROOM])
     assert feed.asked(10_000) == []
@@ -381,8 +373,8 @@ def test_without_room_the_ledger_isnt_asked_for() -> None:
     assert feed.asked() == [ROOM]
 
 
-def test_who_has_registered_again_follows_the_ledger_at_once() -> None:
-    """The catalog may be another one, which sends it nothing yet."""
+def test_a_leader_requests_the_ledger_at_once_after_it_registers_again() -> None:
+    """The catalog may be a different one, which does not stream to this leader yet."""
     feed = registered()
     feed.follower.register_again()
     [register] = feed.due()

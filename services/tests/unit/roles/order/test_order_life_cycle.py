@@ -50,7 +50,7 @@ def test_cancelling_returns_the_stock_once(store, seconds):
     assert store.catalog.service.status()["orders_cancelled"] == 1
 
 
-def test_only_existing_purchases_can_be_cancelled(store):
+def test_cancelling_a_sale_back_or_a_missing_order_changes_nothing(store):
     """The units of a sale back may have been bought again."""
     store.ask(purchase(side="sell"))
     assert (store.ask(cancel(1)).order.state, store.units("a")) == ("confirmed", (6, 0))
@@ -58,8 +58,8 @@ def test_only_existing_purchases_can_be_cancelled(store):
 
 
 @pytest.mark.parametrize("customers", ["c", "cde"])
-def test_a_new_customer_takes_one_index_lookup(store, monkeypatch, customers):
-    """It serves the limited and the other items, for a lone cart and for a batch."""
+def test_the_limit_check_of_a_new_customer_needs_one_index_lookup(store, monkeypatch, customers):
+    """The lookup covers items with and without a limit, for a single cart and for a batch."""
     store.operate(edit("a", limit_per_customer=2))
     store.operate(edit("b", restock=2))
     asked = []
@@ -69,7 +69,7 @@ def test_a_new_customer_takes_one_index_lookup(store, monkeypatch, customers):
     assert asked == [of_customer(each) for each in customers]
 
 
-def test_the_limit_counts_held_units_and_earlier_orders(store):
+def test_the_customer_limit_counts_held_units_and_earlier_orders(store):
     """Released units stop counting, and omitting the customer does not bypass the limit."""
     store.ask(cart(("a", 1), customer="c"))
     store.operate(edit("a", limit_per_customer=2))
@@ -83,8 +83,8 @@ def test_the_limit_counts_held_units_and_earlier_orders(store):
     assert store.ask(cart(("a", 2), customer="c")).order.number == 4
 
 
-def test_a_retry_gets_the_same_rejection_at_its_own_line(store):
-    """The lines may come in another order, but a different cart is a conflict."""
+def test_a_retry_gets_the_same_rejection_even_if_its_lines_are_reordered(store):
+    """The rejection names the line's position in the retry. A different cart is a conflict."""
     rejected = cart(("b", 1), ("a", 1, 100), ("a", 1, 90))
     assert store.ask(rejected) == Rejection("price_changed", 2, 100)
     store.operate(edit("a", price=90))
@@ -93,8 +93,8 @@ def test_a_retry_gets_the_same_rejection_at_its_own_line(store):
     assert store.ask(replace(rejected, customer="c")) == PurchaseConflict()
 
 
-def test_the_cap_rejects_only_new_holds(store, monkeypatch):
-    """It is enforced at apply, so concurrent holds cannot pass it."""
+def test_the_limit_of_open_holds_rejects_new_holds_but_not_direct_purchases(store, monkeypatch):
+    """The limit is enforced at apply, so concurrent holds cannot exceed it."""
     monkeypatch.setattr(shop_limits, "MAX_OPEN_HOLDS", 1)
     _, hold, direct = store.race(*(cart(("a", 1), hold_seconds=each) for each in (9, 9, 0)))
     assert (hold, direct.order.state) == (Rejection("hold_limit", -1, 1), "confirmed")
@@ -111,14 +111,13 @@ def test_the_cap_rejects_only_new_holds(store, monkeypatch):
         (cart(("a", 1), customer="c\ta"), "customer"),
     ],
 )
-def test_a_cart_past_a_limit_never_reaches_the_log(store, request_, field):
-    """The error names the field."""
+def test_an_invalid_cart_is_rejected_before_it_reaches_the_log(store, request_, field):
     before = len(store.catalog.log)
     assert (store.ask(request_).field, len(store.catalog.log)) == (field, before)
 
 
-def test_a_backlog_of_holds_expires_in_several_entries(store):
-    """No purchase is needed to move time on."""
+def test_a_backlog_of_holds_expires_in_several_log_entries(store):
+    """No purchase is needed to advance the time."""
     store.operate(edit("a", stock=600))
     store.race(*(cart(("a", 1), hold_seconds=1) for _ in range(600)))
     before = len(store.catalog.log)
@@ -130,7 +129,7 @@ def test_a_backlog_of_holds_expires_in_several_entries(store):
 
 
 def test_the_automatic_restock_waits_for_held_units():
-    """A hold may still return them."""
+    """A hold may still return its units to the stock."""
     store = WiredShop(restock=RestockPlan(below=1, level=7, interval_ms=100))
     store.ask(cart(("b", 1), hold_seconds=60))
     store.wait(100)
@@ -140,7 +139,7 @@ def test_the_automatic_restock_waits_for_held_units():
     assert store.feed()[-1].items[0].stock == 7
 
 
-def test_order_numbers_have_no_gaps_between_other_events(store):
+def test_order_numbers_have_no_gaps_although_other_events_share_the_ledger(store):
     """Every kind of read finds each order by its number."""
     keys = []
     for number in range(1, 31):
@@ -161,8 +160,8 @@ def test_order_numbers_have_no_gaps_between_other_events(store):
 
 
 @pytest.mark.parametrize("lost", [LedgerRows, TakeDecided])
-def test_a_cart_needs_both_its_outcome_and_its_event(store, lost):
-    """Either message is sent again, and the stock is deducted once."""
+def test_a_cart_succeeds_once_although_its_response_or_its_ledger_row_is_lost(store, lost):
+    """The lost message is sent again."""
     store.lost = lost
     assert store.ask(cart(("a", 2))) is None
     store.lost = ()
@@ -170,7 +169,7 @@ def test_a_cart_needs_both_its_outcome_and_its_event(store, lost):
     assert (store.replies[0].order.number, store.units("a")) == (1, (3, 0))
 
 
-def test_a_state_is_not_read_while_an_event_is_missing(store):
+def test_a_linearizable_read_waits_for_a_missing_ledger_row(store):
     """A client may already have seen the expired hold's units back in stock."""
     store.ask(cart(("a", 2), hold_seconds=1))
     store.lost = LedgerRows
@@ -181,7 +180,7 @@ def test_a_state_is_not_read_while_an_event_is_missing(store):
     assert store.replies[0].orders[0].state == "expired"
 
 
-def test_an_item_batch_is_atomic_and_repeatable(store):
+def test_an_item_batch_is_atomic_and_idempotent(store):
     """A retry returns the original items, although they span several rows."""
     items = tuple(ItemState(f"n{n}", "t" * 400, "", 1, 9) for n in range(300))
     clash = shop.CreateItems(key(), (*items, ItemState("a", "A", "", 1, 1)))
@@ -197,7 +196,7 @@ def test_an_item_batch_is_atomic_and_repeatable(store):
     assert store.units("a") == (5, 0)
 
 
-def test_the_largest_carts_are_recorded_in_entries_that_fit(store):
+def test_the_largest_carts_are_recorded_in_log_entries_below_one_mebibyte(store):
     """Batches between the groups are bounded by size."""
     names = [f"{n:064}" for n in range(shop_limits.MAX_LINES)]
     store.operate(shop.CreateItems(key(), tuple(ItemState(n, "t", "", 10**8, 9) for n in names)))
@@ -207,15 +206,15 @@ def test_the_largest_carts_are_recorded_in_entries_that_fit(store):
     assert max(map(len, store.orders.log)) < 1 << 20
 
 
-def test_nothing_is_invalidated_early_behind_a_topic_change(store):
-    """Its keys would name the old topic."""
+def test_a_write_behind_a_pending_topic_change_invalidates_no_cache_entry_early(store):
+    """Its cache keys would name the old topic."""
     store.race(edit("a", topic="z"), ChangeItem("a", 1, None, key()), to=store.catalog)
     assert store.catalog.context.early_keys[-1] == ()
     store.ask(purchase())
     assert "topic:z" in store.catalog.context.early_keys[-1]
 
 
-def test_an_upgraded_store_feeds_its_items_before_its_old_sales():
+def test_after_an_upgrade_the_feed_lists_the_items_before_the_old_sales():
     """Old orders can be retried as carts and cancelled."""
     store, old = WiredShop(level=1), purchase(quantity=2)
     store.ask(old)

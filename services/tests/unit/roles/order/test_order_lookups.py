@@ -54,8 +54,9 @@ def sold(*numbers: int, **context: Any) -> Orders:
 
 
 @pytest.mark.parametrize("level", ["linearizable", "primary", "local"])
-def test_an_order_that_is_here_is_shown_at_once(level: str) -> None:
-    """At any replica: it never changes. The leader also knows the sales that aren't recorded."""
+def test_any_replica_returns_an_order_that_it_has_at_once_at_every_read_level(level: str) -> None:
+    """The replica needs no confirmation, because the sale never changes. The leader also knows the
+    sales that are not recorded yet."""
     leader = sold(1, 2)
     leader.ask(ReadOrder(2, level))
     assert leader.said().payload == OrderFound(SALES[1])
@@ -69,8 +70,7 @@ def test_an_order_that_is_here_is_shown_at_once(level: str) -> None:
     assert not backup.context.calls
 
 
-def test_what_this_replica_has_may_be_read_as_old() -> None:
-    """Level local: without anybody else."""
+def test_a_local_read_is_served_from_the_state_of_the_replica_alone() -> None:
     replica = sold(1, 2)
     for query, expected in (
         (ReadOrder(3, "local"), OrderMissing(3)),
@@ -88,8 +88,10 @@ def test_what_this_replica_has_may_be_read_as_old() -> None:
 
 
 @pytest.mark.parametrize("is_sold", [True, False])
-def test_an_order_is_denied_when_the_leader_has_reached_the_ledgers_length(is_sold: bool) -> None:
-    """Which it asks for after the question has come. Lists and counts likewise."""
+def test_a_linearizable_read_waits_until_the_leader_has_caught_up_with_the_ledger(
+    is_sold: bool,
+) -> None:
+    """The leader requests the ledger's length after the read arrives."""
     for query, expected in (
         (ReadOrder(2, "linearizable"), OrderFound(SALES[1])),
         (ReadOrder(3, "linearizable"), OrderMissing(3)),
@@ -105,8 +107,8 @@ def test_an_order_is_denied_when_the_leader_has_reached_the_ledgers_length(is_so
         assert replica.said().payload == expected
 
 
-def test_a_leader_asks_for_the_length_again_until_it_is_told() -> None:
-    """At the leader of the catalog; a hint is followed at once."""
+def test_a_leader_retries_the_ledger_length_query_until_the_read_times_out() -> None:
+    """A redirect to a newer catalog leader is followed at once."""
     replica = registered()
     replica.ask(ReadOrder(1, "linearizable"), within_ms=1_000)
     replica.hear(replica.call(AskLedgerLength), None)
@@ -122,8 +124,10 @@ def test_a_leader_asks_for_the_length_again_until_it_is_told() -> None:
 
 
 @pytest.mark.parametrize("level", ["linearizable", "primary"])
-def test_a_new_leader_denies_nothing_before_it_has_the_ledger(level: str) -> None:
-    """Nor does one whose orders aren't in the catalog's ledger: orders may be lost there."""
+def test_a_new_leader_reports_no_order_as_missing_before_it_has_verified_the_ledger(
+    level: str,
+) -> None:
+    """After a ledger mismatch the read fails, because the catalog may have lost orders."""
     replica = Orders()
     replica.see(heartbeat())
     replica.ask(ReadOrder(1, level), within_ms=2_000)
@@ -141,8 +145,7 @@ def test_a_new_leader_denies_nothing_before_it_has_the_ledger(level: str) -> Non
     assert lost.orders.status()["ledger_mismatch"] is True
 
 
-def test_a_backup_asks_the_leader_for_what_it_lacks() -> None:
-    """Once; what was forwarded is answered or refused."""
+def test_a_follower_forwards_a_read_that_it_cannot_serve_to_the_leader_once() -> None:
     backup = Orders(leading=False, leader=2)
     backup.ask(ReadOrder(7, "linearizable"))
     call = backup.call(ReadOrder)
@@ -157,8 +160,7 @@ def test_a_backup_asks_the_leader_for_what_it_lacks() -> None:
     assert isinstance(backup.said().payload, NotLeader)
 
 
-def test_a_leadership_that_ends_denies_nothing() -> None:
-    """Whatever it waited for."""
+def test_a_pending_read_is_redirected_when_leadership_is_lost() -> None:
     for asked in (False, True):
         replica = registered()
         replica.ask(ReadOrder(1, "linearizable"))
@@ -170,8 +172,7 @@ def test_a_leadership_that_ends_denies_nothing() -> None:
         assert isinstance(replica.said().payload, NotLeader)
 
 
-def test_only_a_leader_goes_on_asking_for_the_length() -> None:
-    """The reader is told at once who leads now."""
+def test_a_former_leader_stops_retrying_the_ledger_length_query() -> None:
     replica = registered()
     replica.ask(ReadOrder(1, "linearizable"), within_ms=1_000)
     replica.hear(replica.call(AskLedgerLength), None)
@@ -181,8 +182,7 @@ def test_only_a_leader_goes_on_asking_for_the_length() -> None:
     assert replica.none(AskLedgerLength)
 
 
-def test_reads_that_wait_for_the_ledger_are_bounded() -> None:
-    """One more is refused at once."""
+def test_too_many_reads_waiting_for_the_ledger_are_rejected() -> None:
     replica = Orders()
     replica.see(heartbeat())
     replica.ask(ReadOrder(1, "linearizable"), within_ms=10)
@@ -206,8 +206,8 @@ def find(replica: Orders, request_id: str) -> None:
     replica.confirm()
 
 
-def test_a_purchase_is_found_here_or_at_the_catalog() -> None:
-    """Recorded, refused, or unknown; where the catalog doesn't say, nothing is."""
+def test_a_lookup_by_key_tries_the_local_orders_and_then_the_catalog() -> None:
+    """If the catalog does not respond, the lookup fails instead of reporting an unknown key."""
     replica = sold(1)
     replica.ask(FindPurchase("request-1"))
     assert replica.said().payload == PurchaseFound("recorded", 1, "")
@@ -233,10 +233,10 @@ def test_a_purchase_is_found_here_or_at_the_catalog() -> None:
 @pytest.mark.parametrize(
     ("status", "expected"), [(UNAVAILABLE, Unavailable), (NOT_LEADER, NotLeader)]
 )
-def test_a_purchase_is_looked_for_only_in_orders_that_are_up_to_date(
+def test_a_lookup_by_key_fails_if_the_replica_cannot_confirm_that_it_is_up_to_date(
     status: str, expected: type
 ) -> None:
-    """Else one that is recorded might be told as unknown; the catalog isn't asked either."""
+    """Otherwise a recorded purchase could be reported as unknown."""
     replica = registered()
     replica.ask(FindPurchase("request-1"))
     replica.confirm(status)
@@ -244,8 +244,8 @@ def test_a_purchase_is_looked_for_only_in_orders_that_are_up_to_date(
     assert replica.none(FindOutcome)
 
 
-def test_with_sold_the_leader_finds_a_sale_before_it_is_recorded() -> None:
-    """The sale only has to join the chain."""
+def test_in_sold_mode_a_lookup_finds_a_sale_before_it_is_recorded() -> None:
+    """The sale only has to continue the hash chain."""
     replica = Orders(sold=True)
     replica.see(heartbeat())
     find(replica, "request-1")
@@ -254,8 +254,7 @@ def test_with_sold_the_leader_finds_a_sale_before_it_is_recorded() -> None:
 
 
 @pytest.mark.parametrize("leading", [True, False])
-def test_with_recorded_a_sale_is_found_when_its_order_is_there(leading: bool) -> None:
-    """Until then nobody is told of it."""
+def test_in_recorded_mode_a_lookup_waits_until_the_sale_is_recorded(leading: bool) -> None:
     replica = registered() if leading else Orders(leading=False)
     replica.see(heartbeat())
     find(replica, "request-1")
@@ -275,8 +274,7 @@ def test_with_recorded_a_sale_is_found_when_its_order_is_there(leading: bool) ->
     assert isinstance(replica.said().payload, Unavailable)
 
 
-def test_the_digest_is_told_at_once() -> None:
-    """Watermark, chain, and pieces by item."""
+def test_the_digest_reports_the_watermark_the_chain_and_the_units_per_item() -> None:
     replica = registered()
     buy(replica, 1)
     replica.ask(AskOrderDigest())
@@ -289,8 +287,8 @@ def test_the_digest_is_told_at_once() -> None:
 # --- the watch ---
 
 
-def test_the_watch_keeps_to_the_newest_leader() -> None:
-    """Older epochs, backups, other roles and leftovers of another group are not followed."""
+def test_the_service_follows_only_the_newest_catalog_leader() -> None:
+    """It ignores older epochs, followers, other roles and late heartbeats of another group."""
     replica = Orders()
     watch = replica.orders.watch
     replica.see(heartbeat(replica=1, epoch=3, stamp=START))
@@ -308,8 +306,8 @@ def test_the_watch_keeps_to_the_newest_leader() -> None:
     assert (watch.leader, watch.epoch, watch.stamp) == (0, 1, START - 5)
 
 
-def test_what_waits_at_a_catalog_that_is_gone_is_repeated_at_the_restored_one() -> None:
-    """Once that has registered this leader. The epochs of the new group begin anew."""
+def test_a_pending_purchase_is_resubmitted_to_a_restored_catalog_after_registration() -> None:
+    """The epochs of the restored group start again at 1."""
     replica = Orders()
     replica.see(heartbeat(epoch=12))
     replica.hear(replica.call(RegisterOrders), OrdersRegistered(START))
@@ -327,8 +325,9 @@ def test_what_waits_at_a_catalog_that_is_gone_is_repeated_at_the_restored_one() 
     assert (follow.replica, follow.message) == (1, FollowLedger(0))
 
 
-def test_a_list_goes_on_from_the_recorded_orders_to_the_sold_ones() -> None:
-    """Without gap or duplicate, from any number on, and at most as many as fit."""
+def test_an_order_list_continues_from_recorded_to_unrecorded_sales_without_gap_or_duplicate() -> (
+    None
+):
     replica = sold(1, 2)
     replica.wait(RECORD_PAUSE_MS)
     replica.commit()
@@ -344,8 +343,7 @@ def test_a_list_goes_on_from_the_recorded_orders_to_the_sold_ones() -> None:
     assert replica.said().payload == OrderPage(tuple(SALES[1:5]), 5)
 
 
-def test_the_end_of_a_leadership_ends_the_wait_for_its_registration() -> None:
-    """The reader is told at once who leads now."""
+def test_a_read_waiting_for_registration_is_redirected_when_leadership_is_lost() -> None:
     replica = Orders()
     replica.see(heartbeat())
     replica.ask(ReadOrder(1, "linearizable"), within_ms=1_000)

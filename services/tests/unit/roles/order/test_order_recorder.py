@@ -1,4 +1,4 @@
-"""From a sale to its order: what one leader proposes, and again when that fails."""
+"""How the order leader proposes sales to its group, and how it retries failed proposals."""
 
 from __future__ import annotations
 
@@ -88,8 +88,7 @@ def leading(pause_ms: float = 0.0) -> Service:
     return service
 
 
-def test_outside_a_leader_nothing_is_proposed() -> None:
-    """Neither before the first nor after it."""
+def test_a_replica_that_is_not_the_leader_proposes_nothing() -> None:
     service = Service()
     service.bring(SALES[0])
     assert not service.proposals()
@@ -100,8 +99,7 @@ def test_outside_a_leader_nothing_is_proposed() -> None:
     assert not service.proposals()
 
 
-def test_sales_are_proposed_in_order_and_told_when_they_are_orders() -> None:
-    """Each once; who is proposed can be asked for."""
+def test_sales_are_proposed_in_order_and_reported_once_they_commit() -> None:
     service = leading()
     service.bring(SALES[1])
     assert not service.proposals()
@@ -116,8 +114,7 @@ def test_sales_are_proposed_in_order_and_told_when_they_are_orders() -> None:
     assert service.recorder.wake_at() == inf
 
 
-def test_what_is_recorded_makes_room_for_what_follows() -> None:
-    """At most so many are in flight; the answer to one lets the next go."""
+def test_at_the_limit_of_sales_in_flight_a_commit_lets_the_next_sale_be_proposed() -> None:
     service = leading()
     service.bring(*SALES)
     flying = service.proposals()
@@ -129,10 +126,11 @@ def test_what_is_recorded_makes_room_for_what_follows() -> None:
 @pytest.mark.parametrize(
     ("status", "fact"), [(OVERLOADED, None), (UNKNOWN, None), (DONE, Unavailable("next is 1"))]
 )
-def test_after_a_failure_all_is_proposed_again_once_every_answer_is_here(
+def test_after_a_failure_sales_are_proposed_again_once_all_pending_proposals_have_ended(
     status: str, fact: object
 ) -> None:
-    """And a pause later; until then nothing new leaves, which would be refused for the gap."""
+    """The retry follows a pause. Until then no new sale is proposed, because the gap would get it
+    rejected."""
     service = leading()
     service.bring(*SALES[:2])
     first, second = service.proposals()
@@ -153,8 +151,7 @@ def test_after_a_failure_all_is_proposed_again_once_every_answer_is_here(
     assert not service.recorded
 
 
-def test_what_went_well_beside_a_failure_is_not_proposed_again() -> None:
-    """Only from the first that is missing."""
+def test_a_committed_sale_is_not_proposed_again_after_a_later_sale_fails() -> None:
     service = leading()
     service.bring(*SALES[:2])
     first, second = service.proposals()
@@ -165,8 +162,7 @@ def test_what_went_well_beside_a_failure_is_not_proposed_again() -> None:
     assert service.numbers() == [2]
 
 
-def test_a_failure_is_noted_with_its_sale_and_no_longer_than_a_line() -> None:
-    """The reason may be long."""
+def test_a_failed_proposal_is_logged_with_its_sale_number_and_a_truncated_reason() -> None:
     service = leading()
     service.bring(SALES[0])
     [(correlation_id, _)] = service.proposals()
@@ -176,8 +172,7 @@ def test_a_failure_is_noted_with_its_sale_and_no_longer_than_a_line() -> None:
     assert len(report) == len("record_failed ") + 200
 
 
-def test_a_leader_that_is_over_tells_who_is_interrupted_and_doesnt_try_again() -> None:
-    """A sale that still commits is reported as recorded."""
+def test_a_former_leader_reports_failed_proposals_as_interrupted_and_does_not_retry() -> None:
     service = leading()
     service.bring(*SALES[:3])
     first, second, third = service.proposals()
@@ -191,8 +186,7 @@ def test_a_leader_that_is_over_tells_who_is_interrupted_and_doesnt_try_again() -
     assert not service.proposals()
 
 
-def test_with_the_leader_the_pause_after_a_failure_ends() -> None:
-    """Nothing is to be done at its end any more."""
+def test_losing_leadership_cancels_the_retry_timer() -> None:
     service = leading()
     service.bring(SALES[0])
     service.fail(service.proposals()[0][0])
@@ -200,8 +194,7 @@ def test_with_the_leader_the_pause_after_a_failure_ends() -> None:
     assert service.recorder.wake_at() == inf
 
 
-def test_a_new_leader_knows_nothing_of_the_failures_and_answers_of_the_last() -> None:
-    """It proposes at once what comes, and only its own answers count."""
+def test_a_new_leader_ignores_the_failed_and_pending_proposals_of_the_previous_leader() -> None:
     service = leading()
     service.bring(*SALES[:2])
     first, second = service.proposals()
@@ -217,7 +210,7 @@ def test_a_new_leader_knows_nothing_of_the_failures_and_answers_of_the_last() ->
     assert not service.interrupted
 
 
-def test_a_new_leader_goes_on_after_the_orders_that_are_there() -> None:
+def test_a_new_leader_continues_after_the_orders_that_are_already_recorded() -> None:
     """The log may have grown under another leader meanwhile."""
     service = leading()
     service.recorder.stop()
@@ -228,8 +221,8 @@ def test_a_new_leader_goes_on_after_the_orders_that_are_there() -> None:
     assert service.numbers() == [5, 6]
 
 
-def test_where_nobody_waits_a_sale_waits_for_others() -> None:
-    """For one pause, counted from the first; a full batch leaves at once."""
+def test_sales_are_batched_for_one_pause_unless_the_batch_is_full() -> None:
+    """The pause is measured from the first sale of the batch."""
     service = leading(pause_ms=20.0)
     service.bring(SALES[0])
     service.wait(19)
@@ -247,8 +240,8 @@ def test_where_nobody_waits_a_sale_waits_for_others() -> None:
     assert not service.proposals()
 
 
-def test_a_pause_for_others_ends_in_no_proposal_after_a_failure() -> None:
-    """The sale before isn't recorded, so this one would be refused."""
+def test_a_waiting_batch_is_not_proposed_ahead_of_a_failed_sale() -> None:
+    """The batch would be rejected, because the earlier sale is not recorded."""
     service = leading(pause_ms=10.0)
     service.recorder.flush(service.context)
     assert service.recorder.wake_at() == inf, "there is nothing to wait for"

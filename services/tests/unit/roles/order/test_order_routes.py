@@ -1,4 +1,4 @@
-"""The routes of an order replica."""
+"""The HTTP routes of an order replica."""
 
 from __future__ import annotations
 
@@ -34,15 +34,14 @@ def make() -> tuple[FlaskClient, FakeReplica, FakeStore]:
     return app.test_client(), replica, store
 
 
-def test_buy_sells_until_nothing_is_left() -> None:
-    """In the seed's words."""
+def test_buy_succeeds_until_the_item_is_sold_out() -> None:
     client, _, _ = make()
     told = [client.get("/buy?item_number=2").get_json()["result"] for _ in range(3)]
     assert told == ["Success", "Success", "Failed"]
 
 
-def test_a_given_request_id_buys_once_and_comes_back() -> None:
-    """As parameter or as header."""
+def test_retries_with_one_idempotency_key_buy_once_and_echo_the_key() -> None:
+    """The key may be a query parameter or a header."""
     client, _, store = make()
     for _ in range(2):
         answer = client.get(f"/buy?item_number=1&request_id={KEY}")
@@ -54,8 +53,7 @@ def test_a_given_request_id_buys_once_and_comes_back() -> None:
     assert is_problem(answer, 422, "conflict")
 
 
-def test_an_unknown_outcome_says_so() -> None:
-    """503 with the request id."""
+def test_an_unknown_outcome_returns_503_with_the_idempotency_key() -> None:
     client, replica, _ = make()
     replica.rule = lambda _role, _replica, _payload: None
     answer = client.get("/buy?item_number=1")
@@ -64,8 +62,7 @@ def test_an_unknown_outcome_says_so() -> None:
     assert answer.get_json()["request_id"] == answer.headers["Idempotency-Key"]
 
 
-def test_an_overload_is_told_with_a_time() -> None:
-    """Definitely not bought."""
+def test_an_overload_returns_503_with_a_retry_after_header() -> None:
     client, replica, _ = make()
     replica.rule = lambda _role, _replica, _payload: Overloaded(500)
     answer = client.get("/buy?item_number=1")
@@ -87,23 +84,22 @@ def test_an_overload_is_told_with_a_time() -> None:
         ("/shutdown", 404, "not-found", ""),
     ],
 )
-def test_bad_input_names_the_field(path: str, status: int, slug: str, field: str) -> None:
-    """And buys nothing."""
+def test_a_bad_request_names_the_invalid_field_and_buys_nothing(
+    path: str, status: int, slug: str, field: str
+) -> None:
     client, _, store = make()
     assert is_problem(client.get(path, headers=OPERATOR), status, slug, field)
     assert store.sales == []
 
 
-def test_head_and_post_buy_nothing() -> None:
-    """405."""
+def test_head_and_post_on_the_buy_route_return_405_and_buy_nothing() -> None:
     client, _, store = make()
     assert client.head("/buy?item_number=1").status_code == 405
     assert client.post("/buy?item_number=1").status_code == 405
     assert store.sales == []
 
 
-def test_status_is_public_and_the_digest_an_operators() -> None:
-    """With its fields."""
+def test_the_status_is_public_and_the_digest_needs_the_operator_token() -> None:
     client, _, _ = make()
     assert client.get("/v1/status").get_json()["role"] == "order"
     assert is_problem(client.get("/v1/digest"), 401, "unauthorized")
@@ -121,8 +117,9 @@ def test_status_is_public_and_the_digest_an_operators() -> None:
         (m.ChangeRefused(m.NO_MAJORITY, "only 0 is alive", 0), 422, "no-majority"),
     ],
 )
-def test_an_operator_changes_the_voters(answer: object, status: int, slug: str) -> None:
-    """The replica is asked for it, and its reason is the answer."""
+def test_a_voter_change_returns_the_http_status_that_matches_its_result(
+    answer: object, status: int, slug: str
+) -> None:
     client, replica, _ = make()
     asked: list[object] = []
 
@@ -140,8 +137,7 @@ def test_an_operator_changes_the_voters(answer: object, status: int, slug: str) 
             assert (answered.status_code, answered.get_json()) == (status, {"voters": [0, 1, 2, 3]})
 
 
-def test_only_an_operator_changes_the_voters() -> None:
-    """And only those ids that a group can have."""
+def test_a_voter_change_needs_the_operator_token_a_valid_id_and_no_body() -> None:
     client, replica, _ = make()
     replica.rule = lambda *_: pytest.fail("nothing is asked")
     assert is_problem(client.put("/v1/voters/3"), 401, "unauthorized")

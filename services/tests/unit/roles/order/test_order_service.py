@@ -1,4 +1,4 @@
-"""The order service: a purchase, exactly once, whatever happens to calls and answers."""
+"""The order service executes a purchase exactly once, despite lost, late and repeated messages."""
 
 from __future__ import annotations
 
@@ -41,8 +41,8 @@ from tests.support.in_memory.orders_bench import SALES, buy, only_purchases, pur
 pytestmark = pytest.mark.usefixtures("kind")
 
 
-def test_a_purchase_takes_records_and_answers(kind) -> None:
-    """Take under the client's own id, order number = sale number, one `bought` line."""
+def test_a_purchase_deducts_stock_and_is_acknowledged_after_its_order_commits(kind) -> None:
+    """The stock deduction carries the client's idempotency key."""
     replica = registered(group="mine", epoch=4)
     replica.ask(purchase(), within_ms=2_000)
     call = replica.call(TakeStock)
@@ -62,8 +62,8 @@ def test_a_purchase_takes_records_and_answers(kind) -> None:
 
 
 @only_purchases
-def test_a_known_id_is_answered_from_the_state() -> None:
-    """No take, no line; another body is a conflict."""
+def test_a_retry_of_a_recorded_purchase_is_answered_without_the_catalog() -> None:
+    """The same key with a different body is a conflict."""
     replica = registered()
     buy(replica, 1)
     replica.context.activity.clear()
@@ -78,8 +78,7 @@ def test_a_known_id_is_answered_from_the_state() -> None:
     assert not replica.context.activity
 
 
-def test_a_refusal_and_a_conflict_of_the_catalog_are_final() -> None:
-    """Told as they are; nothing is proposed."""
+def test_a_rejection_from_the_catalog_is_passed_on_and_nothing_is_proposed() -> None:
     for fact, expected in (
         (TakeRefused("out_of_stock"), PurchaseRefused("out_of_stock")),
         (TakeConflict(), PurchaseConflict()),
@@ -94,8 +93,8 @@ def test_a_refusal_and_a_conflict_of_the_catalog_are_final() -> None:
 
 
 @only_purchases
-def test_concurrent_purchases_of_one_id_share_one_take() -> None:
-    """The first gets the order, the others the same as a repeat; one line."""
+def test_concurrent_purchases_with_one_key_share_one_stock_deduction() -> None:
+    """The first request gets a new order, and the others get the same order as a retry."""
     replica = registered()
     for correlation_id in ("a", "b", "c"):
         replica.ask(purchase(), correlation_id)
@@ -126,7 +125,7 @@ def test_a_retry_keeps_its_outcome_while_another_purchase_misuses_its_key() -> N
 
 
 def test_requests_with_one_key_keep_their_own_deadlines() -> None:
-    """The catalog never responds, so none of them can be told that nothing was bought."""
+    """The catalog never responds, so every outcome is unknown."""
     replica = registered()
     for name, within_ms in (("first", 100), ("early", 50), ("late", 300)):
         replica.ask(purchase(), name, within_ms)
@@ -138,8 +137,8 @@ def test_requests_with_one_key_keep_their_own_deadlines() -> None:
     assert len(replica.takes()) == 2
 
 
-def test_a_request_behind_an_unknown_outcome_gets_no_definite_failure() -> None:
-    """The earlier attempt may still buy."""
+def test_a_retry_queued_behind_an_unknown_outcome_gets_no_definite_failure() -> None:
+    """The earlier attempt may still succeed."""
     replica = registered()
     replica.ask(purchase(), "first", 100)
     replica.ask(purchase(), "retry", 120)
@@ -152,8 +151,8 @@ def test_a_request_behind_an_unknown_outcome_gets_no_definite_failure() -> None:
 
 
 @only_purchases
-def test_a_request_behind_one_that_timed_out_gets_its_order_as_new() -> None:
-    """Nobody else was told of it."""
+def test_a_retry_queued_behind_a_timed_out_request_gets_the_order_as_new() -> None:
+    """No other response has reported the order."""
     replica, sale = registered(), sales_of(1, START + 5)[0]
     replica.ask(purchase(), "first", 100)
     replica.ask(purchase(), "retry")
@@ -173,8 +172,7 @@ def test_an_order_of_one_line_is_resubmitted_without_backoff() -> None:
         replica.wait(RESUBMIT_MS)
 
 
-def test_the_deadline_of_a_request_that_was_answered_ends_no_later_one() -> None:
-    """Under the same key, with a deadline of its own."""
+def test_the_deadline_of_a_finished_request_does_not_end_a_later_request_with_its_key() -> None:
     replica = registered()
     replica.ask(purchase(), "first", 100)
     replica.hear(replica.call(TakeStock), Malformed("item", "x"))
@@ -184,8 +182,7 @@ def test_the_deadline_of_a_request_that_was_answered_ends_no_later_one() -> None
     assert not replica.context.said
 
 
-def test_tables_are_bounded() -> None:
-    """One waiter and one in_flight too many are refused, definitely."""
+def test_too_many_retries_of_one_key_or_too_many_open_purchases_are_rejected() -> None:
     replica = registered()
     for correlation_id in range(_MAX_QUEUED + 2):
         replica.ask(purchase(), correlation_id)
@@ -196,8 +193,7 @@ def test_tables_are_bounded() -> None:
     assert replica.none(FindOutcome)
 
 
-def test_nonsense_is_refused_with_its_field() -> None:
-    """Before anybody else is asked."""
+def test_an_invalid_request_is_rejected_with_the_name_of_the_field() -> None:
     replica = registered()
     for payload, field in (
         (purchase(quantity=0), "quantity"),
@@ -215,8 +211,7 @@ def test_nonsense_is_refused_with_its_field() -> None:
 # --- sequence ---
 
 
-def test_orders_keep_the_ledgers_order_when_answers_overtake_each_other() -> None:
-    """Sale 2 waits for sale 1, and both are answered."""
+def test_orders_are_recorded_in_ledger_order_when_responses_arrive_out_of_order() -> None:
     replica = registered()
     replica.ask(purchase(1), "one")
     replica.ask(purchase(2), "two")
@@ -231,8 +226,7 @@ def test_orders_keep_the_ledgers_order_when_answers_overtake_each_other() -> Non
 
 
 @only_purchases
-def test_a_sale_whose_answer_was_lost_gets_its_order_from_the_ledger() -> None:
-    """The waiting client gets the order although the take's answer never came."""
+def test_a_purchase_whose_response_is_lost_gets_its_order_from_the_ledger_stream() -> None:
     replica = registered()
     replica.ask(purchase(1))
     replica.call(TakeStock)
@@ -240,8 +234,9 @@ def test_a_sale_whose_answer_was_lost_gets_its_order_from_the_ledger() -> None:
     assert replica.said().payload == OrderRecorded(SALES[0], repeated=False)
 
 
-def test_a_gap_is_fetched_at_once() -> None:
-    """Sale 3 is here, and 1 and 2 are missing: the ledger is followed after 0, not after 3."""
+def test_a_gap_in_the_sales_is_requested_from_the_ledger_at_once() -> None:
+    """Sale 3 has arrived, but 1 and 2 are missing, so the ledger is requested after 0, not after
+    3."""
     replica = registered()
     replica.wait(RETRY_MS)
     replica.context.take_pushes()
@@ -253,8 +248,7 @@ def test_a_gap_is_fetched_at_once() -> None:
     assert replica.state.watermark == 3
 
 
-def test_a_proposal_that_failed_is_made_again_in_order() -> None:
-    """Overloaded: after a pause the same sales, from the first that is missing."""
+def test_failed_proposals_are_retried_in_order_after_a_pause() -> None:
     replica = registered()
     replica.ask(purchase(1), "one")
     replica.ask(purchase(2), "two")
@@ -273,8 +267,7 @@ def test_a_proposal_that_failed_is_made_again_in_order() -> None:
 # --- retries ---
 
 
-def test_a_lost_take_is_repeated_under_the_same_id() -> None:
-    """After a pause at the same leader; then unknown when the deadline is over."""
+def test_a_lost_stock_deduction_is_retried_with_the_same_key_until_the_deadline() -> None:
     replica = registered()
     replica.ask(purchase(), within_ms=1_500)
     for outcome, pause in (
@@ -296,8 +289,8 @@ def test_a_lost_take_is_repeated_under_the_same_id() -> None:
     assert not replica.context.said
 
 
-def test_a_newer_leader_of_the_catalog_is_asked_at_once() -> None:
-    """A late sale of the old one is still used, its late nonsense isn't."""
+def test_pending_purchases_are_resubmitted_at_once_to_a_new_catalog_leader() -> None:
+    """A late sale from the old leader is still used, but a late failure is ignored."""
     replica = registered()
     replica.ask(purchase(1), "one")
     replica.ask(purchase(2), "two")
@@ -317,8 +310,8 @@ def test_a_newer_leader_of_the_catalog_is_asked_at_once() -> None:
     assert replica.state.watermark == 2
 
 
-def test_an_outcome_of_an_earlier_purchase_under_the_id_says_nothing_of_this_one() -> None:
-    """That one wasn't done; this one may be."""
+def test_a_late_failure_of_an_earlier_request_does_not_fail_a_retry_with_its_key() -> None:
+    """The earlier attempt had no effect, but the retry may still succeed."""
     replica = registered()
     replica.ask(purchase(), within_ms=10)
     first = replica.call(TakeStock)
@@ -331,16 +324,15 @@ def test_an_outcome_of_an_earlier_purchase_under_the_id_says_nothing_of_this_one
     assert replica.said().payload == Overloaded(5)
 
 
-def test_a_hint_of_the_old_primary_is_followed_at_once() -> None:
-    """NotLeader names the newer leader: no heartbeat is waited for."""
+def test_a_redirect_to_a_newer_catalog_leader_is_followed_at_once() -> None:
     replica = registered()
     replica.ask(purchase())
     replica.hear(replica.call(TakeStock), NotLeader(2, 5))
     assert replica.call(TakeStock).replica == 2
 
 
-def test_a_take_that_came_too_late_is_repeated_with_a_fresh_stamp() -> None:
-    """Fenced by its deadline: nothing was decided, so the same id goes again."""
+def test_a_stock_deduction_fenced_by_its_deadline_is_retried_with_a_new_deadline() -> None:
+    """The catalog decided nothing, so the same key can be sent again."""
     replica = registered()
     replica.ask(purchase(), within_ms=400)
     replica.hear(replica.call(TakeStock), TakeFenced("deadline", START + 90_000))
@@ -349,8 +341,8 @@ def test_a_take_that_came_too_late_is_repeated_with_a_fresh_stamp() -> None:
     assert again.deadline_stamp == START + 90_400
 
 
-def test_a_deadline_is_counted_from_the_catalogs_time_and_is_never_far() -> None:
-    """Newest stamp heard + at most 30 s; this replica's own clock plays no part."""
+def test_a_deduction_deadline_is_at_most_30_seconds_after_the_known_catalog_time() -> None:
+    """The replica's own clock plays no part."""
     replica = registered(clock=5)
     replica.see(heartbeat(stamp=START + 3))
     replica.ask(purchase(), within_ms=10**6)
@@ -359,16 +351,16 @@ def test_a_deadline_is_counted_from_the_catalogs_time_and_is_never_far() -> None
     assert take.deadline_stamp == START + 3 + 30_000
 
 
-def test_a_deposed_leader_answers_unknown() -> None:
-    """A newer leader of this group takes already."""
+def test_a_deposed_leader_reports_an_unknown_outcome() -> None:
+    """A newer leader of this group is already selling."""
     replica = registered()
     replica.ask(purchase())
     replica.hear(replica.call(TakeStock), TakeFenced("epoch", START))
     assert replica.said().payload == OutcomeUnknown("request-1")
 
 
-def test_an_unregistered_group_registers_again_and_the_purchase_waits() -> None:
-    """Fenced by its group: the catalog was restored; registration first, then the take."""
+def test_a_leader_registers_again_and_retries_if_the_catalog_does_not_know_its_group() -> None:
+    """This happens after a restore of the catalog."""
     replica = registered()
     replica.ask(purchase())
     replica.hear(replica.call(TakeStock), TakeFenced("group", START))
@@ -379,8 +371,8 @@ def test_an_unregistered_group_registers_again_and_the_purchase_waits() -> None:
     assert replica.said().payload == OrderRecorded(SALES[0], repeated=False)
 
 
-def test_an_overloaded_catalog_is_definite_for_a_first_take_only() -> None:
-    """A second take can't say what became of the first."""
+def test_catalog_overload_is_a_definite_failure_only_for_the_first_attempt() -> None:
+    """The rejection of a second attempt says nothing about the outcome of the first."""
     replica = registered()
     replica.ask(purchase(), within_ms=RESUBMIT_MS + 70)
     replica.call(TakeStock)
@@ -392,8 +384,7 @@ def test_an_overloaded_catalog_is_definite_for_a_first_take_only() -> None:
 
 
 @only_purchases
-def test_a_shop_whose_customers_only_buy_asks_for_no_sell() -> None:
-    """Refused at once, at whatever replica and however it came there."""
+def test_a_buy_only_shop_rejects_a_sale_back() -> None:
     replica = registered()
     replica.service = OrderService(replica.service.state, sides=("buy",))  # type: ignore[attr-defined]
     replica.ask(purchase(side=SELL))
@@ -403,8 +394,8 @@ def test_a_shop_whose_customers_only_buy_asks_for_no_sell() -> None:
     assert replica.none(TakeStock)
 
 
-def test_the_time_of_the_catalog_ends_with_the_first_word_of_the_sale() -> None:
-    """The ledger may bring it once more, while its order waits for the group."""
+def test_the_catalog_latency_ends_when_the_sale_first_arrives() -> None:
+    """The ledger stream may deliver the sale again while its order waits to commit."""
     replica = registered()
     replica.ask(purchase(1))
     call = replica.call(TakeStock)

@@ -1,4 +1,4 @@
-"""The order group's rule: only the next sale of the same ledger."""
+"""The order group's state machine, which accepts only the next sale of the same ledger."""
 
 from __future__ import annotations
 
@@ -36,8 +36,7 @@ def with_orders(count: int) -> OrderState:
     return state
 
 
-def test_the_next_sale_becomes_the_order_of_its_number() -> None:
-    """By number and by request id, with watermark, chain and stamp."""
+def test_the_next_sale_is_recorded_as_the_order_with_the_same_number() -> None:
     state = with_orders(3)
     assert (state.watermark, state.chain, state.stamp) == (3, SALES[2].chain, SALES[2].stamp)
     assert state.orders.sale(2) == SALES[1]
@@ -46,8 +45,7 @@ def test_the_next_sale_becomes_the_order_of_its_number() -> None:
     assert json.loads(state.pieces_text()) == {"1": {"bought": 3, "sold_back": 0}}
 
 
-def test_what_customers_sell_back_is_counted_apart() -> None:
-    """Pieces by item and side, also after a restore."""
+def test_units_sold_back_are_counted_separately_from_units_bought() -> None:
     catalog, state = open_catalog(), OrderState()
     for index, (item, side, quantity) in enumerate(
         [("2", BUY, 3), ("1", BUY, 1), ("2", SELL, 2), ("2", BUY, 1)], start=3
@@ -60,8 +58,7 @@ def test_what_customers_sell_back_is_counted_apart() -> None:
     assert json.loads(restarted(state).pieces_text()) == expected
 
 
-def test_a_state_begins_without_orders_whatever_was_there() -> None:
-    """Empty data, or another head, replaces all: orders, pieces, time."""
+def test_starting_from_empty_data_or_an_empty_snapshot_clears_the_state() -> None:
     empty = OrderState()
     assert (empty.watermark, empty.chain, empty.stamp, empty.pieces_text()) == (0, "", 0, "{}")
     begins: list[Callable[[OrderState], object]] = [
@@ -76,8 +73,7 @@ def test_a_state_begins_without_orders_whatever_was_there() -> None:
         assert state.pieces_text() == "{}"
 
 
-def test_the_time_of_a_backup_is_kept() -> None:
-    """The newest order's is the least."""
+def test_a_restore_takes_the_later_of_the_backup_time_and_the_time_of_the_newest_order() -> None:
     plain = old_snapshot(with_orders(3))
     for stamp, expected in ((SALES[2].stamp + 9, SALES[2].stamp + 9), (0, SALES[2].stamp)):
         state = OrderState()
@@ -85,15 +81,14 @@ def test_the_time_of_a_backup_is_kept() -> None:
         assert state.stamp == expected
 
 
-def test_digests_have_one_form() -> None:
-    """32 hexadecimal digits, another for every state."""
+def test_each_state_has_a_different_digest_of_32_hex_digits() -> None:
     digests = [with_orders(count).digest() for count in range(4)]
     assert len(set(digests)) == 4
     assert all(len(digest) == 32 and int(digest, 16) >= 0 for digest in digests)
 
 
-def test_anything_else_is_refused_and_changes_nothing() -> None:
-    """A gap, another chain, another sale of an old number, an id that has an order."""
+def test_a_sale_that_does_not_continue_the_ledger_is_rejected_and_changes_nothing() -> None:
+    """The cases are a gap, another chain, a different sale under an old number, and a used key."""
     state = with_orders(3)
     before = whole(state)
     for sale in (
@@ -112,22 +107,21 @@ def test_anything_else_is_refused_and_changes_nothing() -> None:
     assert whole(state) == before
 
 
-def test_a_sale_that_is_recorded_already_is_a_repeat() -> None:
-    """Proposed twice over two leaderships: one order."""
+def test_recording_a_sale_twice_changes_nothing() -> None:
+    """Two successive leaders may propose the same sale."""
     state = with_orders(3)
     before = state.digest()
     assert state.apply(9, record(SALES[1])).fact == SalesRecorded(3)
     assert state.digest() == before
 
 
-def test_the_first_sale_needs_a_chain() -> None:
-    """The base isn't known before sale 1, but a sale without a chain is none."""
+def test_a_first_sale_without_a_chain_hash_is_rejected() -> None:
+    """The base of the chain is unknown before sale 1, so its hash cannot be verified further."""
     state = OrderState()
     assert isinstance(state.apply(2, record(replace(SALES[0], chain=""))).fact, Unavailable)
 
 
-def test_a_restart_at_every_point_gives_the_same_end() -> None:
-    """Equal state and digest at every point, whatever the restart."""
+def test_a_restart_at_any_point_leads_to_the_same_final_state() -> None:
     straight = with_orders(len(SALES))
     for point in range(len(SALES) + 1):
         state = restarted(with_orders(point))
@@ -140,7 +134,7 @@ def test_a_restart_at_every_point_gives_the_same_end() -> None:
 
 
 def test_a_backup_starts_a_new_group_with_the_same_orders() -> None:
-    """The new log's indexes mean nothing for the old orders."""
+    """The old orders are visible at once, because the new log's indexes do not apply to them."""
     old = with_orders(5)
     state = OrderState()
     state.start(json.dumps({"restored": json.dumps(old_snapshot(old))}))
@@ -149,15 +143,13 @@ def test_a_backup_starts_a_new_group_with_the_same_orders() -> None:
     assert state.apply(2, record(SALES[5])).fact == SalesRecorded(6)
 
 
-def test_a_data_set_is_a_json_object() -> None:
-    """A list isn't taken for an empty one."""
+def test_a_data_set_that_is_not_a_json_object_is_rejected() -> None:
     for data in ("[]", "3", '"restored"'):
         with pytest.raises(BadState, match="expected a JSON object"):
             OrderState().start(data)
 
 
-def test_a_snapshot_that_makes_no_sense_is_refused() -> None:
-    """Sales out of sequence, no JSON object."""
+def test_a_corrupt_snapshot_is_rejected() -> None:
     plain = old_snapshot(with_orders(3))
     for text in (
         "no",
@@ -172,8 +164,7 @@ def test_a_snapshot_that_makes_no_sense_is_refused() -> None:
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_random_proposals_give_the_ledger_and_nothing_else(seed: int) -> None:
-    """Whatever is proposed in whatever order, the orders are a prefix of the ledger."""
+def test_the_orders_stay_a_prefix_of_the_ledger_under_random_proposals(seed: int) -> None:
     chance = random.Random(seed)
     state = OrderState()
     for index in range(2, 600):

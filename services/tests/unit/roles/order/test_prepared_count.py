@@ -37,7 +37,9 @@ def finalized_sale(level, seed, prepare_every):
 
 @pytest.mark.parametrize("seed", range(2))
 @pytest.mark.parametrize("level", [5, 6])
-def test_replicas_agree_however_far_each_has_counted(level, seed, monkeypatch):
+def test_replicas_agree_after_an_upgrade_however_many_orders_each_counted_in_advance(
+    level, seed, monkeypatch
+):
     """The digest covers the ledger's rows."""
     digests = set()
     for prepare_every in 1, 3, 99:
@@ -46,8 +48,7 @@ def test_replicas_agree_however_far_each_has_counted(level, seed, monkeypatch):
     assert len(digests) == 1
 
 
-def test_a_prepared_follower_reads_only_the_new_rows(monkeypatch):
-    """It has counted a page at a time."""
+def test_a_follower_that_counted_in_advance_reads_only_the_new_rows_at_the_upgrade(monkeypatch):
     shop, read = venue(level=5), []
     shop.race(*[cart(("regular", 1), ("vip", 1)) for _ in range(9)])
     change(shop, vip={"uses": HALL})

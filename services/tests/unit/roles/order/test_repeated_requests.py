@@ -1,4 +1,4 @@
-"""A response never claims more than the request did, however often the store has repeated it."""
+"""Responses stay truthful when a client or the order leader repeats a request."""
 
 import pytest
 from msgspec.structs import replace
@@ -31,8 +31,9 @@ def elect_successor(store, sold):
     return former
 
 
-def test_a_purchase_is_new_for_only_one_of_two_leaders(sold):
-    """The retry waits at the successor when the sale arrives, without its cancellation."""
+def test_a_retry_at_a_new_leader_is_not_reported_as_a_new_purchase(sold):
+    """The retry is waiting at the new leader when the sale arrives, and a later cancellation of the
+    order would not have arrived yet."""
     store, request = WiredShop(sold=sold), purchase()
     assert not store.ask(request).repeated
     store.wait(1)
@@ -42,7 +43,7 @@ def test_a_purchase_is_new_for_only_one_of_two_leaders(sold):
     assert store.replies["retry"].repeated
 
 
-def test_a_sale_from_before_the_request_is_not_new_at_an_isolated_leader(sold):
+def test_an_isolated_leader_does_not_report_a_sale_from_before_the_retry_as_new(sold):
     """The first attempt has timed out. Meanwhile, a successor could have cancelled the order."""
     store, request = WiredShop(sold=sold), purchase()
     store.wait(1)
@@ -59,8 +60,8 @@ def test_a_sale_from_before_the_request_is_not_new_at_an_isolated_leader(sold):
     assert store.replies["retry"].repeated
 
 
-def test_a_purchase_that_waited_for_the_catalog_is_still_new(sold):
-    """Its own attempts do not make it a retry."""
+def test_a_purchase_that_the_leader_resubmitted_is_still_reported_as_new(sold):
+    """The leader's own attempts do not make the purchase a retry."""
     store, request = WiredShop(sold=sold), purchase()
     store.lost = (LedgerRows, TakeDecided)
     assert store.ask(request) is None
@@ -70,7 +71,7 @@ def test_a_purchase_that_waited_for_the_catalog_is_still_new(sold):
     assert not store.replies[0].repeated
 
 
-def test_purchases_are_new_after_the_catalog_has_lost_its_unlogged_time(sold):
+def test_a_purchase_is_reported_as_new_after_the_catalog_time_goes_back(sold):
     """After a backward clock step, a restarted catalog resumes behind its last heartbeat."""
     store = WiredShop(sold=sold)
     store.wait(15_000)
@@ -80,8 +81,7 @@ def test_purchases_are_new_after_the_catalog_has_lost_its_unlogged_time(sold):
 
 
 @pytest.mark.parametrize("order", [1, -1], ids=["cart first", "purchase first"])
-def test_only_one_form_of_a_request_places_the_order(sold, order):
-    """A one-line cart and a plain purchase with its key are the same request."""
+def test_a_cart_and_a_plain_purchase_with_the_same_key_place_one_order(sold, order):
     store, plain = WiredShop(sold=sold), purchase()
     requests = [replace(cart(("a", 1)), request_id=plain.request_id), plain][::order]
     assert [reply.repeated for reply in store.race(*requests)] == [False, True]
@@ -99,8 +99,8 @@ def lose_the_response(store, request, meanwhile):
     return store.replies["resubmitted"]
 
 
-def test_a_confirmation_that_was_cancelled_later_is_not_rejected(sold):
-    """A rejection would say that it had no effect. A later request does get one."""
+def test_a_resubmitted_confirmation_of_an_order_cancelled_meanwhile_has_an_unknown_outcome(sold):
+    """A rejection would claim that the confirmation had no effect. A later request is rejected."""
     store = WiredShop(sold=sold)
     store.ask(cart(("a", 1), hold_seconds=60))
     assert isinstance(lose_the_response(store, confirm(1), cancel(1)), OutcomeUnknown)
@@ -108,8 +108,8 @@ def test_a_confirmation_that_was_cancelled_later_is_not_rejected(sold):
     assert store.ask(confirm(1)).order.state == "cancelled"
 
 
-def test_other_resubmitted_requests_keep_their_outcomes(sold):
-    """No earlier attempt can have led to them by taking effect, or they report success."""
+def test_a_resubmitted_request_keeps_a_definite_outcome_if_that_outcome_is_unambiguous(sold):
+    """Either the outcome reports success, or no earlier attempt can have taken effect."""
     store = WiredShop(sold=sold)
     store.ask(cart(("a", 1)))
     assert lose_the_response(store, confirm(1), cancel(1)).order.state == "cancelled"

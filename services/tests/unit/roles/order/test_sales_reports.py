@@ -51,8 +51,9 @@ def test_revenue_follows_confirmations_cancellations_and_replacements(shop):
 
 
 @pytest.mark.parametrize("seed", sampled(range(4)))
-def test_the_report_equals_the_sum_of_the_orders(seed):
-    """Also for sales from before an upgrade, and whenever the report is read."""
+def test_the_sales_report_equals_the_sum_of_the_orders(seed):
+    """This includes sales from before an upgrade, and does not depend on when the report is
+    read."""
     shop, chance = WiredShop(level=1), random.Random(seed)
     shop.ask(Purchase("a", 2, "buy", key(), forwarded=False))
     shop.set_level(levels.NEWEST)
@@ -83,7 +84,7 @@ def test_the_report_equals_the_sum_of_the_orders(seed):
         assert [at for _, at in history] == sorted(at for _, at in history)
 
 
-def test_a_long_ledger_is_counted_over_several_steps(shop, monkeypatch):
+def test_a_report_on_a_long_ledger_is_computed_over_several_steps(shop, monkeypatch):
     """A report that runs out of time says how far it got, and the next one continues."""
     monkeypatch.setattr(sales_tally, "PAGE_ROWS", 2)
     for _ in range(9):
@@ -97,8 +98,9 @@ def test_a_long_ledger_is_counted_over_several_steps(shop, monkeypatch):
     assert (found.counted, found.revenue) == (found.rows, 900)
 
 
-def test_the_report_names_the_best_sellers_and_the_next_opening(shop):
-    """A closed item does not open, and a large catalog has no room for all items."""
+def test_the_report_names_the_best_sellers_and_the_item_whose_sale_starts_next(shop):
+    """An item that is not on sale is skipped. The report cannot list all items of a large
+    catalog."""
     now = shop.catalog.context.clock
     create(shop, soon=(1, {"sale_starts_at": now + 9_000}), next=(1, {}), shut=(1, {}))
     change(shop, next={"sale_starts_at": now + 5_000})
@@ -107,13 +109,11 @@ def test_the_report_names_the_best_sellers_and_the_next_opening(shop):
     assert report(shop).notable == ("late", "early", "next")
 
 
-def test_an_unknown_order_has_no_history(shop):
-    """The response is the same as for reading it."""
+def test_the_history_of_an_unknown_order_is_reported_as_missing(shop):
     assert shop.ask(reports.ReadHistory(1)) == OrderMissing(1)
 
 
 def test_a_customers_orders_are_listed_newest_first(shop):
-    """Pages continue below `before`."""
     for customer in "ababaa":
         shop.ask(cart(("early", 1), customer=customer))
     shop.ask(cancel(5))
@@ -127,7 +127,7 @@ def test_a_customers_orders_are_listed_newest_first(shop):
     assert pages[0].orders[1].state == "cancelled"
 
 
-def test_days_begin_at_the_viewers_midnight():
+def test_daily_sales_are_grouped_by_the_time_zone_of_the_viewer():
     """At UTC+2, a sale at 23:00 UTC belongs to the next day."""
     series = SalesSeries()
     series.add(100 * DAY + 23 * HOUR, 1, 50)
@@ -136,7 +136,7 @@ def test_days_begin_at_the_viewers_midnight():
     assert found.start_s + DAY * (len(found.points) - 1) == 101 * DAY - 2 * HOUR
 
 
-def test_old_seconds_are_merged_without_changing_any_chart(monkeypatch):
+def test_merging_old_seconds_of_the_sales_series_changes_no_chart(monkeypatch):
     """Memory grows with the quarter hours of a long sale, not with its seconds."""
     thinned, exact = SalesSeries(), SalesSeries()
     for series, kept in ((thinned, sales_series.EXACT_SECONDS), (exact, DAY)):

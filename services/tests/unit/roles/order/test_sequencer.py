@@ -1,4 +1,4 @@
-"""Sales come in any order and leave in theirs."""
+"""The sequencer accepts sales in any order and releases them in ledger order."""
 
 from __future__ import annotations
 
@@ -28,8 +28,8 @@ def check_window(sequencer: SaleSequencer) -> None:
     assert sequencer.reach + 1 not in sequencer._buffer
 
 
-def test_every_permutation_of_six_sales_leaves_in_order() -> None:
-    """720 arrival orders, each sale offered twice: one way out, no gap, no duplicate."""
+def test_six_sales_are_released_in_order_whatever_their_arrival_order() -> None:
+    """Each sale is offered twice, and is released once."""
     for order in itertools.permutations(SALES[:6]):
         sequencer = SaleSequencer()
         out: list[Sale] = []
@@ -42,8 +42,8 @@ def test_every_permutation_of_six_sales_leaves_in_order() -> None:
 
 
 @pytest.mark.parametrize("broken", [5, BUFFER_LIMIT + 100])
-def test_a_batch_counts_up_to_a_broken_chain_or_a_full_buffer(broken):
-    """The lowest numbers stay, in whichever order they arrive."""
+def test_a_batch_is_accepted_up_to_a_broken_chain_or_a_full_buffer(broken):
+    """The lowest numbers are kept, in whichever order they arrive."""
     sales, sequencer = list(SALES), SaleSequencer()
     sales[broken] = replace(sales[broken], chain="0" * 32)
     sequencer.extend((sale, row_of(0, sale)) for sale in reversed(sales))
@@ -51,8 +51,7 @@ def test_a_batch_counts_up_to_a_broken_chain_or_a_full_buffer(broken):
     assert sequencer.reach == min(broken, BUFFER_LIMIT)
 
 
-def test_a_gap_is_named_and_nothing_above_it_leaves() -> None:
-    """Sale 3 waits for sale 2; the ledger is asked for what follows 1, not what follows 3."""
+def test_sales_beyond_a_gap_are_held_back_until_the_gap_closes() -> None:
     sequencer = SaleSequencer()
     for number in (1, 3):
         sequencer.add(SALES[number - 1])
@@ -63,8 +62,8 @@ def test_a_gap_is_named_and_nothing_above_it_leaves() -> None:
     assert sequencer.reach == 3
 
 
-def test_a_sale_is_found_while_it_is_here_and_all_before_it_are() -> None:
-    """By number and by request id; when it is recorded, the state has it."""
+def test_a_buffered_sale_is_found_only_if_no_earlier_sale_is_missing() -> None:
+    """A recorded sale leaves the buffer, because the state machine has it."""
     sequencer = SaleSequencer()
     sequencer.add(SALES[1])
     assert (sequencer.sale(2), sequencer.find("request-2")) == (None, None)
@@ -75,16 +74,16 @@ def test_a_sale_is_found_while_it_is_here_and_all_before_it_are() -> None:
     assert (sequencer.sale(2), sequencer.find("request-2")) == (None, None)
 
 
-def test_it_goes_on_after_a_watermark() -> None:
-    """What is recorded already is refused."""
+def test_a_sequencer_that_starts_at_a_watermark_rejects_recorded_sales() -> None:
     sequencer = SaleSequencer(4, SALES[3].chain)
     assert not sequencer.add(SALES[3])
     assert sequencer.add(SALES[4])
     assert sequencer.ready() == SALES[4:5]
 
 
-def test_a_sale_of_another_ledger_is_refused() -> None:
-    """Right number, wrong chain, also when it waits above a gap first."""
+def test_a_sale_from_another_ledger_is_never_released() -> None:
+    """Its number is right, but its hash is wrong. Beyond a gap, it is buffered until it can be
+    checked."""
     foreign = replace(SALES[1], request_id="foreign")
     sequencer = SaleSequencer()
     assert not sequencer.add(replace(SALES[0], chain=""))
@@ -95,8 +94,7 @@ def test_a_sale_of_another_ledger_is_refused() -> None:
     assert sequencer.ready() == SALES[1:2]
 
 
-def test_what_failed_is_handed_out_again_in_order() -> None:
-    """After a rewind everything that isn't recorded comes once more."""
+def test_a_rewind_releases_the_unrecorded_sales_again_in_order() -> None:
     sequencer = SaleSequencer()
     for sale in SALES[:5]:
         sequencer.add(sale)
@@ -108,8 +106,7 @@ def test_what_failed_is_handed_out_again_in_order() -> None:
     check_window(sequencer)
 
 
-def test_the_state_may_be_ahead_of_what_was_offered() -> None:
-    """Recorded beyond the reach: the window moves there, and what waited above it follows."""
+def test_recording_beyond_a_gap_releases_the_sales_that_waited_behind_it() -> None:
     sequencer = SaleSequencer()
     sequencer.add(SALES[0])
     sequencer.add(SALES[4])
@@ -118,8 +115,7 @@ def test_the_state_may_be_ahead_of_what_was_offered() -> None:
     check_window(sequencer)
 
 
-def test_no_more_than_so_many_are_in_flight() -> None:
-    """The others wait until some are recorded."""
+def test_the_number_of_sales_in_flight_is_limited() -> None:
     sequencer = SaleSequencer()
     for sale in SALES[: IN_FLIGHT_LIMIT + 10]:
         sequencer.add(sale)
@@ -128,8 +124,7 @@ def test_no_more_than_so_many_are_in_flight() -> None:
     assert sequencer.ready() == SALES[IN_FLIGHT_LIMIT : IN_FLIGHT_LIMIT + 4]
 
 
-def test_a_full_buffer_gives_the_farthest_up_and_never_blocks_the_gap() -> None:
-    """Everything above the gap has come; the missing sale still finds its place."""
+def test_a_full_buffer_evicts_its_highest_sale_to_admit_a_missing_sale() -> None:
     sequencer = SaleSequencer()
     for sale in SALES[1 : BUFFER_LIMIT + 1]:
         assert sequencer.add(sale)
@@ -147,9 +142,9 @@ def test_a_full_buffer_gives_the_farthest_up_and_never_blocks_the_gap() -> None:
 
 
 @pytest.mark.parametrize("seed", range(30))
-def test_random_arrivals_records_and_failures_lose_nothing(seed: int) -> None:
-    """Offers in any order, with repeats and losses, failures in between: every sale is recorded
-    once, in order, as long as the ledger brings what it is asked for."""
+def test_every_sale_is_recorded_once_and_in_order_despite_random_arrivals_and_failures(
+    seed: int,
+) -> None:
     chance = random.Random(seed)
     sales = SALES[:200]
     sequencer = SaleSequencer()

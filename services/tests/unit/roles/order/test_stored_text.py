@@ -44,7 +44,7 @@ def spaced_row(store):
 
 
 @pytest.mark.parametrize("direct", [False, True], ids=["stream", "response"])
-def test_a_row_is_verified_and_stored_without_encoding_it(direct):
+def test_a_row_is_verified_and_stored_without_being_encoded_again(direct):
     """Its record decodes with a default, as it would after a field was added."""
     store = WiredShop()
     store.wait(100)
@@ -58,8 +58,8 @@ def test_a_row_is_verified_and_stored_without_encoding_it(direct):
     assert texts(restarted(store.order_state))[-1] == row
 
 
-def test_a_row_whose_text_was_altered_is_a_mismatch():
-    """Even if it decodes to the same record."""
+def test_a_row_whose_text_was_altered_is_a_ledger_mismatch():
+    """This holds even if the text decodes to the same record."""
     store = WiredShop()
     store.wait(100)
     row, length = spaced_row(store).replace(", 100", ",100"), store.state.ledger.length
@@ -70,7 +70,7 @@ def test_a_row_whose_text_was_altered_is_a_mismatch():
 
 
 @pytest.mark.parametrize("level", [OLDER_LEVEL, ROWS_LEVEL, levels.NEWEST])
-def test_rows_are_text_from_level_5(level):
+def test_rows_are_sent_and_recorded_as_text_from_level_5(level):
     """Release 0.2.0 must be able to read every message and entry until the upgrade is final."""
     store = WiredShop(level=level)
     trade(store)
@@ -93,7 +93,7 @@ def test_orders_are_recorded_while_only_the_catalog_has_the_newest_level():
     assert texts(store.order_state) == texts(store.state)
 
 
-def test_rows_as_text_are_unsupported_below_their_level():
-    """A replica of that level would have stopped at this entry."""
+def test_a_log_entry_with_text_rows_is_unsupported_below_level_5():
+    """A replica of an older level would have stopped at this entry."""
     with pytest.raises(wire.Unsupported):
         OrderState().apply(1, wire.encode(RecordRows(())))
