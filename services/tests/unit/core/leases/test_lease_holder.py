@@ -1,4 +1,4 @@
-"""The rule of a holder: sessions, leases, minimum indexes, fills, invalidations."""
+"""The lease holder: sessions, leases, minimum indexes, cache fills and invalidations."""
 
 from __future__ import annotations
 
@@ -16,8 +16,7 @@ from emporium._core.replication.messages import (
 from tests.support.in_memory.lease_holder_bench import LEASE, SESSION, new_holder, offer, with_lease
 
 
-def test_a_new_holder_answers_nothing_and_asks_the_primary() -> None:
-    """Without a session there is neither copy nor fill."""
+def test_a_new_holder_caches_nothing_and_asks_the_leader_for_a_session() -> None:
     holder = new_holder()
     assert holder.get("item:1", 0) is None
     assert not holder.put("item:1", "x", 11, "", 0)
@@ -25,16 +24,15 @@ def test_a_new_holder_answers_nothing_and_asks_the_primary() -> None:
     assert holder.tick(1, 2) == [(2, Renew("cache-0-x", "", 1))]
 
 
-def test_an_offer_alone_gives_no_right_to_answer() -> None:
-    """A session without a lease keeps nothing."""
+def test_a_session_offer_without_a_lease_does_not_allow_caching() -> None:
     holder = new_holder()
     offer(holder, 0)
     assert holder.session(1) == ""
     assert not holder.put("item:1", "x", 11, SESSION, 1)
 
 
-def test_a_copy_is_answered_while_the_lease_runs_counted_from_the_own_sending() -> None:
-    """The grant's way back doesn't lengthen the lease."""
+def test_a_lease_is_counted_from_when_the_holder_sent_its_request() -> None:
+    """The grant's time in transit does not extend the lease."""
     holder = new_holder()
     offer(holder, 0)
     holder.receive(0, Granted(SESSION, 1, 10, LEASE, 0.0), 200)
@@ -44,8 +42,7 @@ def test_a_copy_is_answered_while_the_lease_runs_counted_from_the_own_sending() 
     assert holder.counters.lapses == 1
 
 
-def test_it_renews_three_times_a_lease_and_stays_in_its_session() -> None:
-    """A renewal keeps the copies."""
+def test_a_holder_renews_after_a_third_of_the_lease_and_keeps_its_cache() -> None:
     holder = with_lease(new_holder())
     holder.put("item:1", "x", 11, SESSION, 1)
     assert holder.tick(LEASE / RENEWALS_PER_LEASE - 1, 0) == []
@@ -65,17 +62,17 @@ def test_it_renews_three_times_a_lease_and_stays_in_its_session() -> None:
         (12, "", False),
     ],
 )
-def test_a_fill_needs_its_session_and_an_index_at_the_minimum_index(
+def test_a_fill_needs_the_current_session_and_at_least_the_minimum_index(
     index: int, session: str, *, kept: bool
 ) -> None:
-    """PROTOCOL 4.4."""
+    """See PROTOCOL 4.4."""
     holder = with_lease(new_holder())
     assert holder.put("item:1", "x", index, session, 1) is kept
     assert (holder.get("item:1", 1) is not None) is kept
 
 
-def test_an_invalidation_drops_older_copies_and_refuses_older_fills() -> None:
-    """The key's minimum index is the invalidation's index."""
+def test_an_invalidation_drops_older_cache_entries_and_rejects_older_fills() -> None:
+    """The invalidation's index becomes the key's minimum index."""
     holder = with_lease(new_holder())
     holder.put("item:1", "old", 11, SESSION, 1)
     holder.put("item:2", "other", 11, SESSION, 1)
@@ -88,16 +85,15 @@ def test_an_invalidation_drops_older_copies_and_refuses_older_fills() -> None:
     assert holder.get("item:1", 3) == "new"
 
 
-def test_a_copy_that_is_new_enough_survives_a_late_invalidation() -> None:
-    """It was read after the change."""
+def test_an_up_to_date_cache_entry_survives_a_late_invalidation() -> None:
     holder = with_lease(new_holder())
     holder.put("item:1", "new", 12, SESSION, 1)
     holder.receive(0, Invalidate(SESSION, 12, ("item:1",)), 2)
     assert holder.get("item:1", 3) == "new"
 
 
-def test_an_invalidation_before_the_grant_is_obeyed_and_acknowledged() -> None:
-    """The grant may still be on its way."""
+def test_an_invalidation_before_the_grant_is_applied_and_acknowledged() -> None:
+    """The grant may still be in transit."""
     holder = new_holder()
     offer(holder, 0)
     assert holder.receive(0, Invalidate(SESSION, 20, ("item:1",)), 1) == [
@@ -108,8 +104,7 @@ def test_an_invalidation_before_the_grant_is_obeyed_and_acknowledged() -> None:
     assert holder.put("item:2", "fine", 19, SESSION, 3)
 
 
-def test_dropping_a_keys_minimum_index_raises_the_general_one() -> None:
-    """What isn't remembered by key any more holds for all keys."""
+def test_evicting_a_per_key_minimum_index_raises_the_global_minimum_index() -> None:
     holder = with_lease(new_holder(copies=1))
     minimum_indexes = MINIMUM_INDEXES_PER_COPY
     for number in range(minimum_indexes + 1):
@@ -120,8 +115,7 @@ def test_dropping_a_keys_minimum_index_raises_the_general_one() -> None:
     assert holder.put("item:77", "x", 20, SESSION, 2)
 
 
-def test_the_longest_unused_copy_goes_first() -> None:
-    """A bounded LRU."""
+def test_the_least_recently_used_cache_entry_is_evicted_first() -> None:
     holder = with_lease(new_holder(copies=2))
     holder.put("a", 1, 11, SESSION, 1)
     holder.put("b", 2, 11, SESSION, 1)
@@ -130,16 +124,16 @@ def test_the_longest_unused_copy_goes_first() -> None:
     assert (holder.get("a", 1), holder.get("b", 1), holder.get("c", 1)) == (1, None, 3)
 
 
-def test_an_older_fill_never_replaces_a_newer_copy() -> None:
-    """Two readers may bring their fills in any order."""
+def test_an_older_fill_never_replaces_a_newer_cache_entry() -> None:
+    """The fills of two readers may arrive in any order."""
     holder = with_lease(new_holder())
     holder.put("item:1", "new", 15, SESSION, 1)
     assert holder.put("item:1", "old", 12, SESSION, 1)
     assert holder.get("item:1", 1) == "new"
 
 
-def test_after_a_lapse_everything_is_gone_and_a_late_grant_revives_nothing() -> None:
-    """Invalidations may have been missed."""
+def test_an_expired_lease_clears_the_cache_and_a_late_grant_is_ignored() -> None:
+    """The holder may have missed invalidations."""
     holder = with_lease(new_holder())
     holder.put("item:1", "x", 11, SESSION, 1)
     [(_, late)] = holder.tick(LEASE / 3, 0)
@@ -150,16 +144,16 @@ def test_after_a_lapse_everything_is_gone_and_a_late_grant_revives_nothing() -> 
     assert holder.get("item:1", LEASE + 1) is None
 
 
-def test_asking_a_new_primary_gives_up_the_old_session_at_once() -> None:
-    """From then on the new leader may count on the new session."""
+def test_contacting_a_new_leader_ends_the_old_session_immediately() -> None:
+    """From then on, the new leader may rely on the new session."""
     holder = with_lease(new_holder())
     holder.put("item:1", "x", 11, SESSION, 1)
     assert holder.tick(2, 1) == [(1, Renew("cache-0-x", "", 2))]
     assert holder.get("item:1", 3) is None
 
 
-def test_an_offer_under_a_running_lease_drops_the_copies() -> None:
-    """The same replica leads again, in a new epoch, and doesn't know the session."""
+def test_a_new_session_offer_during_a_lease_clears_the_cache() -> None:
+    """The same replica leads again in a new epoch, and does not know the old session."""
     holder = with_lease(new_holder())
     holder.put("item:1", "x", 11, SESSION, 1)
     [(_, asked)] = holder.tick(LEASE / 3, 0)
@@ -172,8 +166,8 @@ def test_an_offer_under_a_running_lease_drops_the_copies() -> None:
     assert not holder.put("item:1", "x", 30, "3-0-1", 123)
 
 
-def test_only_the_newest_requests_offer_is_taken_up() -> None:
-    """Else two offers could chase each other for ever."""
+def test_only_the_offer_for_the_newest_request_is_accepted() -> None:
+    """Otherwise two offers could replace each other forever."""
     holder = new_holder()
     holder.tick(0, 0)
     holder.tick(LEASE / 3, 0)
@@ -181,8 +175,7 @@ def test_only_the_newest_requests_offer_is_taken_up() -> None:
     assert holder.receive(0, Granted("1-0-2", 1, 10, 0.0, LEASE / 3), 111) != []
 
 
-def test_a_grant_of_another_replica_epoch_or_session_is_ignored() -> None:
-    """A lease only comes for the session that was taken up."""
+def test_a_grant_from_another_replica_epoch_or_session_is_ignored() -> None:
     holder = new_holder()
     offer(holder, 0)
     for replica, grant in [
@@ -196,7 +189,7 @@ def test_a_grant_of_another_replica_epoch_or_session_is_ignored() -> None:
 
 
 def test_a_lost_stream_to_the_leader_ends_the_session() -> None:
-    """An invalidation may have been lost with it; other streams don't matter."""
+    """An invalidation may have been lost with the stream. Other streams do not matter."""
     holder = with_lease(new_holder())
     holder.put("item:1", "x", 11, SESSION, 1)
     holder.disconnected(2)
@@ -206,8 +199,8 @@ def test_a_lost_stream_to_the_leader_ends_the_session() -> None:
     assert holder.session(2) == ""
 
 
-def test_a_refusal_of_a_newer_epoch_ends_the_session() -> None:
-    """The leader that granted it is over."""
+def test_a_rejection_from_a_newer_epoch_ends_the_session() -> None:
+    """The leader that granted the lease has been replaced."""
     holder = with_lease(new_holder())
     holder.put("item:1", "x", 11, SESSION, 1)
     holder.receive(0, NotGranted(-1, 1), 2)
@@ -217,8 +210,8 @@ def test_a_refusal_of_a_newer_epoch_ends_the_session() -> None:
     assert holder.wake_at() <= 3
 
 
-def test_closing_returns_the_lease_and_answers_nothing_more() -> None:
-    """SIGTERM of a holder doesn't make writes wait."""
+def test_closing_a_holder_returns_the_lease_and_stops_serving_the_cache() -> None:
+    """Writes therefore do not wait after a holder gets SIGTERM."""
     holder = with_lease(new_holder())
     holder.put("item:1", "x", 11, SESSION, 1)
     assert holder.close() == [(0, ReturnLease("cache-0-x", SESSION))]
@@ -227,8 +220,7 @@ def test_closing_returns_the_lease_and_answers_nothing_more() -> None:
     assert holder.close() == []
 
 
-def test_minimum_indexes_never_go_down() -> None:
-    """A newer session with an older minimum index changes nothing."""
+def test_a_new_session_never_lowers_the_minimum_index() -> None:
     holder = with_lease(new_holder(), minimum_index=50)
     holder.disconnected(0)
     with_lease(holder, now=1_000, session="2-0-1", minimum_index=20, epoch=2)
@@ -239,9 +231,10 @@ def test_minimum_indexes_never_go_down() -> None:
     ("before", "after", "epoch"),
     [("a-12-0-1", "b-1-0-1", 1), ("a-1-0-1", "b-1-0-1", 1), ("a-1-0-1", "b-7-2-9", 7)],
 )
-def test_nothing_of_a_group_outlives_it(before: str, after: str, epoch: int) -> None:
-    """A holder that lives through a restore keeps fills of the new group from its first index on,
-    whatever the old one's minimum indexes were, and whatever of the old one still arrives."""
+def test_indexes_of_the_old_group_do_not_block_fills_after_a_restore(
+    before: str, after: str, epoch: int
+) -> None:
+    """The new group's indexes start again, and messages of the old group may still arrive."""
     old_epoch = int(before.split("-")[1])
     holder = with_lease(new_holder(copies=1), 0, before, 50_000, old_epoch)
     for number in range(MINIMUM_INDEXES_PER_COPY + 1):
@@ -261,16 +254,16 @@ def test_nothing_of_a_group_outlives_it(before: str, after: str, epoch: int) -> 
     assert not holder.put("item:5", "late", 4, after, 1_005)
 
 
-def test_epochs_and_minimum_indexes_of_a_nameless_group_tell_it_apart() -> None:
-    """Neither goes back within a group."""
+def test_a_lower_epoch_and_index_identify_a_new_group_that_has_no_name() -> None:
+    """Neither value decreases within a group."""
     holder = with_lease(new_holder(), 0, "12-0-1", 50_000, 12)
     holder.disconnected(0)
     with_lease(holder, 1_000, "1-0-1", 3, 1)
     assert holder.put("item:1", "new", 3, "1-0-1", 1_001)
 
 
-def test_what_an_operator_drops_is_gone_and_may_come_back() -> None:
-    """Dropping by hand has no minimum index: the copy was good."""
+def test_a_manually_dropped_cache_entry_can_be_filled_again() -> None:
+    """A manual drop sets no minimum index, because the entry was not stale."""
     holder = with_lease(new_holder())
     holder.put("item:1", "x", 11, SESSION, 1)
     assert holder.drop(["item:1", "item:2"]) == ["item:1"]
@@ -278,8 +271,7 @@ def test_what_an_operator_drops_is_gone_and_may_come_back() -> None:
     assert holder.put("item:1", "x", 11, SESSION, 2)
 
 
-def test_counters_say_what_happened() -> None:
-    """ResponseCache, misses, fills, refusals, invalidated keys."""
+def test_hits_misses_fills_and_invalidations_are_counted() -> None:
     holder = with_lease(new_holder())
     holder.put("a", 1, 11, SESSION, 1)
     holder.put("b", 1, 1, SESSION, 1)
@@ -292,5 +284,5 @@ def test_counters_say_what_happened() -> None:
 
 
 def test_an_unknown_message_is_ignored() -> None:
-    """A later version may say more."""
+    """A later version may add messages."""
     assert new_holder().receive(0, object(), 0) == []

@@ -1,5 +1,5 @@
-"""The edges of a holder's rule: offers and grants out of turn, the very end of a lease, minimum
-indexes that meet, counters."""
+"""Edge cases of the lease holder: unexpected offers and grants, the moment of expiry, minimum
+indexes and counters."""
 
 from __future__ import annotations
 
@@ -12,8 +12,7 @@ from tests.support.in_memory.lease_holder_bench import LEASE, SESSION, new_holde
 # --- what a holder that isn't in a session must not do ---
 
 
-def test_a_holder_that_has_heard_nothing_says_so_and_is_due_at_once() -> None:
-    """Its status has no session, no minimum index and no copy, and its first tick asks."""
+def test_a_new_holder_has_an_empty_status_and_wakes_up_immediately() -> None:
     holder = new_holder()
     assert holder.status(0) == {
         "lease": False,
@@ -28,24 +27,24 @@ def test_a_holder_that_has_heard_nothing_says_so_and_is_due_at_once() -> None:
 
 
 @pytest.mark.parametrize("lease", [0.0, LEASE])
-def test_an_unexpected_grant_is_ignored(lease: float) -> None:
-    """It can only be for an earlier process of this place."""
+def test_an_unrequested_grant_is_ignored(lease: float) -> None:
+    """It can only be meant for an earlier process of this holder."""
     holder = new_holder()
     assert holder.receive(0, Granted(SESSION, 1, 10, lease, 0.0), 0) == []
     assert holder.session(0) == ""
     assert holder.status(0)["session"] == ""
 
 
-def test_an_offer_of_a_replica_that_wasnt_asked_is_not_taken_up() -> None:
-    """Only who was asked may count on the session."""
+def test_an_offer_from_a_replica_that_was_not_asked_is_ignored() -> None:
+    """Only the replica that was asked may rely on the session."""
     holder = new_holder()
     holder.tick(0, 0)
     assert holder.receive(1, Granted("1-1-1", 1, 10, 0.0, 0.0), 0) == []
     assert holder.receive(0, Granted(SESSION, 1, 10, 0.0, 0.0), 0) != []
 
 
-def test_an_offer_without_a_name_gives_no_lease() -> None:
-    """A session has a name: fills without one would be taken for its own."""
+def test_an_offer_with_an_empty_session_id_gives_no_lease() -> None:
+    """Otherwise fills without a session would be accepted as part of this session."""
     holder = new_holder()
     holder.tick(0, 0)
     holder.receive(0, Granted("", 1, 10, 0.0, 0.0), 0)
@@ -55,8 +54,7 @@ def test_an_offer_without_a_name_gives_no_lease() -> None:
 
 
 @pytest.mark.parametrize("arrival", [LEASE, LEASE + 1])
-def test_a_first_grant_whose_time_is_over_starts_nothing(arrival: float) -> None:
-    """It was too long on its way."""
+def test_a_first_grant_that_arrives_after_its_expiry_starts_no_session(arrival: float) -> None:
     holder = new_holder()
     offer(holder, 0)
     holder.receive(0, Granted(SESSION, 1, 10, LEASE, 0.0), arrival)
@@ -64,17 +62,16 @@ def test_a_first_grant_whose_time_is_over_starts_nothing(arrival: float) -> None
     assert (holder.counters.sessions, holder.counters.grants) == (0, 0)
 
 
-def test_the_shortest_lease_is_a_lease() -> None:
-    """Only one of no time at all is an offer."""
+def test_a_grant_of_one_millisecond_counts_as_a_lease() -> None:
+    """Only a grant with a duration of zero is an offer."""
     holder = new_holder()
     offer(holder, 0)
     assert holder.receive(0, Granted(SESSION, 1, 10, 1.0, 0.0), 0.5) == []
     assert holder.session(0.6) == SESSION
 
 
-def test_after_a_lost_stream_nothing_is_kept_of_the_session() -> None:
-    """Neither lease nor granter nor copy, and a fill without a session isn't taken for one in it;
-    the next session begins without copies."""
+def test_a_lost_stream_clears_the_lease_and_the_cache() -> None:
+    """Fills without a session are rejected, and the next session starts with an empty cache."""
     holder = with_lease(new_holder())
     holder.put("item:1", "x", 11, SESSION, 1)
     holder.disconnected(0)
@@ -85,16 +82,15 @@ def test_after_a_lost_stream_nothing_is_kept_of_the_session() -> None:
     assert holder.get("item:1", LEASE / 3) is None
 
 
-def test_without_a_session_no_refusal_hurries_the_next_question() -> None:
-    """Else a refusal and a question would chase each other."""
+def test_a_rejection_without_a_session_does_not_trigger_an_early_retry() -> None:
+    """Otherwise requests and rejections would form a busy loop."""
     holder = new_holder()
     holder.tick(0, 0)
     holder.receive(0, NotGranted(1, 5), 1)
     assert holder.wake_at() == LEASE / RENEWALS_PER_LEASE
 
 
-def test_an_offer_that_comes_after_the_close_is_not_taken_up() -> None:
-    """The process is about to end."""
+def test_an_offer_that_arrives_after_close_is_ignored() -> None:
     holder = new_holder()
     holder.tick(0, 0)
     holder.close()
@@ -104,8 +100,8 @@ def test_an_offer_that_comes_after_the_close_is_not_taken_up() -> None:
 # --- the end of a lease ---
 
 
-def test_at_its_very_end_the_lease_is_over() -> None:
-    """From that moment on the leader doesn't wait for this holder any more."""
+def test_a_lease_is_invalid_at_its_exact_expiry_time() -> None:
+    """From that moment on, the leader no longer waits for this holder."""
     holder = with_lease(new_holder())
     holder.put("item:1", "x", 11, SESSION, 1)
     assert holder.has("item:1", LEASE - 1)
@@ -117,8 +113,8 @@ def test_at_its_very_end_the_lease_is_over() -> None:
     assert not holder.put("item:1", "x", 11, SESSION, LEASE)
 
 
-def test_a_renewal_granted_when_the_lease_is_over_revives_nothing() -> None:
-    """Nobody looked in between, and yet the lease has lapsed."""
+def test_a_renewal_that_arrives_after_expiry_does_not_revive_the_session() -> None:
+    """The lease has expired even though no call noticed that in the meantime."""
     holder = with_lease(new_holder())
     holder.put("item:1", "x", 11, SESSION, 1)
     holder.tick(LEASE / 3, 0)
@@ -129,16 +125,18 @@ def test_a_renewal_granted_when_the_lease_is_over_revives_nothing() -> None:
 
 
 @pytest.mark.parametrize(("arrival", "lapses"), [(LEASE - 1, 0), (LEASE, 1)])
-def test_an_offer_that_finds_a_lease_run_out_counts_a_lapse(arrival: float, lapses: int) -> None:
-    """Before that the session was given up, and hasn't lapsed."""
+def test_an_offer_counts_as_a_lapse_only_if_the_old_lease_has_expired(
+    arrival: float, lapses: int
+) -> None:
+    """Before the expiry, the holder gives up the session voluntarily."""
     holder = with_lease(new_holder())
     holder.tick(LEASE / 3, 0)
     assert holder.receive(0, Granted("2-0-1", 2, 10, 0.0, LEASE / 3), arrival) != []
     assert holder.counters.lapses == lapses
 
 
-def test_renewals_follow_the_lease_that_was_granted() -> None:
-    """What the holder expected itself holds until a grant says it."""
+def test_the_renewal_interval_follows_the_granted_lease_duration() -> None:
+    """The holder uses its configured duration until the first grant."""
     holder = new_holder()
     offer(holder, 0)
     holder.receive(0, Granted(SESSION, 1, 10, 3 * LEASE, 0.0), 1)
@@ -149,8 +147,7 @@ def test_renewals_follow_the_lease_that_was_granted() -> None:
 # --- minimum indexes and copies ---
 
 
-def test_the_minimum_index_of_an_offer_holds_even_if_its_grant_has_a_lower_one() -> None:
-    """Floors never go down."""
+def test_a_grant_does_not_lower_the_minimum_index_of_its_offer() -> None:
     holder = new_holder()
     offer(holder, 0, minimum_index=20)
     assert holder.status(0)["minimum_index"] == 20
@@ -160,16 +157,15 @@ def test_the_minimum_index_of_an_offer_holds_even_if_its_grant_has_a_lower_one()
 
 
 @pytest.mark.parametrize("session", [SESSION, "a-1-0-1"])
-def test_where_nothing_is_known_index_zero_is_new_enough(session: str) -> None:
-    """A fill at the very first index is kept, also after an invalidation at it."""
+def test_a_fill_at_index_zero_is_accepted_when_the_minimum_index_is_zero(session: str) -> None:
     holder = with_lease(new_holder(), session=session, minimum_index=0)
     assert holder.put("item:1", "x", 0, session, 1)
     holder.receive(0, Invalidate(session, 0, ("item:2",)), 1)
     assert holder.put("item:2", "x", 0, session, 1)
 
 
-def test_a_key_minimum_index_that_the_general_one_covers_is_forgotten() -> None:
-    """A new session's minimum index is as high: one place more for other keys."""
+def test_a_per_key_minimum_index_is_dropped_once_the_global_index_covers_it() -> None:
+    """This frees a slot for another key."""
     holder = with_lease(new_holder())
     for number in (0, 1):
         holder.receive(0, Invalidate(SESSION, 20 + number, (f"item:{number}",)), 1)
@@ -180,9 +176,9 @@ def test_a_key_minimum_index_that_the_general_one_covers_is_forgotten() -> None:
 
 
 @pytest.mark.parametrize("group", ["", "a-", "my-shop-"])
-def test_a_new_session_of_the_same_leader_keeps_the_keys_minimum_indexes(group: str) -> None:
-    """What is known to be old stays so. Another leader may not have the entry that made it old:
-    then its minimum index, which covers all that was ever shown, is enough."""
+def test_per_key_minimum_indexes_survive_a_new_session_only_in_the_same_epoch(group: str) -> None:
+    """Another leader may lack the entry that caused the invalidation. Its own minimum index is
+    enough, because it covers every write that was ever visible."""
     holder = with_lease(new_holder(), session=f"{group}1-0-1")
     holder.receive(0, Invalidate(f"{group}1-0-1", 15, ("item:1",)), 1)
     for now, epoch in ((LEASE, 1), (2 * LEASE, 2)):
@@ -192,7 +188,7 @@ def test_a_new_session_of_the_same_leader_keeps_the_keys_minimum_indexes(group: 
         assert holder.put("item:1", "old", 14, session, now) == (epoch == 2)
 
 
-def test_a_late_invalidation_of_an_older_leader_sets_no_minimum_index() -> None:
+def test_a_late_invalidation_from_an_older_leader_sets_no_minimum_index() -> None:
     """Its entry may never have been committed: no read would reach that index for a long time."""
     holder = with_lease(new_holder(), session="a-1-0-1")
     holder.disconnected(0)
@@ -206,8 +202,7 @@ def test_a_late_invalidation_of_an_older_leader_sets_no_minimum_index() -> None:
     assert not holder.put("item:1", "old", 29, session, now), "a newer leader's counts"
 
 
-def test_the_minimum_index_of_a_key_that_was_touched_stays_longest() -> None:
-    """Of the keys' minimum indexes the longest untouched one goes first."""
+def test_the_least_recently_updated_per_key_minimum_index_is_evicted_first() -> None:
     holder = with_lease(new_holder(copies=1))
     for number in range(MINIMUM_INDEXES_PER_COPY):
         holder.receive(0, Invalidate(SESSION, 20 + number, (f"item:{number}",)), 1)
@@ -218,16 +213,14 @@ def test_the_minimum_index_of_a_key_that_was_touched_stays_longest() -> None:
 
 
 @pytest.mark.parametrize("index", [12, 13])
-def test_a_fill_that_isnt_older_replaces_the_copy(index: int) -> None:
-    """The later answer at the same index is as good."""
+def test_a_fill_at_the_same_or_a_newer_index_replaces_the_cache_entry(index: int) -> None:
     holder = with_lease(new_holder())
     holder.put("item:1", "one", 12, SESSION, 1)
     holder.put("item:1", "two", index, SESSION, 1)
     assert holder.get("item:1", 1) == "two"
 
 
-def test_a_copy_that_is_filled_again_counts_as_used() -> None:
-    """The others are the longer unused ones."""
+def test_refilling_a_cache_entry_marks_it_as_recently_used() -> None:
     holder = with_lease(new_holder(copies=2))
     for key in ("a", "b", "a", "c"):
         holder.put(key, key, 11, SESSION, 1)
@@ -235,7 +228,7 @@ def test_a_copy_that_is_filled_again_counts_as_used() -> None:
 
 
 def test_grants_and_misses_are_counted() -> None:
-    """A question without a lease is a miss, and each grant that was taken counts."""
+    """A lookup without a lease counts as a miss."""
     holder = new_holder()
     holder.get("item:1", 0)
     with_lease(holder)
@@ -249,6 +242,6 @@ def test_grants_and_misses_are_counted() -> None:
     ("session", "group"),
     [("a-1-0-1", "a"), ("my-shop-12-0-1", "my-shop"), ("1-0-1", ""), ("", "")],
 )
-def test_a_session_names_its_group(session: str, group: str) -> None:
-    """All but the last three numbers; older ones name none."""
+def test_the_group_name_is_parsed_from_the_session_id(session: str, group: str) -> None:
+    """The name precedes the last three numbers. Older session ids contain no name."""
     assert group_of(session) == group

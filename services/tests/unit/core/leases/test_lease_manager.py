@@ -1,4 +1,4 @@
-"""What a leader keeps of lease holders is bounded."""
+"""The leader's lease manager: bounds on its state, and invalidation at proposal time."""
 
 from __future__ import annotations
 
@@ -19,9 +19,8 @@ def gets_lease(leader: LoneLeader, holder: str) -> bool:
     return any(isinstance(each, m.Granted) and each.lease_ms > 0 for _, each in answers)
 
 
-def test_offers_that_are_not_taken_up_are_forgotten() -> None:
-    """Holders that ask and die, each under a new name, leave room for others; after a timeout
-    nothing is kept of them."""
+def test_unaccepted_session_offers_are_bounded_and_expire() -> None:
+    """Holders that request a session and then crash must not lock other holders out."""
     leader = LoneLeader()
     for number in range(3 * MOST_HOLDERS):
         leader.receive(m.Renew(f"frontend-0-{number}", "", 0.0), after=0.01)
@@ -32,8 +31,8 @@ def test_offers_that_are_not_taken_up_are_forgotten() -> None:
     assert gets_lease(leader, "frontend-1-y")
 
 
-def test_a_holder_that_renews_many_times_gets_one_grant() -> None:
-    """Its renewals wait for one round together."""
+def test_simultaneous_renewals_from_one_holder_get_one_grant() -> None:
+    """The renewals wait for the same confirmation round."""
     leader = LoneLeader()
     [(_, offer)] = leader.receive(m.Renew("f", "", 0.0))
     assert isinstance(offer, m.Granted)
@@ -41,8 +40,7 @@ def test_a_holder_that_renews_many_times_gets_one_grant() -> None:
     assert len(answers) == 1
 
 
-def test_sessions_are_bounded() -> None:
-    """A session that lapses makes room."""
+def test_sessions_are_bounded_and_an_expired_session_frees_its_slot() -> None:
     leader = LoneLeader()
     for number in range(MOST_HOLDERS):
         [(_, offer)] = leader.receive(m.Renew(f"f{number}", "", 0.0), after=0.001)
@@ -59,8 +57,9 @@ def propose(leader: LoneLeader, keys: tuple[str, ...] = KEYS) -> list[tuple[str,
     return leader.core.step([fx.Propose("token", "word", keys)], leader.now, 1).to_holders
 
 
-def test_copies_go_while_the_entry_that_makes_them_old_is_replicated() -> None:
-    """Once, and the entry is shown when the holder has answered."""
+def test_cache_invalidation_runs_in_parallel_with_replication() -> None:
+    """The invalidation is sent once, and the entry becomes visible when the holder acknowledges
+    it."""
     leader = LoneLeader()
     session = leader.session("f")
     before = leader.state.applied
@@ -72,8 +71,8 @@ def test_copies_go_while_the_entry_that_makes_them_old_is_replicated() -> None:
     assert leader.state.visible_index == before + 1
 
 
-def test_a_holder_that_comes_before_the_commit_is_asked_too() -> None:
-    """Its session begins with what is committed, and it may read what the entry makes old."""
+def test_a_holder_that_joins_before_the_commit_also_gets_the_invalidation() -> None:
+    """Its session starts at the commit index, so it may cache data that the entry changes."""
     leader = LoneLeader()
     propose(leader)
     [(_, offer)] = leader.core.step(
@@ -88,8 +87,8 @@ def test_a_holder_that_comes_before_the_commit_is_asked_too() -> None:
     assert leader.state.visible_index == index - 1
 
 
-def test_an_entry_changes_no_other_copies_than_its_proposal_said() -> None:
-    """One acknowledgement would count for both."""
+def test_an_entry_that_changes_keys_outside_its_proposal_violates_an_invariant() -> None:
+    """One acknowledgement would otherwise count for both sets of keys."""
     leader = LoneLeader()
     leader.session("f")
     propose(leader, ("item:2",))

@@ -1,4 +1,4 @@
-"""How long a lease holds a write back (PROTOCOL 4.2 to 4.4)."""
+"""How long a lease delays the visibility of a write (PROTOCOL 4.2 to 4.4)."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from emporium._core.replication.settings import DRIFT
 from tests.support.in_memory.lone_leader import LEASE_MS, LoneLeader
 
 
-def test_a_write_is_shown_when_every_holder_has_dropped_its_copies() -> None:
-    """Each acknowledges under its own session and for one index."""
+def test_a_write_is_visible_once_every_holder_acknowledges_the_invalidation() -> None:
+    """An acknowledgement counts only with the holder's own session and the write's index."""
     leader = LoneLeader()
     first, second = leader.session("f"), leader.session("g")
     index = leader.write()
@@ -28,8 +28,8 @@ def test_a_write_is_shown_when_every_holder_has_dropped_its_copies() -> None:
     assert leader.state.visible_index == index
 
 
-def test_an_invalidation_is_acknowledged_for_its_own_index_alone() -> None:
-    """The invalidation before it may be lost."""
+def test_an_acknowledgement_does_not_cover_earlier_invalidations() -> None:
+    """An earlier invalidation may have been lost."""
     leader = LoneLeader()
     session = leader.session("f")
     first = leader.write()
@@ -40,8 +40,9 @@ def test_an_invalidation_is_acknowledged_for_its_own_index_alone() -> None:
     assert leader.state.visible_index == second
 
 
-def test_a_silent_holder_holds_a_write_back_for_its_lease() -> None:
-    """And 1 % longer, for its clock may be slower. Then its session is over."""
+def test_a_silent_holder_delays_a_write_until_its_lease_expires() -> None:
+    """The leader waits 1% longer, because the holder's clock may be slower. Then the session
+    ends."""
     leader = LoneLeader()
     session = leader.session("f")
     granted = leader.now
@@ -55,9 +56,8 @@ def test_a_silent_holder_holds_a_write_back_for_its_lease() -> None:
     assert leader.leases.table() == ()
 
 
-def test_no_renewal_while_an_invalidation_is_late() -> None:
-    """After half a lease without an acknowledgement the invalidation is sent again in place of a
-    grant."""
+def test_a_lease_is_not_renewed_while_an_acknowledgement_is_overdue() -> None:
+    """After half a lease, the leader resends the invalidation instead of a grant."""
     leader = LoneLeader()
     session = leader.session("f")
     index = leader.write()
@@ -67,8 +67,8 @@ def test_no_renewal_while_an_invalidation_is_late() -> None:
     assert leader.renew("f", session) == ["Granted"]
 
 
-def test_a_returned_lease_holds_nothing_back() -> None:
-    """It is returned by holder and session."""
+def test_a_returned_lease_no_longer_delays_writes() -> None:
+    """Both the holder and the session must match."""
     leader = LoneLeader()
     session = leader.session("f")
     index = leader.write()
@@ -80,7 +80,7 @@ def test_a_returned_lease_holds_nothing_back() -> None:
 
 
 def test_a_new_session_has_the_commit_index_as_its_minimum_index() -> None:
-    """It holds no earlier write back."""
+    """A new session does not delay earlier writes."""
     leader = LoneLeader()
     leader.write()
     [(_, offer)] = leader.receive(m.Renew("f", "", 7.0))
@@ -98,8 +98,8 @@ def test_a_new_session_has_the_commit_index_as_its_minimum_index() -> None:
 
 
 @pytest.mark.parametrize("held", [60.0, 0.0])
-def test_after_a_transfer_the_new_leader_waits_for_the_leases_in_the_table(held: float) -> None:
-    """A little longer; until then it shows nothing above the visible index that came with them."""
+def test_after_a_transfer_the_new_leader_waits_for_the_inherited_leases(held: float) -> None:
+    """It adds a safety margin. Until then, the visible index stays at the transferred value."""
     leader = LoneLeader()
     leader.write()
     applied = leader.state.applied
@@ -114,15 +114,16 @@ def test_after_a_transfer_the_new_leader_waits_for_the_leases_in_the_table(held:
     assert leader.state.visible_index == applied
 
 
-def test_a_transferred_visible_index_is_at_most_the_applied_one() -> None:
+def test_a_transferred_visible_index_is_capped_at_the_applied_index() -> None:
     """The old leader may be ahead."""
     leader = LoneLeader()
     leader.leases.begin(m.TimeoutNow(leader.state.epoch, leader.state.applied + 5, (("f", 50.0),)))
     assert leader.state.visible_index == leader.state.applied
 
 
-def test_without_a_table_a_new_leader_waits_for_a_whole_lease() -> None:
-    """From index 0: it doesn't know what the leader before has shown."""
+def test_without_a_lease_table_a_new_leader_waits_for_a_full_lease() -> None:
+    """Its visible index starts at 0, because it does not know what the previous leader has
+    shown."""
     leader = LoneLeader()
     leader.session("f")
     leader.leases.begin(None)
@@ -135,8 +136,8 @@ def test_without_a_table_a_new_leader_waits_for_a_whole_lease() -> None:
     assert leader.state.visible_index == leader.state.applied
 
 
-def test_the_table_of_a_transfer_has_every_lease_with_its_rest() -> None:
-    """Those of sessions, inherited ones, and those of unknown holders, as long as they run."""
+def test_the_lease_table_lists_every_active_lease_with_its_remaining_time() -> None:
+    """This includes inherited leases and the leases of unknown holders."""
     leader = LoneLeader()
     leader.leases.begin(
         m.TimeoutNow(leader.state.epoch, 0, (("old", 100.0), (UNKNOWN_HOLDERS, 50.0)))
@@ -153,7 +154,7 @@ def test_the_table_of_a_transfer_has_every_lease_with_its_rest() -> None:
 
 
 def test_a_new_session_replaces_an_inherited_lease() -> None:
-    """The holder dropped its copies when it took the offer up."""
+    """The holder dropped its cache entries when it accepted the offer."""
     leader = LoneLeader()
     leader.write()
     leader.leases.begin(m.TimeoutNow(leader.state.epoch, 0, (("f", 100_000.0),)))
@@ -165,7 +166,7 @@ def test_a_new_session_replaces_an_inherited_lease() -> None:
     assert leader.state.visible_index == index
 
 
-def test_the_end_of_a_leadership_ends_its_sessions() -> None:
+def test_all_sessions_end_when_the_leader_steps_down() -> None:
     """The next leader waits for their leases."""
     leader = LoneLeader()
     leader.session("f")

@@ -1,4 +1,4 @@
-"""A process that cannot connect to a peer says why, once, and only if that lasts."""
+"""A process that cannot connect to a peer logs the reason once, and only if the failure lasts."""
 
 import logging
 import socket
@@ -73,7 +73,7 @@ def expect(cause, warnings):
     assert HOST not in absences.explained("unready")
 
 
-def test_a_failing_lookup_warns_once_and_again_after_a_recovery(resolver, warnings):
+def test_a_failing_dns_lookup_warns_once_per_outage(resolver, warnings):
     """A connected peer is no longer given as a reason."""
     with dialling(timeout_ms=250.0) as connections:
         for outage in (1, 2):
@@ -88,10 +88,10 @@ def test_a_failing_lookup_warns_once_and_again_after_a_recovery(resolver, warnin
                 resolver.port = None
 
 
-def test_a_lookup_that_hangs_is_reported_and_does_not_delay_closing(
+def test_a_hanging_dns_lookup_is_reported_and_does_not_delay_closing(
     resolver, warnings, monkeypatch
 ):
-    """The connector's thread is blocked all the while."""
+    """The connector's thread stays blocked throughout."""
     monkeypatch.setattr(absences, "SLOW_LOOKUP_MS", 20.0)
     resolver.responds.clear()
     with dialling(timeout_ms=3_600_000.0):
@@ -101,7 +101,7 @@ def test_a_lookup_that_hangs_is_reported_and_does_not_delay_closing(
 
 
 @pytest.mark.parametrize("cause", [Absence.REFUSED, Absence.NO_RESPONSE])
-def test_a_closed_port_is_told_from_a_silent_peer(resolver, warnings, cause):
+def test_a_closed_port_is_distinguished_from_a_silent_peer(resolver, warnings, cause):
     """The name resolves in both cases."""
     with socket.socket() as port:
         port.bind(("127.0.0.1", 0))
@@ -112,7 +112,7 @@ def test_a_closed_port_is_told_from_a_silent_peer(resolver, warnings, cause):
             expect(cause, warnings)
 
 
-def test_another_secret_is_a_failed_handshake(resolver, warnings):
+def test_a_wrong_secret_is_reported_as_a_failed_handshake(resolver, warnings):
     """The public reason does not quote the error."""
     with listening(credentials_of(["another secret of enough letters"])) as listener:
         resolver.port = listener.server.port
@@ -120,8 +120,8 @@ def test_another_secret_is_a_failed_handshake(resolver, warnings):
             expect(Absence.REJECTED, warnings)
 
 
-def test_an_absent_frontend_is_no_reason(resolver, warnings):
-    """An autoscaler may not have started it."""
+def test_an_unreachable_frontend_is_not_reported_as_a_problem(resolver, warnings):
+    """An autoscaler may not have started that frontend."""
     with dialling("frontend"):
         eventually(lambda: absences.current() and resolver.lookups > 8, "a lasting absence")
         assert absences.explained("unready") == "unready" and not warnings()
@@ -136,8 +136,10 @@ def test_an_absent_frontend_is_no_reason(resolver, warnings):
         ((Absence.UNRESOLVED, Absence.REFUSED), False),
     ],
 )
-def test_the_log_gives_late_pods_more_time_while_dns_works(warnings, monkeypatch, causes, early):
-    """A name that resolves shows that it works. None stands for a connected peer."""
+def test_the_warning_about_a_late_pod_is_delayed_while_dns_works(
+    warnings, monkeypatch, causes, early
+):
+    """A name that resolves shows that DNS works. None stands for a connected peer."""
     monkeypatch.setattr(absences, "SYSTEM", clock := ManualClock(absences.PATIENCE_MS))
     monkeypatch.setattr(absences, "WARN_MS", 30_000.0)
     peers = {f"catalog-{each}": absences.Attempts((HOST, 1)) for each in range(2)}
@@ -151,7 +153,7 @@ def test_the_log_gives_late_pods_more_time_while_dns_works(warnings, monkeypatch
     assert len(warnings()) == len({*causes} - {None})
 
 
-def test_a_name_may_be_unknown_for_ten_seconds(resolver, monkeypatch):
+def test_an_unresolved_name_is_reported_only_after_ten_seconds(resolver, monkeypatch):
     """A lookup that fails only after a long wait counts as a DNS outage."""
     monkeypatch.setattr(absences, "SYSTEM", clock := ManualClock())
     attempts = absences.Attempts((HOST, 1))

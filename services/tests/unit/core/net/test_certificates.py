@@ -1,4 +1,4 @@
-"""TLS of the internal port: who is let in with which certificate, and how it is replaced."""
+"""TLS on the internal port: which certificates are accepted, and how they are replaced."""
 
 from __future__ import annotations
 
@@ -40,8 +40,7 @@ def credentials(authority: Authority, *uris: str) -> Credentials:
     return credentials_of([SECRET], authority.files("-".join(uris).replace(":", "-"), *uris))
 
 
-def test_streams_run_over_tls(authority: Authority) -> None:
-    """Both sides show certificates of the one authority; a plain connector gets nowhere."""
+def test_streams_work_over_tls_and_a_plaintext_connector_is_rejected(authority: Authority) -> None:
     catalog = credentials(authority, "emporium:catalog-0")
     frontend = credentials(authority, "emporium:frontend")
     echo: list[object] = []
@@ -64,10 +63,10 @@ def test_streams_run_over_tls(authority: Authority) -> None:
         ((), Peer("frontend", 0)),
     ],
 )
-def test_a_peer_is_who_its_certificate_names(
+def test_a_connector_is_rejected_if_its_certificate_does_not_name_it(
     authority: Authority, uris: tuple[str, ...], own: Peer, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """The secret alone makes nobody a replica of the catalog, and the connector's log says why."""
+    """The secret alone does not authenticate a peer, and the connector logs the reason."""
     with (
         listening(credentials(authority, "emporium:catalog")) as listener,
         dialling(listener.server.port, credentials(authority, *uris), own) as connections,
@@ -78,10 +77,9 @@ def test_a_peer_is_who_its_certificate_names(
         assert listener.changes == []
 
 
-def test_a_frontend_cannot_answer_in_place_of_the_catalog(
+def test_a_connector_rejects_an_acceptor_with_the_certificate_of_another_role(
     authority: Authority, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """The connector checks the acceptor in the same way."""
     with (
         listening(credentials(authority, "emporium:frontend")) as listener,
         dialling(listener.server.port, credentials(authority, "emporium:order")) as connections,
@@ -94,7 +92,9 @@ def test_a_frontend_cannot_answer_in_place_of_the_catalog(
 @pytest.mark.parametrize(
     ("untrusted", "reason"), [("catalog", "CERTIFICATE_VERIFY_FAILED"), ("frontend", "_ALERT_")]
 )
-def test_a_certificate_from_another_ca_is_a_warning(authority, tmp_path, caplog, untrusted, reason):
+def test_a_certificate_from_another_ca_logs_a_warning(
+    authority, tmp_path, caplog, untrusted, reason
+):
     """Otherwise a CA that was removed too early looks like a network failure."""
     other = Authority(tmp_path / "other")
 
@@ -113,8 +113,8 @@ def test_a_certificate_from_another_ca_is_a_warning(authority, tmp_path, caplog,
 def test_replaced_certificates_are_used_without_a_restart(
     authority: Authority, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """While only some of the files are new, the old ones count; then only the new authority's
-    certificates are accepted."""
+    """The old files apply until all of them are replaced. After that, only certificates from the
+    new authority are accepted."""
     files = [tmp_path / name for name in ("tls.crt", "tls.key", "ca.crt")]
 
     def write(made: tuple[str, ...]) -> None:
@@ -141,7 +141,9 @@ def test_replaced_certificates_are_used_without_a_restart(
 
 
 @pytest.mark.parametrize("steps", [("", "accept", "prefer"), ("accept", "prefer", "require")])
-def test_the_steps_of_a_move_to_tls_connect_both_ways(authority, steps, caplog):
+def test_peers_at_nearby_steps_of_a_tls_migration_connect_in_both_directions(
+    authority, steps, caplog
+):
     """A rollback may skip a step. Peers that connected only one way would lose their leader."""
     files = authority.files("both", "emporium:catalog", "emporium:frontend")
 
@@ -161,7 +163,7 @@ def test_the_steps_of_a_move_to_tls_connect_both_ways(authority, steps, caplog):
 
 
 @pytest.mark.parametrize("days", [-1, 3], ids=["not yet valid", "expired"])
-def test_a_certificate_outside_its_validity_is_reported_and_replaces_none(
+def test_a_certificate_outside_its_validity_period_is_reported_and_not_loaded(
     authority, monkeypatch, days
 ):
     """The replacement applies once it is valid, without another change of its files."""

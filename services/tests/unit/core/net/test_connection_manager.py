@@ -1,5 +1,5 @@
-"""Calls over a connection manager: each ends in exactly one way, and says whether it may have been
-done."""
+"""Calls through a connection manager: each ends exactly once, and a failure says whether it is
+definite."""
 
 from __future__ import annotations
 
@@ -41,8 +41,8 @@ def pair(
         yield listener, connections
 
 
-def test_a_call_brings_the_answer_and_the_timings_of_all_tiers() -> None:
-    """The answering role's own time is added under its name."""
+def test_a_call_returns_the_response_and_the_timings_of_all_tiers() -> None:
+    """The responding role's own time is added under its name."""
     with pair(echo) as (listener, connections):
         with logs.traced("trace-1"):
             pending = connections.call("catalog", 0, QUERY, 1000)
@@ -52,8 +52,7 @@ def test_a_call_brings_the_answer_and_the_timings_of_all_tiers() -> None:
         assert connections.in_flight == 0
 
 
-def test_many_threads_get_each_their_own_answer() -> None:
-    """Answers find their callers by number."""
+def test_concurrent_callers_each_get_their_own_response() -> None:
     wrong: list[str] = []
 
     def work(name: str) -> None:
@@ -71,8 +70,8 @@ def test_many_threads_get_each_their_own_answer() -> None:
     assert wrong == []
 
 
-def test_no_stream_is_unreachable_and_surely_not_sent() -> None:
-    """The caller may go to another replica under the same id without a doubt."""
+def test_a_call_without_a_stream_fails_definitely_as_unreachable() -> None:
+    """The request was not sent, so the caller can safely try another replica."""
     with listening() as listener, dialling(listener.server.port) as connections:
         for role, replica in (("catalog", 7), ("order", 0)):
             pending = connections.call(role, replica, QUERY, 1000)
@@ -84,8 +83,8 @@ def test_no_stream_is_unreachable_and_surely_not_sent() -> None:
         assert not connections.connected("order", 0)
 
 
-def test_a_lost_stream_ends_its_calls_at_once_and_they_may_have_been_done() -> None:
-    """Nobody waits out a deadline for a process that has died."""
+def test_a_lost_stream_fails_its_calls_immediately_with_an_unknown_outcome() -> None:
+    """A caller does not wait until its deadline for a process that has crashed."""
     with pair(None) as (listener, connections):
         pending = connections.call("catalog", 0, QUERY, 60_000)
         eventually(lambda: listener.records, "the request")
@@ -96,8 +95,7 @@ def test_a_lost_stream_ends_its_calls_at_once_and_they_may_have_been_done() -> N
         assert connections.in_flight == 0
 
 
-def test_a_deadline_ends_a_call_and_a_late_answer_is_forgotten() -> None:
-    """The table holds no call that nobody waits for."""
+def test_a_call_times_out_at_its_deadline_and_a_late_response_is_ignored() -> None:
     kept: list[tuple[Stream, object]] = []
     with pair(lambda stream, record: kept.append((stream, record))) as (_, connections):
         pending = connections.call("catalog", 0, QUERY, 20)
@@ -114,8 +112,8 @@ def test_a_deadline_ends_a_call_and_a_late_answer_is_forgotten() -> None:
             pending.wait(0)
 
 
-def test_an_abandoned_call_frees_its_thread() -> None:
-    """A newer leader is known: give the old one up (PROTOCOL 3.5)."""
+def test_abandoning_a_call_wakes_the_waiting_thread() -> None:
+    """A caller abandons its call when it learns of a newer leader (PROTOCOL 3.5)."""
     with pair(None) as (_, connections):
         pending = connections.call("catalog", 0, QUERY, 60_000)
         seen: list[object] = []
@@ -133,8 +131,8 @@ def test_an_abandoned_call_frees_its_thread() -> None:
         assert seen == ["abandoned"]
 
 
-def test_a_callback_is_called_once_with_the_answer_or_none() -> None:
-    """The driver must not wait for a call."""
+def test_a_callback_is_called_once_with_the_response_or_none() -> None:
+    """The driver must not block on a call."""
     ends: list[object] = []
 
     def done(payload: object, _timings: dict[str, float]) -> None:
@@ -150,7 +148,7 @@ def test_a_callback_is_called_once_with_the_answer_or_none() -> None:
 
 
 def test_calls_in_flight_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Beyond the bound a call ends as overloaded, before anything is sent."""
+    """A call beyond the limit fails as overloaded, before anything is sent."""
     monkeypatch.setattr(connection_manager, "CALLS_IN_FLIGHT", 0)
     with pair(echo) as (listener, connections):
         with pytest.raises(Overloaded):
@@ -159,8 +157,8 @@ def test_calls_in_flight_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
         assert listener.records == []
 
 
-def test_heartbeats_and_losses_are_told() -> None:
-    """The view of the cluster is made from these."""
+def test_heartbeats_and_disconnects_reach_their_callbacks() -> None:
+    """The view of the cluster is built from these events."""
     heartbeat = Heartbeat(
         role="catalog",
         replica=0,
@@ -190,8 +188,9 @@ def test_heartbeats_and_losses_are_told() -> None:
         eventually(lambda: changes == ["catalog-0 down"], "the loss")
 
 
-def test_each_role_dials_whom_it_must() -> None:
-    """Frontends dial everybody, replicas their own group without themselves, order the catalog."""
+def test_each_role_dials_only_the_peers_that_it_needs() -> None:
+    """Frontends and caches dial both groups, and frontends also dial the caches. Replicas dial the
+    rest of their own group, and order replicas also dial the catalog."""
     environ = {"EMPORIUM_ID": "1", "EMPORIUM_DATA_DIR": "x"}
     dialled = {
         role: set(build_connections(read(environ | {"EMPORIUM_ID": own}, role))._connectors)
@@ -206,7 +205,7 @@ def test_each_role_dials_whom_it_must() -> None:
 
 
 def test_vitals_are_not_sent_to_a_release_that_does_not_know_them() -> None:
-    """It would close the stream, for example after a rollback."""
+    """Such a release would close the stream, for example after a rollback."""
     vitals = Vitals("frontend", 0, 0.0, ())
     with pair(None) as (listener, connections):
         assert connections.send("catalog", 0, vitals)

@@ -29,8 +29,8 @@ def connect(acceptor, connector):
 
 
 @pytest.mark.parametrize("other", [YEN, ROTATING, RELEASED])
-def test_a_yen_store_connects_during_a_rotation_or_an_upgrade(other):
-    """Release 0.3.0 does not state its value."""
+def test_a_store_without_decimals_connects_during_a_secret_rotation_or_an_upgrade(other):
+    """Release 0.3.0 does not state its number of decimal places."""
     connect(YEN, other)
     connect(other, YEN)
 
@@ -38,7 +38,7 @@ def test_a_yen_store_connects_during_a_rotation_or_an_upgrade(other):
 @pytest.mark.parametrize(
     ("other", "reason"), [(EURO, "PRICE_DECIMALS"), (Credentials((b"other",)), "secret")]
 )
-def test_a_rejection_names_its_cause(other, reason):
+def test_a_handshake_error_tells_wrong_decimals_from_a_wrong_secret(other, reason):
     """Either side may have the wrong value."""
     for sides in ((YEN, other), (other, YEN)):
         with pytest.raises(FrameError, match=reason):

@@ -66,7 +66,7 @@ def linked(version: int = 6) -> Iterator[Link]:
         replica.close()
 
 
-def test_a_disk_delay_is_listed_and_leaves_the_links_alone() -> None:
+def test_a_disk_delay_is_listed_and_does_not_affect_network_links() -> None:
     """Both a delay of zero and `clear` remove it."""
     table = FaultTable("catalog-0")
     for remove in (table.clear, lambda: table.set_from_json({"disk_delay_ms": 0})):
@@ -87,8 +87,8 @@ def test_a_bad_disk_delay_is_rejected(value: object) -> None:
     assert table.disk_delay_ms == 5
 
 
-def test_a_frontend_slows_the_disk_and_heals_it() -> None:
-    """A link rule leaves the delay in place, and its end is reported."""
+def test_a_frontend_can_set_and_clear_the_disk_delay_of_a_replica() -> None:
+    """A link rule leaves the delay in place, and the removal of the delay is reported."""
     cut = StreamFault("order-0", cut=True, delay_ms=0)
     with linked() as link:
         slow = DiskAndLinkFaults("catalog", 0, (), 400)

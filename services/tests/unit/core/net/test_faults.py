@@ -1,4 +1,4 @@
-"""Faults at the sending side: each rule does what it says, in its direction alone."""
+"""Fault injection at the sender: each rule affects only its own direction."""
 
 from __future__ import annotations
 
@@ -8,16 +8,14 @@ from emporium._core.net.faults import FaultRule, FaultTable
 from tests.support.waiting import eventually
 
 
-def test_an_empty_table_is_inactive_and_changes_nothing() -> None:
-    """Off by default."""
+def test_an_empty_fault_table_is_inactive_and_changes_nothing() -> None:
     table = FaultTable("catalog-0")
     assert not table.active
     assert table.plan("catalog-1") == (0.0,)
     assert not table.cuts("catalog-1")
 
 
-def test_a_cut_works_in_one_direction_and_for_one_receiver() -> None:
-    """catalog-0 can't be heard by catalog-1; everything else gets through."""
+def test_a_partition_rule_affects_one_direction_and_one_receiver() -> None:
     table = FaultTable("catalog-0")
     table.set("catalog-1", FaultRule(cut=True))
     assert table.cuts("catalog-1")
@@ -26,8 +24,7 @@ def test_a_cut_works_in_one_direction_and_for_one_receiver() -> None:
     assert not table.cuts("catalog-0", sender="catalog-1")
 
 
-def test_everybody_is_a_receiver_too() -> None:
-    """A rule for a pair goes before one for everybody."""
+def test_a_rule_for_one_receiver_overrides_the_wildcard_rule() -> None:
     table = FaultTable("catalog-0")
     table.set("*", FaultRule(cut=True))
     table.set("catalog-2", FaultRule(delay_ms=1))
@@ -35,8 +32,7 @@ def test_everybody_is_a_receiver_too() -> None:
     assert not table.cuts("catalog-2")
 
 
-def test_loss_and_duplication_come_in_their_shares_and_the_same_for_a_seed() -> None:
-    """Seeded: a run can be repeated."""
+def test_loss_and_duplication_match_their_rates_and_repeat_for_a_seed() -> None:
     plans = []
     for _ in range(2):
         table = FaultTable("catalog-0", seed=7)
@@ -47,8 +43,7 @@ def test_loss_and_duplication_come_in_their_shares_and_the_same_for_a_seed() -> 
     assert 600 < plans[0].count(2) < 800
 
 
-def test_delayed_frames_arrive_later_and_in_order_of_their_time() -> None:
-    """What is delayed isn't lost."""
+def test_delayed_frames_arrive_in_the_order_of_their_due_times() -> None:
     table = FaultTable("catalog-0")
     table.set("catalog-1", FaultRule(delay_ms=30))
     seen: list[int] = []
@@ -59,8 +54,7 @@ def test_delayed_frames_arrive_later_and_in_order_of_their_time() -> None:
     eventually(lambda: seen == [2, 1], "both frames")
 
 
-def test_a_harmless_rule_takes_the_fault_away() -> None:
-    """Healing is a rule too."""
+def test_a_rule_without_any_effect_removes_the_fault() -> None:
     table = FaultTable("catalog-0")
     table.set_from_json({"to": "catalog-1", "cut": True})
     assert table.describe() == [
@@ -95,8 +89,9 @@ def test_a_harmless_rule_takes_the_fault_away() -> None:
         ({"to": "catalog-1", "colour": 1}, "colour"),
     ],
 )
-def test_a_bad_rule_is_refused_by_its_field(document: object, field: str) -> None:
-    """An operator's mistake is named."""
+def test_an_invalid_rule_is_rejected_with_the_name_of_the_field(
+    document: object, field: str
+) -> None:
     table = FaultTable("catalog-0")
     with pytest.raises(ValueError, match=f"^{field}:") as raised:
         table.set_from_json(document)

@@ -1,4 +1,4 @@
-"""Frames: what an attacker, a bad line or another version can do to them."""
+"""Frames and handshakes under tampering, corruption and version differences."""
 
 from __future__ import annotations
 
@@ -45,8 +45,9 @@ def reader(direction: bytes = FROM_CONNECTOR) -> FrameReader:
 
 
 @given(st.lists(st.integers(1, 50), min_size=1, max_size=8), st.integers(1, 700))
-def test_frames_survive_any_cut_of_the_byte_stream(numbers: list[int], step: int) -> None:
-    """Whatever parts TCP makes of it, the same records come out in the same order."""
+def test_frames_are_reassembled_however_the_byte_stream_is_split(
+    numbers: list[int], step: int
+) -> None:
     authenticator, incoming = MessageAuthenticator(KEY, FROM_CONNECTOR), reader()
     data = b"".join(authenticator.close(frames.pack(ask(number))) for number in numbers)
     seen = []
@@ -58,16 +59,16 @@ def test_frames_survive_any_cut_of_the_byte_stream(numbers: list[int], step: int
 
 
 @given(st.binary(min_size=1, max_size=130), st.integers(0, 2**64 - 1), st.binary(max_size=300))
-def test_the_code_is_an_hmac(key: bytes, number: int, body: bytes) -> None:
-    """HMAC-SHA256 over direction, number and body, for keys of any length."""
+def test_the_authentication_code_is_hmac_sha256_of_direction_number_and_body(
+    key: bytes, number: int, body: bytes
+) -> None:
     data = MessageAuthenticator(key, FROM_ACCEPTOR, number).close(body)
     told = struct.pack(">cQ", FROM_ACCEPTOR, number) + body
     assert data[4:36] == hmac.digest(key, told, "sha256")
 
 
 @given(st.integers(min_value=4), st.integers(1, 255))
-def test_an_altered_frame_is_refused(position: int, change: int) -> None:
-    """Not one bit of code or body can be changed."""
+def test_an_altered_frame_is_rejected(position: int, change: int) -> None:
     data = bytearray(MessageAuthenticator(KEY, FROM_CONNECTOR).close(frames.pack(ask())))
     data[4 + position % (len(data) - 4)] ^= change
     incoming = reader()
@@ -76,8 +77,7 @@ def test_an_altered_frame_is_refused(position: int, change: int) -> None:
         incoming.next_body()
 
 
-def test_a_replayed_frame_is_refused() -> None:
-    """The second time the same bytes come, their number is gone."""
+def test_a_replayed_frame_is_rejected() -> None:
     data = MessageAuthenticator(KEY, FROM_CONNECTOR).close(frames.pack(ask()))
     incoming = reader()
     incoming.feed(data + data)
@@ -86,8 +86,7 @@ def test_a_replayed_frame_is_refused() -> None:
         incoming.next_body()
 
 
-def test_a_left_out_frame_is_noticed() -> None:
-    """Frames can't be dropped within a connection without its end."""
+def test_a_skipped_frame_is_detected() -> None:
     authenticator, incoming = MessageAuthenticator(KEY, FROM_CONNECTOR), reader()
     authenticator.close(frames.pack(ask(1)))
     incoming.feed(authenticator.close(frames.pack(ask(2))))
@@ -95,16 +94,15 @@ def test_a_left_out_frame_is_noticed() -> None:
         incoming.next_body()
 
 
-def test_a_frame_sent_back_is_refused() -> None:
-    """What one side has sent isn't taken for the other side's word."""
+def test_a_frame_reflected_back_to_its_sender_is_rejected() -> None:
     incoming = reader(FROM_ACCEPTOR)
     incoming.feed(MessageAuthenticator(KEY, FROM_CONNECTOR).close(frames.pack(ask())))
     with pytest.raises(FrameError):
         incoming.next_body()
 
 
-def test_an_oversize_frame_is_refused_by_its_length_alone() -> None:
-    """The bound holds before a byte of the body is kept."""
+def test_an_oversize_frame_is_rejected_by_its_length_prefix() -> None:
+    """The limit is checked before any of the body is buffered."""
     incoming = reader()
     incoming.feed(struct.pack(">I", frames.MAXIMUM_BODY_BYTES + 1))
     with pytest.raises(FrameError, match="8388608"):
@@ -112,14 +110,12 @@ def test_an_oversize_frame_is_refused_by_its_length_alone() -> None:
 
 
 def test_an_oversize_record_is_not_sent() -> None:
-    """The sender keeps the bound too."""
     with pytest.raises(FrameError, match=r"\d+ bytes"):
         frames.pack(Ask(1, 1.0, "", "x" * frames.MAXIMUM_BODY_BYTES))
 
 
 @pytest.mark.parametrize("body", [b"", b"\xff", b"[]", b'["Nothing"]', b'["Ask",1]', b"[" * 9999])
-def test_a_body_that_is_no_record_is_a_frame_error(body: bytes) -> None:
-    """Nonsense is refused, never a crash later."""
+def test_a_body_that_is_not_a_valid_record_raises_a_frame_error(body: bytes) -> None:
     with pytest.raises(FrameError):
         frames.unpack(body)
 
@@ -134,18 +130,17 @@ def test_a_body_that_is_no_record_is_a_frame_error(body: bytes) -> None:
         ([OLD, NEW], [NEW, OLD], NEW),
     ],
 )
-def test_both_sides_find_the_secret_that_they_share(
+def test_both_sides_choose_the_same_shared_secret(
     connector: list[bytes], acceptors: list[bytes], chosen: bytes
 ) -> None:
-    """While secrets are rotated, the acceptor's newest that the connector proves is used."""
+    """During a rotation, they use the acceptor's newest secret that the connector also has."""
     introduction = frames.introduce(connector, CHALLENGE, SPOKEN, CONNECTOR, NONCE)
     assert frames.choose_secret(acceptors, CHALLENGE, introduction) == chosen
     answer = frames.welcome(chosen, CHALLENGE, introduction)
     assert frames.confirm_secret(connector, CHALLENGE, introduction, answer) == chosen
 
 
-def test_a_wrong_secret_is_refused_on_both_sides() -> None:
-    """Neither side believes a proof under a secret that it doesn't know."""
+def test_a_wrong_secret_is_rejected_on_both_sides() -> None:
     introduction = frames.introduce([OTHER], CHALLENGE, SPOKEN, CONNECTOR, NONCE)
     with pytest.raises(FrameError, match="secret"):
         frames.choose_secret([NEW, OLD], CHALLENGE, introduction)
@@ -154,16 +149,16 @@ def test_a_wrong_secret_is_refused_on_both_sides() -> None:
         frames.confirm_secret([NEW, OLD], CHALLENGE, introduction, answer)
 
 
-def test_a_recorded_handshake_is_worth_nothing_for_another_challenge() -> None:
-    """The acceptor's nonce makes each proof good for one connection."""
+def test_a_recorded_handshake_cannot_be_replayed_for_another_challenge() -> None:
+    """The acceptor's nonce makes each proof valid for only one connection."""
     recorded = frames.introduce([NEW], CHALLENGE, SPOKEN, CONNECTOR, NONCE)
     fresh = replace(CHALLENGE, nonce="cc" * 16)
     with pytest.raises(FrameError):
         frames.choose_secret([NEW], fresh, recorded)
 
 
-def test_a_proof_names_who_gives_it() -> None:
-    """One process's proof can't be used by another, nor the connector's as the acceptor's."""
+def test_a_handshake_proof_is_bound_to_its_sender() -> None:
+    """Another process cannot use the proof, and it cannot be reflected as the acceptor's proof."""
     introduction = frames.introduce([NEW], CHALLENGE, SPOKEN, CONNECTOR, NONCE)
     other = replace(introduction, role="catalog")
     with pytest.raises(FrameError):
@@ -177,10 +172,11 @@ ranges = st.builds(Versions, st.integers(1, 6), st.integers(1, 6))
 
 
 @given(ranges, ranges)
-def test_two_sides_speak_the_newest_version_that_both_know(
+def test_both_sides_choose_the_newest_common_version(
     acceptor: Versions, connector: Versions
 ) -> None:
-    """Or none, which names both ranges; and it doesn't matter who dials."""
+    """Without a common version, the error names both ranges. It does not matter which side
+    dials."""
     common = _versions(acceptor) & _versions(connector)
     for one, other in ((acceptor, connector), (connector, acceptor)):
         if common:
@@ -201,7 +197,7 @@ def _versions(spoken: Versions) -> set[int]:
 def test_a_handshake_agrees_on_a_version(
     acceptor: tuple[int, int], connector: tuple[int, int], version: int
 ) -> None:
-    """Each side reads the other's words by its own range, and both prove the same choice."""
+    """Each side parses the other's records with its own range, and both prove the same choice."""
     accepts, dials = Versions(*acceptor), Versions(*connector)
     sent = frames.challenge_of(accepts, Peer("catalog", 1), "aa" * 16)
     challenge = frames.plain_record(frames.pack(sent), Challenge, dials)
@@ -214,8 +210,8 @@ def test_a_handshake_agrees_on_a_version(
 
 
 @pytest.mark.parametrize(("newest", "oldest"), [(2, 1), (4, 1), (3, 2), (2, 2)])
-def test_an_offer_that_was_altered_on_the_way_is_refused(newest: int, oldest: int) -> None:
-    """Nobody in between can talk two sides down: each proves what it has sent or seen."""
+def test_a_version_offer_altered_in_transit_is_rejected(newest: int, oldest: int) -> None:
+    """Each proof covers the offer that its side sent or saw, which prevents a downgrade attack."""
     sent = frames.challenge_of(Versions(3, 1), Peer("catalog", 1), "aa" * 16)
     seen = replace(sent, newest=newest, oldest=oldest)
     introduction = frames.introduce([NEW], seen, Versions(4, 1), CONNECTOR, NONCE)
@@ -229,8 +225,8 @@ def test_an_offer_that_was_altered_on_the_way_is_refused(newest: int, oldest: in
     )
 
 
-def test_a_choice_that_was_altered_on_the_way_is_refused() -> None:
-    """The version that the connector chose is in its proof, and in the acceptor's."""
+def test_a_version_choice_altered_in_transit_is_rejected() -> None:
+    """The proofs of both sides cover the version that the connector chose."""
     versions = Versions(3, 1)
     challenge = frames.challenge_of(versions, Peer("catalog", 1), "aa" * 16)
     sent = frames.introduce([NEW], challenge, versions, CONNECTOR, NONCE)
@@ -255,10 +251,10 @@ def test_a_choice_that_was_altered_on_the_way_is_refused() -> None:
         (["Introduction", 1], Introduction, "version 1\\b.* 2 to 3"),
     ],
 )
-def test_versions_that_are_not_spoken_are_refused_with_clear_text(
+def test_an_unsupported_version_is_rejected_with_an_error_that_names_the_versions(
     word: list[object], kind: type[Challenge | Introduction], said: str
 ) -> None:
-    """They are looked at first: the rest of another version's record may be anything."""
+    """The version is checked first, because another version's record may have any shape."""
     body = json.dumps([*word, {"new": "shape"}]).encode()
     with pytest.raises(FrameError, match=said):
         frames.plain_record(body, kind, Versions(3, 2))
@@ -276,15 +272,13 @@ def test_versions_that_are_not_spoken_are_refused_with_clear_text(
         b'["Challenge",' + b"9" * 4000 + b',2,"catalog",0,"aa"]',
     ],
 )
-def test_an_offer_that_makes_no_sense_is_refused(body: bytes) -> None:
-    """Bad fields are a line in the log, a short one, never a crash."""
+def test_a_malformed_challenge_is_rejected_with_a_short_error(body: bytes) -> None:
     with pytest.raises(FrameError) as caught:
         frames.plain_record(body, Challenge, Versions(1, 1))
     assert len(str(caught.value)) < 200
 
 
-def test_a_handshake_of_the_wrong_kind_is_refused() -> None:
-    """Only the expected word counts, and a rejection tells its reason."""
+def test_an_unexpected_handshake_record_is_rejected_with_the_reason() -> None:
     with pytest.raises(FrameError, match="expected Challenge, got Welcome"):
         frames.plain_record(frames.pack(frames.Welcome("x")), Challenge, SPOKEN)
     with pytest.raises(FrameError, match="rejected: go away"):

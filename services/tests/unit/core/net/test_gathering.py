@@ -69,8 +69,8 @@ def test_calls_share_a_frame_only_if_the_peer_supports_it(version: int, frame_co
     assert received(sock, version) == CALLS
 
 
-def test_other_records_are_not_delayed() -> None:
-    """Lease and replication messages are written immediately."""
+def test_records_other_than_calls_are_written_without_delay() -> None:
+    """Lease and replication messages must not wait for a flush."""
     sock = FakeSocket()
     with gathering.gathered():
         stream_on(sock).send(Renew("frontend-0-a", "", 1.0))
@@ -94,7 +94,7 @@ def test_an_event_loop_flushes_once_per_iteration() -> None:
     assert [received(sock) for sock in sockets] == [CALLS * 2] * 2
 
 
-def test_shared_frames_are_bounded() -> None:
+def test_the_size_of_a_shared_frame_is_bounded() -> None:
     """Only a frame with a single record may exceed the size bound."""
     small, large = b"s" * (gathering.BATCH_BYTES // 3), b"l" * (2 * gathering.BATCH_BYTES)
     bodies = gathering.joined([large, small, small, small, large])

@@ -25,8 +25,10 @@ HEARTBEAT = Heartbeat("", 0, "i0", 1, 1, 1, *[False] * 6, 0, 0, "g")
         ("order", False, ["frontend"]),
     ],
 )
-def test_only_frontends_hear_more_than_the_catalogs_leader(monkeypatch, role, leading, receivers):
-    """Caches and order replicas would wake up only to discard the other heartbeats."""
+def test_caches_and_order_replicas_get_heartbeats_only_from_the_catalog_leader(
+    monkeypatch, role, leading, receivers
+):
+    """Frontends get every heartbeat. The other roles would wake up only to discard the rest."""
     own, heard = Peer(role, 0), []
     connections = ConnectionManager(own, {role: {}}, credentials_of([]), FaultTable(""), 250.0)
     transport = StreamTransport(Identity(own, "i0", str), ("", 0), connections, SYSTEM, bool)

@@ -1,4 +1,4 @@
-"""Replicas in one process over the transport's twin: the core and the driver, without a socket."""
+"""The core and the driver of several replicas in one process, over the in-memory transport."""
 
 from __future__ import annotations
 
@@ -95,16 +95,14 @@ def change(replica: Replica, number: int) -> Callable[[], bool]:
     return lambda: isinstance(replica.ask(request), ItemChanged)
 
 
-def test_a_group_forms_and_commits() -> None:
-    """Everything that the driver does over TCP works over the twin."""
+def test_a_group_elects_a_leader_and_commits_a_change() -> None:
     with group() as (_, replicas):
         assert eventually(change(replicas[0], 1), "a change")
         views = [replica.ask(QueryItem("1", "linearizable")) for replica in replicas]
         assert views[0] == views[1] == views[2]
 
 
-def test_a_leader_that_cannot_be_heard_is_replaced_and_comes_back() -> None:
-    """A one-way cut of the primary: the others stand; healed, it has seen the newer epoch."""
+def test_a_leader_that_cannot_send_is_replaced_and_later_learns_the_new_epoch() -> None:
     with group() as (network, replicas):
         network.faults.set("*", FaultRule(cut=True), sender="catalog-0")
         eventually(lambda: replicas[1].leaders() or replicas[2].leaders(), "a new leader")
@@ -114,8 +112,8 @@ def test_a_leader_that_cannot_be_heard_is_replaced_and_comes_back() -> None:
         eventually(lambda: replicas[0].driver.status()["epoch"] >= epoch, "the newer epoch")
 
 
-def test_a_dead_primary_is_replaced_by_the_proof_of_its_death() -> None:
-    """A refused connect counts more than silence."""
+def test_a_crashed_leader_is_replaced_by_the_next_replica() -> None:
+    """A refused connection is stronger evidence of a crash than silence."""
     with group() as (_, replicas):
         replicas[0].transport.close()
         replicas[0].driver.stop()
@@ -123,8 +121,7 @@ def test_a_dead_primary_is_replaced_by_the_proof_of_its_death() -> None:
         eventually(change(replicas[1], 2), "a change")
 
 
-def test_holders_are_told_over_the_network() -> None:
-    """A lease is asked for and granted by the leader alone."""
+def test_a_holder_gets_a_grant_from_the_leader_over_the_memory_network() -> None:
     with group() as (network, replicas):
         assert eventually(change(replicas[0], 3), "the leader is open")
         renew = Renew("cache-0-a", "", 5.0)
@@ -138,8 +135,9 @@ def test_holders_are_told_over_the_network() -> None:
         assert holder == "cache-0-a"
 
 
-def test_calls_between_roles_end_with_an_answer_or_none() -> None:
-    """Nobody there is no answer, at once; a cut is none within the time."""
+def test_a_call_gets_a_response_only_from_a_reachable_replica() -> None:
+    """A call to a missing replica ends with None at once. A call across a partition stays
+    pending."""
     with group() as (network, replicas):
         answers: list[object] = []
         transport = replicas[1].transport

@@ -1,4 +1,4 @@
-"""Nominations of frontends reach the core by the transport, not through a service."""
+"""The transport delivers a frontend's nomination directly to the core, not to a service."""
 
 from __future__ import annotations
 
@@ -21,7 +21,9 @@ from tests.support.waiting import eventually
     [(FRONTEND, [Nominated(2, 7)], 0), (Peer("cache", 0), [], 1)],
     ids=str,
 )
-def test_only_a_frontend_nominates(sender: Peer, events: list[object], misplaced: int) -> None:
+def test_only_a_frontend_can_nominate_a_leader(
+    sender: Peer, events: list[object], misplaced: int
+) -> None:
     """The same message from another role is counted and dropped."""
     delivered: list[object] = []
 

@@ -1,4 +1,4 @@
-"""What can't be sent is counted, told, and answered: nobody waits for it without a sign."""
+"""A message that cannot be sent is counted and logged, and its caller gets an error."""
 
 from __future__ import annotations
 
@@ -57,8 +57,9 @@ def lines() -> Any:
     logger.removeHandler(handler)
 
 
-def test_a_message_that_is_too_large_is_counted_and_told_once_a_minute(lines: io.StringIO) -> None:
-    """It is tried again and again: each time counts, and the log doesn't fill."""
+def test_an_oversize_message_is_counted_each_time_and_logged_once_a_minute(
+    lines: io.StringIO,
+) -> None:
     clock = ManualClock()
     out = Outgoing(clock)  # type: ignore[arg-type]
     for _ in range(5):
@@ -70,8 +71,8 @@ def test_a_message_that_is_too_large_is_counted_and_told_once_a_minute(lines: io
     assert len(lines.getvalue().splitlines()) == 2
 
 
-def test_a_text_that_no_other_side_could_read_is_counted_and_not_raised() -> None:
-    """Half a surrogate would end the driver's thread, and with it the replica."""
+def test_an_unencodable_message_is_counted_instead_of_raising() -> None:
+    """An exception for a lone surrogate would end the driver's thread, and with it the replica."""
     out = Outgoing()
     assert (
         out.pack(Envelope("g", 0, "a", TimeoutNow(1, 1, (("\ud800", 1.0),))), "catalog-1") is None
@@ -80,18 +81,17 @@ def test_a_text_that_no_other_side_could_read_is_counted_and_not_raised() -> Non
     assert out.unsendable == 2
 
 
-def test_what_can_be_sent_is_packed() -> None:
-    """And counts for nothing."""
+def test_a_valid_message_is_packed_and_not_counted_as_unsendable() -> None:
     out = Outgoing()
     message = Envelope("g", 0, "a", StaleEpoch(1))
     assert out.pack(message, "catalog-1") == frames.pack(message)
     assert out.unsendable == 0
 
 
-def test_an_answer_that_is_too_large_becomes_one_that_says_so(
+def test_an_oversize_response_is_replaced_by_an_unavailable_error(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Whoever asked for all of a huge list hears at once that it doesn't come."""
+    """The caller learns at once that the response will not arrive."""
     monkeypatch.setattr(outgoing, "PROCESS", Outgoing())
     stream = KeptStream()
     ask = Ask(7, 1_000.0, "", QueryTopic("", "local"))
@@ -106,8 +106,8 @@ def test_an_answer_that_is_too_large_becomes_one_that_says_so(
     assert outgoing.PROCESS.unsendable == 1
 
 
-def test_a_command_that_would_fill_a_message_is_never_appended() -> None:
-    """Appended, it could reach nobody, and everything after it would wait for it for ever."""
+def test_an_oversize_command_is_never_appended_to_the_log() -> None:
+    """It could not be replicated, and every later entry would wait for it forever."""
     group = Group()
     group.play(["quiet", "group 3 command_bytes=10", "start 0 1 2", "run 100"])
     lines = group.play(["propose 0 12345678901", 'propose 0 "1234567"', "propose 0 1234567890"])

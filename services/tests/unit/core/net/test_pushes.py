@@ -1,5 +1,4 @@
-"""Messages between two groups that have no answer: over the stream that the one has opened to the
-other."""
+"""Pushes are one-way messages between two groups, sent over the stream that either has opened."""
 
 from __future__ import annotations
 
@@ -42,9 +41,9 @@ def transport(own: Peer, addresses: Addresses, delivered: list[object]) -> Strea
     return StreamTransport(identity, ("127.0.0.1", 0), connections, SYSTEM, queue(delivered))
 
 
-def test_the_catalog_pushes_over_the_stream_of_the_order_replica() -> None:
-    """It has no address of it. Nothing is there before the other side has pushed; afterwards a
-    stream that has ended is forgotten."""
+def test_the_catalog_pushes_over_the_stream_that_the_order_replica_opened() -> None:
+    """The catalog has no address for the order replica. It drops pushes until that replica has
+    pushed, and again after the stream has ended."""
     at_catalog: list[object] = []
     at_order: list[object] = []
     catalog = transport(CATALOG, {"catalog": {}}, at_catalog)
@@ -70,7 +69,7 @@ def test_the_catalog_pushes_over_the_stream_of_the_order_replica() -> None:
 
 
 @pytest.mark.parametrize("sender", [FRONTEND, Peer("cache", 0)], ids=str)
-def test_only_replicas_push(sender: Peer) -> None:
+def test_only_replicas_can_push_messages(sender: Peer) -> None:
     """The same message from another role is counted and dropped."""
     delivered: list[object] = []
     catalog = transport(CATALOG, {"catalog": {}}, delivered)
@@ -84,8 +83,7 @@ def test_only_replicas_push(sender: Peer) -> None:
     assert delivered == []
 
 
-def test_the_twin_pushes_too() -> None:
-    """To a replica of another group, if there is one."""
+def test_the_memory_transport_delivers_a_push_only_to_a_started_replica() -> None:
     network, delivered = MemoryNetwork(SYSTEM), []  # type: tuple[MemoryNetwork, list[object]]
     catalog, order = (
         MemoryTransport(network, Identity(own, "i", lambda: "g"), (0, 1), queue(delivered))

@@ -1,4 +1,4 @@
-"""Strangers at the internal port: whatever they send and however slowly, peers get in."""
+"""Unauthenticated connections to the internal port cannot block peers, whatever they send."""
 
 from __future__ import annotations
 
@@ -59,8 +59,9 @@ def ended(connection: socket.socket, word: bytes) -> bool:
         return True
 
 
-def test_one_deadline_for_a_handshake_whatever_trickles_in(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A byte now and then keeps no place."""
+def test_trickling_bytes_does_not_extend_the_handshake_deadline(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(internal_server, "HANDSHAKE_MS", 300.0)
     with listening() as listener, call_in(listener.server.port) as connection:
         bytes_left = iter(FIRST_BYTES + b" " * 4_000)
@@ -68,10 +69,10 @@ def test_one_deadline_for_a_handshake_whatever_trickles_in(monkeypatch: pytest.M
 
 
 @pytest.mark.parametrize("words", [b"", FIRST_BYTES])
-def test_a_crowd_of_strangers_keeps_no_peer_out(
+def test_idle_unauthenticated_connections_do_not_block_peers(
     monkeypatch: pytest.MonkeyPatch, words: bytes
 ) -> None:
-    """They push each other out, and don't touch the streams."""
+    """They evict each other, and never an authenticated stream."""
     monkeypatch.setattr(internal_server, "HANDSHAKE_MS", LONG_MS)
     with (
         listening() as listener,
@@ -84,8 +85,7 @@ def test_a_crowd_of_strangers_keeps_no_peer_out(
         assert connections.connected("catalog", 0)
 
 
-def test_who_comes_without_end_keeps_no_peer_out(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Also while new strangers come as fast as they can."""
+def test_a_connection_flood_does_not_block_peers(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(internal_server, "HANDSHAKE_MS", LONG_MS)
     stop = threading.Event()
 
@@ -108,8 +108,10 @@ def test_who_comes_without_end_keeps_no_peer_out(monkeypatch: pytest.MonkeyPatch
             strangers.join()
 
 
-def test_a_peer_with_too_many_streams_pushes_out_its_own(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Whoever has proved who it is gets in; a peer that is connected keeps its place."""
+def test_a_peer_with_too_many_streams_evicts_only_its_own_streams(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """A new authenticated peer is admitted, and a connected peer keeps its stream."""
     shares = descriptors.Shares(public=100, streams=4, strangers=12, health=8)
     monkeypatch.setattr(descriptors, "shares", lambda: shares)
     with contextlib.ExitStack() as stack:
@@ -128,10 +130,10 @@ def test_a_peer_with_too_many_streams_pushes_out_its_own(monkeypatch: pytest.Mon
         assert ("order-0", False) not in listener.changes
 
 
-def test_streams_whose_threads_are_slow_to_end_are_not_counted(
+def test_the_stream_limit_holds_while_evicted_streams_are_slow_to_close(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Each newcomer pushes out another one: else so many at once would stay above the bound."""
+    """Each new stream must evict a different stream, or a burst would stay above the limit."""
     shares = descriptors.Shares(public=100, streams=4, strangers=12, health=8)
     monkeypatch.setattr(descriptors, "shares", lambda: shares)
     go_on = threading.Event()
@@ -155,8 +157,8 @@ def by_hand(port: int) -> Iterator[socket.socket]:
         yield connection
 
 
-def test_a_connector_gives_up_an_acceptor_that_drips() -> None:
-    """Somebody else at a peer's address: one deadline for the whole handshake, here too."""
+def test_a_connector_times_out_on_an_acceptor_that_trickles_bytes() -> None:
+    """The connector also has a single deadline for the complete handshake."""
     near, far = socket.socketpair()
     drip = threading.Thread(target=trickle, args=(far,))
     drip.start()
@@ -193,8 +195,10 @@ class NoThreads:
         monkeypatch.setattr(threading.Thread, "start", refuse)
 
 
-def test_without_a_thread_for_a_stream_the_port_stays(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The peer dials again, and has its stream when there are threads again."""
+def test_the_server_keeps_listening_when_it_cannot_start_a_reader_thread(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """The peer reconnects, and gets a stream once threads are available again."""
     shortage = NoThreads(monkeypatch, "read-")
     with listening() as listener, dialling(listener.server.port) as connections:
         eventually(lambda: shortage.refused > 1, "two refused threads")
@@ -206,8 +210,9 @@ def test_without_a_thread_for_a_stream_the_port_stays(monkeypatch: pytest.Monkey
         )
 
 
-def test_without_a_thread_to_write_a_sender_lives(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its stream ends instead: the next one takes what is sent then."""
+def test_a_sender_reconnects_when_it_cannot_start_a_writer_thread(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     shortage = NoThreads(monkeypatch, "write-")
     gate = Gate()
     with (
@@ -269,13 +274,13 @@ NASTY = (
 
 
 @pytest.mark.parametrize("words", NASTY, ids=lambda words: str(words[:40]))
-def test_no_introduction_harms_the_acceptor(words: str | bytes) -> None:
-    """It is refused in order; the thread that accepts goes on."""
+def test_a_malformed_introduction_is_rejected_without_a_crash(words: str | bytes) -> None:
     assert accepts(framed(words)) == "refused"
 
 
-def test_a_surrogate_in_a_proof_ends_no_thread(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The next peer is let in as before."""
+def test_the_server_accepts_a_peer_after_malformed_introductions(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     fallen: list[object] = []
     monkeypatch.setattr(threading, "excepthook", fallen.append)
     with listening() as listener:
@@ -293,8 +298,7 @@ def test_a_surrogate_in_a_proof_ends_no_thread(monkeypatch: pytest.MonkeyPatch) 
 
 
 @given(st.binary(max_size=300))
-def test_any_bytes_are_refused_or_waited_for(words: bytes) -> None:
-    """None raises anything else."""
+def test_arbitrary_bytes_never_crash_the_handshake(words: bytes) -> None:
     assert accepts(words) in {"more", "refused", "left"}
 
 
@@ -311,16 +315,15 @@ json_values = st.recursive(
 
 @pytest.mark.acceptance
 @given(st.lists(json_values, max_size=6))
-def test_any_introduction_is_refused(fields: list[object]) -> None:
-    """Whatever stands in its fields: surrogates, NaN, huge numbers, nested lists."""
+def test_an_introduction_with_arbitrary_json_fields_is_rejected(fields: list[object]) -> None:
     assert accepts(framed(json.dumps(["Introduction", *fields])[:4_000])) == "refused"
 
 
 # --- permits ---
 
 
-def test_the_oldest_of_the_busiest_address_goes() -> None:
-    """One address alone can't push another one out."""
+def test_the_oldest_connection_of_the_busiest_address_is_evicted() -> None:
+    """A single address cannot evict the connections of another address."""
     permits: ConnectionPermits[str] = ConnectionPermits(4, 1_000.0)
     assert [permits.take(f"a{number}", "a", number) for number in range(3)] == [None] * 3
     assert permits.take("b0", "b", 3.0) is None

@@ -1,4 +1,4 @@
-"""Streams on loopback: who is let in, what one direction can do, and that nobody ever waits."""
+"""Streams on loopback: authentication, version negotiation, faults and non-blocking sends."""
 
 from __future__ import annotations
 
@@ -55,8 +55,7 @@ def introduced(port: int) -> tuple[socket.socket, frames.MessageAuthenticator]:
     return connection, frames.MessageAuthenticator(key, frames.FROM_CONNECTOR)
 
 
-def test_records_travel_in_both_directions() -> None:
-    """One stream carries both ways, and both ends know who is there."""
+def test_a_stream_carries_records_in_both_directions() -> None:
     answer = NotGranted(1, 2)
     with listening(handle=lambda stream, _: stream.send(answer)) as listener:
         seen: list[object] = []
@@ -86,8 +85,7 @@ def test_input_from_before_a_long_pause_is_discarded(monkeypatch):
         assert listener.records == [RENEW]
 
 
-def test_a_wrong_secret_is_refused_and_said(caplog: pytest.LogCaptureFixture) -> None:
-    """Nobody gets in without the secret, and the log says why."""
+def test_a_wrong_secret_is_rejected_and_logged_once(caplog: pytest.LogCaptureFixture) -> None:
     with (
         listening() as listener,
         dialling(listener.server.port, credentials_of([OTHER_SECRET])) as connections,
@@ -107,8 +105,9 @@ def test_a_wrong_secret_is_refused_and_said(caplog: pytest.LogCaptureFixture) ->
         ([SECRET, OTHER_SECRET], [SECRET, OTHER_SECRET]),
     ],
 )
-def test_secrets_can_be_rotated_without_a_gap(acceptor: list[str], connector: list[str]) -> None:
-    """Any secret that both have is enough."""
+def test_peers_connect_during_a_secret_rotation_if_they_share_any_secret(
+    acceptor: list[str], connector: list[str]
+) -> None:
     with (
         listening(credentials_of(acceptor)) as listener,
         dialling(listener.server.port, credentials_of(connector)) as connections,
@@ -119,7 +118,7 @@ def test_secrets_can_be_rotated_without_a_gap(acceptor: list[str], connector: li
 
 @pytest.mark.parametrize("spoil", ["replay", "alter", "oversize", "back"])
 def test_a_bad_frame_ends_the_connection_and_is_not_handled(spoil: str) -> None:
-    """Replayed, altered, too large or sent back: the stream ends before the handler sees it."""
+    """The frame is replayed, altered, too large, or reflected back to its sender."""
     with listening() as listener:
         connection, authenticator = introduced(listener.server.port)
         good = authenticator.close(frames.pack(RENEW))
@@ -142,8 +141,7 @@ def test_a_bad_frame_ends_the_connection_and_is_not_handled(spoil: str) -> None:
         eventually(lambda: listener.server.streams() == (), "no stream")
 
 
-def test_a_message_version_that_was_not_offered_is_refused_with_clear_text() -> None:
-    """A newer program that doesn't listen is told what is spoken here, on the line itself."""
+def test_an_unsupported_message_version_is_rejected_with_the_supported_range() -> None:
     with listening(speaking(2, 1)) as listener, dial(listener.server.port) as connection:
         assert isinstance(receive_record(connection), frames.Challenge)
         body = b'["Introduction",3,"frontend",0,"x",["y"]]'
@@ -163,13 +161,12 @@ def speaking(newest: int, oldest: int) -> Credentials:
     ("acceptor", "connector", "agreed"),
     [((1, 1), (2, 1), 1), ((2, 1), (1, 1), 1), ((2, 1), (2, 1), 2)],
 )
-def test_programs_of_neighbouring_versions_talk(
+def test_peers_agree_on_and_log_the_newest_common_message_version(
     acceptor: tuple[int, int],
     connector: tuple[int, int],
     agreed: int,
     caplog: pytest.LogCaptureFixture,
 ) -> None:
-    """With the newest message version that both know; both ends know which, and the log says it."""
     caplog.set_level("DEBUG", "emporium.streams")
     with (
         listening(speaking(*acceptor), handle=lambda stream, _: stream.send(RENEW)) as listener,
@@ -192,13 +189,13 @@ def test_programs_of_neighbouring_versions_talk(
         ((2, 2), (1, 1), "2 to 2.*1 to 1"),
     ],
 )
-def test_programs_without_a_common_version_do_not_talk(
+def test_peers_without_a_common_version_do_not_connect(
     acceptor: tuple[int, int],
     connector: tuple[int, int],
     said: str,
     caplog: pytest.LogCaptureFixture,
 ) -> None:
-    """Whoever dials sees it, and says once what both speak."""
+    """The connector logs both version ranges once."""
     with (
         listening(speaking(*acceptor)) as listener,
         dialling(listener.server.port, speaking(*connector)) as connections,
@@ -209,9 +206,8 @@ def test_programs_without_a_common_version_do_not_talk(
 
 
 @pytest.mark.parametrize("newest", [1, 3])
-def test_an_offer_altered_on_the_way_is_refused(newest: int) -> None:
-    """Both speak 1 to 2 and somebody in between changes that: the acceptor doesn't believe the
-    connector, who proves what it has seen."""
+def test_a_version_offer_altered_in_transit_is_rejected(newest: int) -> None:
+    """The connector's proof covers the offer that it saw, so the acceptor detects the change."""
     with listening(speaking(2, 1)) as listener, dial(listener.server.port) as connection:
         challenge = receive_record(connection)
         assert isinstance(challenge, frames.Challenge)
@@ -226,8 +222,10 @@ def test_an_offer_altered_on_the_way_is_refused(newest: int) -> None:
         assert listener.changes == []
 
 
-def test_a_stranger_at_the_address_is_not_believed(caplog: pytest.LogCaptureFixture) -> None:
-    """Settings that point to another replica are found out."""
+def test_a_connector_logs_when_another_replica_answers_at_the_address(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    """This reveals settings that point to the wrong replica."""
     listener = InternalServer(
         Peer("order", 1),
         ("127.0.0.1", 0),
@@ -242,8 +240,9 @@ def test_a_stranger_at_the_address_is_not_believed(caplog: pytest.LogCaptureFixt
     listener.close()
 
 
-def test_a_connector_that_says_nothing_is_closed(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Half-open from outside: the handshake has a time limit."""
+def test_a_silent_connector_is_closed_after_the_handshake_timeout(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr("emporium._core.net.internal_server.HANDSHAKE_MS", 50.0)
     with listening() as listener, dial(listener.server.port) as connection:
         assert isinstance(receive_record(connection), frames.Challenge)
@@ -251,8 +250,8 @@ def test_a_connector_that_says_nothing_is_closed(monkeypatch: pytest.MonkeyPatch
         assert listener.changes == []
 
 
-def test_an_acceptor_that_says_nothing_is_given_up() -> None:
-    """Half-open to the outside: a paused process accepts connections and never answers."""
+def test_a_connector_times_out_on_a_silent_acceptor_and_retries() -> None:
+    """A paused process accepts connections and never responds."""
     with socket.create_server(("127.0.0.1", 0)) as silent:
         silent.settimeout(5)
         with dialling(silent.getsockname()[1]) as connections:
@@ -263,8 +262,8 @@ def test_an_acceptor_that_says_nothing_is_given_up() -> None:
             assert not connections.connected("catalog", 0)
 
 
-def test_closing_the_server_refuses_connects_and_it_can_be_started_again() -> None:
-    """The fault hook `shutdown` looks like a death, `recover` like a new life."""
+def test_a_closed_server_refuses_connections_and_can_restart_on_its_port() -> None:
+    """The fault hook `shutdown` looks like a crash, and `recover` looks like a restart."""
     with listening() as listener:
         port = listener.server.port
         with dialling(port) as connections:
@@ -280,8 +279,9 @@ def test_closing_the_server_refuses_connects_and_it_can_be_started_again() -> No
             eventually(lambda: connections.connected("catalog", 0), "a new stream")
 
 
-def test_a_taken_port_is_a_clear_fatal_error(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Not two processes on one internal port."""
+def test_a_port_in_use_is_a_fatal_error_that_names_the_address(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr("emporium._core.net.internal_server.BIND_PATIENCE_MS", 0.0)
     with listening() as listener:
         second = InternalServer(
@@ -296,8 +296,7 @@ def test_a_taken_port_is_a_clear_fatal_error(monkeypatch: pytest.MonkeyPatch) ->
             second.start()
 
 
-def test_a_one_way_cut_cuts_one_way() -> None:
-    """What the frontend says arrives, what the catalog says doesn't, and nobody sees a loss."""
+def test_a_one_way_partition_drops_one_direction_and_keeps_the_stream_open() -> None:
 
     def answer(stream: Stream, record: object) -> None:
         assert isinstance(record, Ask)
@@ -318,8 +317,8 @@ def test_a_one_way_cut_cuts_one_way() -> None:
         assert connections.call("catalog", 0, RENEW, 1000).wait(5000)[0] == RENEW
 
 
-def test_a_repeated_frame_is_handled_twice_and_answered_once() -> None:
-    """Duplication happens above the codes: each copy is a genuine frame."""
+def test_a_duplicated_request_is_handled_twice_and_the_call_still_succeeds() -> None:
+    """Fault injection duplicates a record before authentication, so both frames are valid."""
 
     def answer(stream: Stream, record: object) -> None:
         assert isinstance(record, Ask)
@@ -333,8 +332,10 @@ def test_a_repeated_frame_is_handled_twice_and_answered_once() -> None:
         assert connections.connected("catalog", 0)
 
 
-def test_sending_never_waits_and_a_full_queue_drops(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A reader that stands still costs its sender memory up to a bound, and no time."""
+def test_sending_never_blocks_and_a_full_queue_drops_records(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """A stalled reader costs its sender a bounded amount of memory, and no time."""
     monkeypatch.setattr(streams, "QUEUE_BYTES", 200_000)
     gate = Gate()
     with (
@@ -353,9 +354,10 @@ def test_sending_never_waits_and_a_full_queue_drops(monkeypatch: pytest.MonkeyPa
         eventually(lambda: listener.records[-1] == RENEW, "the next one")
 
 
-def test_who_has_taken_a_connection_may_take_its_time(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A connect is given up after a heartbeat interval, its handshake not before four: a busy
-    machine isn't a dead one."""
+def test_the_handshake_timeout_is_four_times_the_connect_timeout(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """A busy machine that has accepted the connection must not be treated as dead."""
     waits_ms: list[float] = []
     original = Handshake.finish
 
@@ -369,10 +371,9 @@ def test_who_has_taken_a_connection_may_take_its_time(monkeypatch: pytest.Monkey
     assert 900 < waits_ms[0] <= 1_000
 
 
-def test_a_handler_that_fails_ends_its_stream_and_the_connector_comes_back(
+def test_a_handler_exception_closes_the_stream_and_the_connector_reconnects(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
-    """A fault in one handler doesn't stop the process from hearing."""
 
     def fail(_stream: Stream, record: object) -> None:
         if record == RENEW:
@@ -391,10 +392,9 @@ def test_a_handler_that_fails_ends_its_stream_and_the_connector_comes_back(
         eventually(heard_again, "a record over a new stream")
 
 
-def test_a_callback_that_fails_does_not_end_the_connector(
+def test_a_connector_reconnects_after_its_disconnect_callback_raises(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
-    """The connector goes on when a callback raises for a lost stream."""
     faults = [KeyError("unexpected")]
 
     def told(_role: str, _replica: int) -> None:
@@ -418,8 +418,8 @@ def test_a_callback_that_fails_does_not_end_the_connector(
         connections.close()
 
 
-def test_credentials_without_a_secret_prove_the_empty_one() -> None:
-    """On loopback a store may run without a secret; that opens no door to one that has one."""
+def test_a_peer_without_a_secret_cannot_connect_to_a_peer_with_a_secret() -> None:
+    """A store on loopback may run without a secret. It then uses the empty secret in its proofs."""
     with listening() as listener, dialling(listener.server.port, credentials_of([])) as connections:
         eventually(lambda: listener.server.refused, "a refusal")
         assert not connections.connected("catalog", 0)

@@ -1,4 +1,4 @@
-"""Edge cases of the catalog: digests, bounds, stamped time, which registration counts."""
+"""Edge cases of the catalog: digests, paging, limits, cluster time and order group registration."""
 
 from __future__ import annotations
 
@@ -50,8 +50,8 @@ DIGESTS = (
 LONG = "x" * (limits.TEXT_LIMIT + 1)
 
 
-def test_the_digest_of_books_depends_on_what_they_are_alone() -> None:
-    """Not on the way there: a snapshot's reader has the digest of the one who wrote it."""
+def test_the_inventory_digest_depends_only_on_the_current_items() -> None:
+    """A replica that loads a snapshot must get the digest of the replica that wrote it."""
     state = open_catalog()
     for number in range(3):
         state.apply(3 + number, take(f"r{number}"))
@@ -93,8 +93,7 @@ def pages_of(books: Inventory, topic: str = "", limit: int = 0) -> list[list[str
 
 
 @pytest.mark.parametrize("limit", [1, 2, 3, 7, 8, 9])
-def test_pages_have_every_item_once_and_in_order(limit: int) -> None:
-    """Of all items and of a topic; the last page is the one that says so."""
+def test_pages_list_every_item_once_and_in_order(limit: int) -> None:
     books = shop(8, topics=3)
     for topic in ("", "topic 0", "topic 2", "none"):
         whole = [book.item for book in books.topic(topic)]
@@ -107,8 +106,8 @@ def test_pages_have_every_item_once_and_in_order(limit: int) -> None:
 
 @pytest.mark.acceptance
 @pytest.mark.parametrize("title", ["t", '"' * 200, "東" * 200, "\U0001f600" * 200])
-def test_a_page_fits_into_a_message_whatever_its_titles(title: str) -> None:
-    """And a shop of usual size is one page."""
+def test_a_page_fits_into_a_message_even_with_long_titles(title: str) -> None:
+    """A store of ordinary size still needs only one page."""
     books = shop(20_000, title)
     pages = pages_of(books)
     assert sum(len(page) for page in pages) == 20_000
@@ -120,14 +119,13 @@ def test_a_page_fits_into_a_message_whatever_its_titles(title: str) -> None:
     assert len(pages_of(shop(400))) == 1
 
 
-def test_one_item_that_is_too_long_is_a_page_of_its_own() -> None:
-    """A list always goes on."""
+def test_an_item_above_the_page_size_limit_gets_its_own_page() -> None:
+    """Otherwise paging would make no progress."""
     assert [len(page) for page in pages_of(shop(3, "x" * LIST_BYTES))] == [1, 1, 1]
 
 
 @pytest.mark.parametrize("after", ["9", "1 "])
-def test_a_page_after_no_item_of_the_list_is_malformed(after: str) -> None:
-    """The cursor must be an item of the catalog."""
+def test_a_page_cursor_that_is_not_an_item_id_is_malformed(after: str) -> None:
     assert shop(3).page("", after, 0) is None
     state = open_catalog()
     replica = Replica(state, CatalogService(state), FakeContext())
@@ -137,8 +135,7 @@ def test_a_page_after_no_item_of_the_list_is_malformed(after: str) -> None:
     assert said.payload == Malformed("after", ANY)
 
 
-def test_the_digest_of_outcomes_is_that_of_those_that_are_kept() -> None:
-    """Nothing of what was forgotten is left in it."""
+def test_expired_outcomes_leave_no_trace_in_the_outcome_digest() -> None:
     table, young = Outcomes(), Outcomes()
     assert table.digest == 0
     table.add("a", START, ("m",), Malformed("x", "y"))
@@ -158,16 +155,15 @@ def test_the_digest_of_outcomes_is_that_of_those_that_are_kept() -> None:
     assert (table.digest, table.next_free) == (0, 0)
 
 
-def test_a_table_of_outcomes_is_full_at_its_limit() -> None:
-    """Not one before."""
+def test_the_outcome_table_is_full_exactly_at_its_limit() -> None:
     table = Outcomes(limit=2)
     for name, full in (("a", False), ("b", True)):
         table.add(name, START, ("m",), Malformed("x", "y"))
         assert table.full is full
 
 
-def test_a_change_moves_stamped_time_on() -> None:
-    """And never back: what is older than a day is forgotten by it."""
+def test_an_item_change_advances_cluster_time_and_expires_old_outcomes() -> None:
+    """Cluster time never goes back, and outcomes expire after a day."""
     state = open_catalog()
     state.apply(3, change("c1", "1", 5, None, stamp=START + 9))
     assert state.stamp == START + 9
@@ -183,10 +179,9 @@ def test_a_change_moves_stamped_time_on() -> None:
     ("price", "stock", "good"),
     [(0, 0, True), (1, 0, True), (-1, 1, False), (1, -1, False), (1.0, 1, False), (1, True, False)],
 )
-def test_first_prices_and_stocks_are_whole_numbers_from_0(
+def test_initial_prices_and_stocks_must_be_non_negative_integers(
     price: object, stock: object, *, good: bool
 ) -> None:
-    """A free item is one; a float or a boolean is no number of cents."""
     item = {"item": "1", "title": "One", "topic": "a", "price": price, "stock": stock}
     data = json.dumps({"items": [item]})
     if good:
@@ -213,14 +208,15 @@ def test_first_prices_and_stocks_are_whole_numbers_from_0(
         (ChangeItem("1", None, -limits.QUANTITY_LIMIT, "c"), ""),
     ],
 )
-def test_each_field_of_a_change_has_its_bounds(asked: ChangeItem, field: str) -> None:
-    """Each alone is enough to refuse it; at the bound it is taken."""
+def test_each_field_of_an_item_change_is_checked_against_its_limits(
+    asked: ChangeItem, field: str
+) -> None:
     problem = limits.change_problem(asked)
     assert (problem.field if problem else "") == field
 
 
-def test_another_order_group_may_begin_with_any_epoch() -> None:
-    """Epochs are compared within a group: a new one begins anew, and then the old one is out."""
+def test_a_new_order_group_registers_with_any_epoch_and_fences_the_old_group() -> None:
+    """Epochs are compared only within a group."""
     state = open_catalog()
     assert state.apply(3, register(epoch=9)).fact == OrdersRegistered(START)
     assert isinstance(state.apply(4, register(epoch=8)).fact, TakeFenced)
@@ -230,8 +226,8 @@ def test_another_order_group_may_begin_with_any_epoch() -> None:
     assert isinstance(state.apply(7, take("r1")).fact, TakeFenced)
 
 
-def test_a_change_that_finds_no_place_is_told_when_there_is_one() -> None:
-    """And its id stays free."""
+def test_an_item_change_is_overloaded_until_the_full_outcome_table_has_space() -> None:
+    """The response says how long to wait, and the idempotency key stays unused."""
     state = open_catalog()
     state.outcomes.limit = 1
     state.apply(3, change("c1", "1", 5, None))
@@ -246,15 +242,16 @@ def test_a_change_that_finds_no_place_is_told_when_there_is_one() -> None:
     ("quantity", "good"),
     [(0, False), (1, True), (limits.QUANTITY_LIMIT, True), (limits.QUANTITY_LIMIT + 1, False)],
 )
-def test_a_purchase_has_its_bounds(quantity: int, *, good: bool) -> None:
-    """Of pieces."""
+def test_a_purchase_quantity_must_be_between_one_and_the_limit(
+    quantity: int, *, good: bool
+) -> None:
     problem = limits.purchase_problem(take_stock("r1", quantity=quantity))
     assert (problem is None) is good
     assert problem is None or problem.field == "quantity"
 
 
-def test_digests_are_the_same_in_every_version() -> None:
-    """Replicas of two versions are compared by them: this one must not change unseen."""
+def test_state_digests_do_not_change_between_versions() -> None:
+    """Replicas of different versions are compared by their digests."""
     state = open_catalog()
     assert state.digest() == DIGESTS[0]
     state.apply(3, take("r1"))
@@ -266,8 +263,7 @@ def test_digests_are_the_same_in_every_version() -> None:
     assert fresh.digest() == DIGESTS[2]
 
 
-def test_the_status_says_how_full_the_memory_for_refusals_is() -> None:
-    """To a hundredth of a percent."""
+def test_the_status_reports_sales_and_how_full_the_rejection_table_is() -> None:
     state = open_catalog()
     service = CatalogService(state, refusal_bytes=3 * COST_BYTES)
     assert service.status()["last_sale_timestamp_seconds"] == 0.0
@@ -283,8 +279,8 @@ def test_the_status_says_how_full_the_memory_for_refusals_is() -> None:
     }
 
 
-def test_a_day_after_a_shop_has_sold_out_it_refuses_again() -> None:
-    """Only a command deletes old refusals, and there is none but takes to refuse."""
+def test_a_full_rejection_table_accepts_new_rejections_after_a_day() -> None:
+    """Only a command deletes old rejections, and a sold-out store has no other commands."""
     state = open_catalog()
     replica = Replica(state, CatalogService(state, refusal_bytes=2 * COST_BYTES), FakeContext())
     refused = []
@@ -299,8 +295,8 @@ def test_a_day_after_a_shop_has_sold_out_it_refuses_again() -> None:
 
 
 @pytest.mark.parametrize("primary", [-1, 0, 2])
-def test_a_change_at_a_backup_goes_to_the_primary_if_there_is_one(primary: int) -> None:
-    """Else it says that no replica leads here; who leads takes it himself."""
+def test_a_follower_forwards_an_item_change_only_if_it_knows_another_leader(primary: int) -> None:
+    """Otherwise it responds with NotLeader. A leader proposes the change itself."""
     state = open_catalog()
     backup = Replica(state, CatalogService(state), FakeContext(leading=False, leader=primary))
     backup.ask(ChangeItem("1", 5, None, "c"))
@@ -317,16 +313,15 @@ def test_a_change_at_a_backup_goes_to_the_primary_if_there_is_one(primary: int) 
 
 
 @pytest.mark.parametrize("within", [False, True])
-def test_a_data_set_is_made_of_the_items_that_it_gives(within: bool) -> None:
-    """With the edition's rule for what customers sell."""
+def test_a_data_set_preserves_its_items_and_the_sell_back_rule(within: bool) -> None:
     items = CatalogState().start(DATA)
     state = CatalogState()
     assert state.start(data_set(items, sells_within_stock=within)) == items
     assert state.sells_within_stock is within
 
 
-def test_a_reader_is_told_how_much_was_traded() -> None:
-    """Of an item, in pieces of both directions; of all, in sales."""
+def test_queries_report_the_units_traded_per_item_and_the_total_of_sales() -> None:
+    """Traded units include both purchases and sell-backs."""
     state = open_catalog()
     state.apply(3, take("r1", "2", 3))
     state.apply(4, take("r2", "2", 2, side=SELL))

@@ -1,4 +1,4 @@
-"""The routes of a catalog replica."""
+"""The HTTP routes of a catalog replica."""
 
 from __future__ import annotations
 
@@ -35,8 +35,7 @@ def make(*, faults: bool = False) -> tuple[FlaskClient, FakeReplica, FakeStore]:
     return app.test_client(), replica, store
 
 
-def test_queries_answer_as_the_seed_does() -> None:
-    """By topic and by item."""
+def test_topic_and_item_queries_respond_in_the_course_design_format() -> None:
     client, _, _ = make()
     assert client.get("/query_by_topic?topic=travel").get_json() == {
         "result": [{"item_number": "7", "title": "Spring"}]
@@ -60,7 +59,7 @@ def test_queries_answer_as_the_seed_does() -> None:
     ],
 )
 def test_an_operator_updates_cost_and_stock(query: str, price: int, stock: int) -> None:
-    """`na` leaves a field as it is."""
+    """`na` leaves a field unchanged."""
     client, _, store = make()
     answer = client.get(f"/update?{query}", headers=OPERATOR)
     assert answer.get_json() == {"result": "Success"}
@@ -69,8 +68,10 @@ def test_an_operator_updates_cost_and_stock(query: str, price: int, stock: int) 
 
 @pytest.mark.parametrize("body", [b'{"item_number":"2","stock":7}', b""])
 @pytest.mark.parametrize("query", ["?item_number=1&stock=1", ""])
-def test_a_chunked_body_of_an_update_is_read_as_a_counted_one(query: str, body: bytes) -> None:
-    """It isn't ignored. Together with a query it is refused, because the request is ambiguous."""
+def test_a_chunked_update_body_is_treated_like_a_body_with_a_content_length(
+    query: str, body: bytes
+) -> None:
+    """A body together with a query string is rejected, because the request is ambiguous."""
     client, _, store = make()
     answer = client.post(
         f"/update{query}",
@@ -84,8 +85,7 @@ def test_a_chunked_body_of_an_update_is_read_as_a_counted_one(query: str, body: 
 
 
 @pytest.mark.parametrize("headers", [{"Transfer-Encoding": "chunked"}, {"Content-Length": "2"}])
-def test_an_update_by_get_has_no_body(headers: dict[str, str]) -> None:
-    """400, and nothing changes."""
+def test_a_get_update_with_a_body_is_rejected(headers: dict[str, str]) -> None:
     client, _, store = make()
     answer = client.get(
         "/update?item_number=1&stock=1", data=b"{}", headers={**OPERATOR, **headers}
@@ -95,8 +95,7 @@ def test_an_update_by_get_has_no_body(headers: dict[str, str]) -> None:
     assert store.items["1"].stock == 3
 
 
-def test_an_update_may_be_posted_and_has_a_request_id() -> None:
-    """The operator's own, or a new one that the answer names."""
+def test_an_update_echoes_the_idempotency_key_from_its_body_or_header() -> None:
     client, _, _ = make()
     body = {"item_number": "1", "stock": "1", "request_id": "r" * 16}
     answer = client.post("/update", json=body, headers=OPERATOR)
@@ -106,8 +105,7 @@ def test_an_update_may_be_posted_and_has_a_request_id() -> None:
     assert answer.headers["Idempotency-Key"] == "k" * 16
 
 
-def test_a_null_in_an_update_keeps_the_value() -> None:
-    """It means absent, like `na`."""
+def test_a_null_in_an_update_keeps_the_current_value() -> None:
     client, _, store = make()
     price = store.items["1"].price
     body = {"item_number": "1", "cost": None, "stock": 2, "request_id": None}
@@ -115,8 +113,7 @@ def test_a_null_in_an_update_keeps_the_value() -> None:
     assert (store.items["1"].price, store.items["1"].stock) == (price, 5)
 
 
-def test_an_update_below_zero_fails() -> None:
-    """As a refusal."""
+def test_an_update_that_would_make_the_stock_negative_fails() -> None:
     client, _, _ = make()
     answer = client.get("/update?item_number=1&stock=-9", headers=OPERATOR)
     assert answer.get_json() == {"result": "Failed"}
@@ -155,8 +152,10 @@ def test_an_update_below_zero_fails() -> None:
         ("/heart_beat", 404, "not-found", ""),
     ],
 )
-def test_bad_input_names_the_field(path: str, status: int, slug: str, field: str) -> None:
-    """Every route, every field; internal messages are no routes."""
+def test_bad_input_gets_a_400_that_names_the_field_or_a_404(
+    path: str, status: int, slug: str, field: str
+) -> None:
+    """Internal messages have no routes."""
     client, replica, _ = make()
     assert is_problem(client.get(path, headers=OPERATOR), status, slug, field)
     assert replica.up
@@ -174,8 +173,9 @@ def test_bad_input_names_the_field(path: str, status: int, slug: str, field: str
         ("DELETE", "/v1/faults"),
     ],
 )
-def test_operators_routes_need_the_token_unless_faults_are_on(method: str, path: str) -> None:
-    """401 without it."""
+def test_operator_routes_need_the_token_unless_fault_injection_is_on(
+    method: str, path: str
+) -> None:
     client, replica, store = make()
     assert is_problem(client.open(path, method=method), 401, "unauthorized")
     assert replica.up
@@ -184,8 +184,7 @@ def test_operators_routes_need_the_token_unless_faults_are_on(method: str, path:
     assert open_client.open(path, method=method).status_code != 401
 
 
-def test_shut_down_nothing_public_answers_until_it_has_recovered() -> None:
-    """And both hooks say Succeed."""
+def test_public_routes_return_503_between_shutdown_and_recover() -> None:
     client, replica, _ = make(faults=True)
     assert client.get("/shutdown").get_json() == {"result": "Succeed"}
     for path in ("/query_by_item?item_number=1", "/query_by_topic?topic=travel", "/v1/status"):
@@ -198,8 +197,8 @@ def test_shut_down_nothing_public_answers_until_it_has_recovered() -> None:
 
 
 @pytest.mark.parametrize("hook", ["/shutdown", "/recover"])
-def test_the_fault_hooks_are_refused_while_rows_are_copied(hook: str) -> None:
-    """They would wait for minutes, and then stop the replica that has just begun."""
+def test_the_fault_hooks_are_rejected_while_the_replica_copies_rows(hook: str) -> None:
+    """They would wait for minutes, and then stop the replica that has just started."""
     client, replica, _ = make(faults=True)
     replica.starting = "copies the rows of catalog-1"
     assert is_problem(client.get(hook), 503, "not-serving")
@@ -207,8 +206,7 @@ def test_the_fault_hooks_are_refused_while_rows_are_copied(hook: str) -> None:
     assert not replica.activity
 
 
-def test_a_replica_that_doesnt_recover_in_time_says_so() -> None:
-    """503."""
+def test_recover_returns_503_if_the_replica_does_not_recover_in_time() -> None:
     client, replica, _ = make(faults=True)
     client.get("/shutdown")
     replica.recovers = False
@@ -216,16 +214,14 @@ def test_a_replica_that_doesnt_recover_in_time_says_so() -> None:
 
 
 @pytest.mark.parametrize("path", ["/shutdown", "/recover", "/update?item_number=1&stock=1"])
-def test_head_does_nothing(path: str) -> None:
-    """405."""
+def test_a_head_request_to_a_mutating_route_gets_405_and_changes_nothing(path: str) -> None:
     client, replica, store = make(faults=True)
     assert client.head(path).status_code == 405
     assert replica.up
     assert store.items["1"].stock == 3
 
 
-def test_an_update_elsewhere_gets_a_hint() -> None:
-    """421, and nothing was done."""
+def test_an_update_at_a_non_leader_gets_421_with_a_leader_hint() -> None:
     client, replica, _ = make(faults=True)
     replica.rule = lambda _role, _replica, _payload: NotLeader(2, 4)
     answer = client.get("/update?item_number=1&stock=1")
@@ -233,8 +229,8 @@ def test_an_update_elsewhere_gets_a_hint() -> None:
     assert (answer.get_json()["hint"], answer.get_json()["definite"]) == (2, True)
 
 
-def test_what_cant_be_answered_is_a_503() -> None:
-    """A read definitely, an update with its request id."""
+def test_an_unavailable_read_and_an_unanswered_update_get_503() -> None:
+    """The outcome of the update is unknown, so the response includes its idempotency key."""
     client, replica, _ = make(faults=True)
     replica.rule = lambda _role, _replica, _payload: Unavailable("no majority")
     assert is_problem(client.get("/query_by_item?item_number=1"), 503, "not-serving")
@@ -244,8 +240,7 @@ def test_what_cant_be_answered_is_a_503() -> None:
     assert len(answer.get_json()["request_id"]) == 32
 
 
-def test_the_digest_has_its_fields() -> None:
-    """For `verify`."""
+def test_the_digest_route_returns_the_fields_that_verify_needs() -> None:
     client, _, _ = make(faults=True)
     told = client.get("/v1/digest").get_json()
     assert told == {
@@ -260,8 +255,7 @@ def test_the_digest_has_its_fields() -> None:
     }
 
 
-def test_faults_are_set_shown_and_cleared() -> None:
-    """One rule, or a list of cuts."""
+def test_fault_rules_can_be_set_listed_and_cleared() -> None:
     client, replica, _ = make(faults=True)
     assert client.post("/v1/faults", json={"to": "catalog-1", "loss": 0.5}).status_code == 200
     told = client.post("/v1/faults", json={"cut": ["order-0", "*"]}).get_json()
@@ -271,8 +265,7 @@ def test_faults_are_set_shown_and_cleared() -> None:
     assert replica.faults.rules == []
 
 
-def test_a_disk_delay_needs_no_peer() -> None:
-    """It reaches the fault table."""
+def test_a_disk_delay_can_be_set_without_naming_a_peer() -> None:
     client, replica, _ = make(faults=True)
     assert client.post("/v1/faults", json={"disk_delay_ms": 400, "to": None}).status_code == 200
     assert replica.faults.rules == [{"disk_delay_ms": 400}]
@@ -295,15 +288,13 @@ def test_a_disk_delay_needs_no_peer() -> None:
         ([], "body"),
     ],
 )
-def test_a_bad_fault_names_the_field(body: Any, field: str) -> None:
-    """Every field."""
+def test_an_invalid_fault_rule_gets_a_400_that_names_the_field(body: Any, field: str) -> None:
     client, replica, _ = make(faults=True)
     assert is_problem(client.post("/v1/faults", json=body), 400, "bad-request", field)
     assert replica.faults.rules == []
 
 
-def test_bodies_where_none_belongs_are_refused() -> None:
-    """Instead of being ignored."""
+def test_a_route_that_takes_no_body_rejects_a_request_with_a_body() -> None:
     client, replica, _ = make(faults=True)
     assert is_problem(client.post("/shutdown", json={}), 400, "bad-request", "body")
     assert is_problem(client.delete("/v1/faults", json={}), 400, "bad-request", "body")

@@ -1,4 +1,4 @@
-"""The catalog's service: who is answered what, and when."""
+"""The catalog service: its responses to writes and reads, and the ledger stream."""
 
 from __future__ import annotations
 
@@ -103,8 +103,8 @@ def take(replica: Replica, request_id: str, item: str = "1", **changes: Any) -> 
     return answer(replica).payload
 
 
-def test_a_take_is_decided_when_it_is_applied() -> None:
-    """Nothing is said before. A refusal waits until its index is visible, as a sale does."""
+def test_a_stock_deduction_is_answered_only_after_it_is_applied() -> None:
+    """Like a sale, a rejection waits until its index is visible."""
     replica = catalog()
     request(replica, take_stock("r1"))
     assert not replica.context.said
@@ -124,8 +124,8 @@ def test_a_take_is_decided_when_it_is_applied() -> None:
     assert said.index == replica.context.applied == 4
 
 
-def test_a_repeat_is_answered_from_the_state_and_waits_for_the_release() -> None:
-    """No second entry, no second stock check, and nothing told above the visible index."""
+def test_a_retry_gets_the_stored_outcome_without_a_new_log_entry() -> None:
+    """The stock is not checked again, and the response waits until its index is visible."""
     replica = catalog()
     first = take(replica, "r1")
     replica.context.activity.clear()
@@ -139,8 +139,8 @@ def test_a_repeat_is_answered_from_the_state_and_waits_for_the_release() -> None
     assert not replica.context.activity
 
 
-def test_a_command_carries_the_later_of_stamp_and_clock() -> None:
-    """A leader with a slow clock doesn't turn stamped time back."""
+def test_a_command_carries_the_later_of_cluster_time_and_the_leader_clock() -> None:
+    """A leader with a slow clock does not turn cluster time back."""
     replica = catalog(clock=START - 5)
     sold = take(replica, "r1")
     assert sold.sale.stamp == START
@@ -148,8 +148,7 @@ def test_a_command_carries_the_later_of_stamp_and_clock() -> None:
     assert take(replica, "r2").sale.stamp == START + 9
 
 
-def test_who_does_not_leader_says_who_does() -> None:
-    """Takes, changes and registrations; nothing is proposed."""
+def test_a_follower_rejects_writes_and_names_the_leader() -> None:
     replica = catalog(leading=False, leader=2, epoch=7)
     asked = (
         take_stock("r1"),
@@ -163,8 +162,8 @@ def test_who_does_not_leader_says_who_does() -> None:
 
 
 @pytest.mark.parametrize("payload", [TakeRefused("out_of_stock"), NotLeader(1, 8), None])
-def test_a_backup_passes_a_change_on_once_and_relays_the_answer(payload: object) -> None:
-    """The primary gets it marked as forwarded; a lost call leaves the outcome unknown."""
+def test_a_follower_forwards_an_item_change_and_relays_the_response(payload: object) -> None:
+    """The change is marked as forwarded. If the call is lost, the outcome is unknown."""
     replica = catalog(leading=False, leader=2, epoch=7)
     change = ChangeItem("1", 5, None, "c")
     replica.ask(change)
@@ -195,16 +194,16 @@ def test_an_item_write_is_forwarded_only_once() -> None:
         ("unknown", OutcomeUnknown("r1")),
     ],
 )
-def test_a_proposal_that_comes_to_nothing_says_so(status: str, expected: object) -> None:
-    """Definite where it is, unknown where it may still happen."""
+def test_a_failed_proposal_gets_the_matching_error_response(status: str, expected: object) -> None:
+    """The error is definite unless the entry may still be committed."""
     replica = catalog()
     request(replica, take_stock("r1"))
     replica.refuse(status)
     assert answer(replica).payload == expected
 
 
-def test_a_deadline_answers_unknown_and_the_entry_may_still_come() -> None:
-    """The client gets one reply, and the late answer of the core is dropped."""
+def test_a_timed_out_deduction_has_an_unknown_outcome_and_may_still_commit() -> None:
+    """The client gets one reply, and the core's late response is dropped."""
     replica = catalog()
     request(replica, take_stock("r1", deadline_stamp=replica.context.clock + 2_000))
     assert replica.service.wake_at() == replica.context.now + 2_000
@@ -216,8 +215,8 @@ def test_a_deadline_answers_unknown_and_the_entry_may_still_come() -> None:
     assert replica.machine.ledger.length == 1  # type: ignore[attr-defined]
 
 
-def test_a_sell_and_a_change_have_no_stock_check() -> None:
-    """Only a buy logs `query_by_item`; the change logs its own update."""
+def test_only_a_purchase_logs_a_stock_check_in_the_activity_log() -> None:
+    """A sell-back and an item change log only their updates."""
     replica = catalog()
     take(replica, "s1", side=SELL)
     replica.ask(ChangeItem("2", 1500, 3, "c1"))
@@ -230,8 +229,7 @@ def test_a_sell_and_a_change_have_no_stock_check() -> None:
     assert answer(replica).payload == said.payload
 
 
-def test_nonsense_is_refused_before_it_gets_into_the_log() -> None:
-    """Each with the field's name."""
+def test_a_malformed_request_is_rejected_before_it_is_proposed() -> None:
     replica = catalog()
     cases: list[tuple[object, str]] = [
         (take_stock("r1", quantity=0), "quantity"),
@@ -251,9 +249,9 @@ def test_nonsense_is_refused_before_it_gets_into_the_log() -> None:
     assert not replica.context.proposed
 
 
-def test_where_the_memory_for_refusals_is_used_up_new_ids_stay_free() -> None:
-    """What would be refused costs no entry and no place, and is told when there is one again: the
-    oldest refusal ends a day after it. Old ids, sales and the operator go on."""
+def test_a_full_rejection_table_answers_overloaded_instead_of_a_new_rejection() -> None:
+    """The idempotency key stays unused, and the response says when the oldest rejection expires.
+    Retries, sales and item changes still work."""
     state = open_catalog()
     replica = Replica(state, CatalogService(state, refusal_bytes=2 * COST_BYTES), FakeContext())
     first = replica.context.clock
@@ -275,8 +273,7 @@ def test_where_the_memory_for_refusals_is_used_up_new_ids_stay_free() -> None:
     assert isinstance(take(replica, "r3", "3"), StockTaken)
 
 
-def test_a_shop_whose_customers_only_buy_takes_nothing_back() -> None:
-    """An order replica's request is refused like any other."""
+def test_a_buy_only_store_rejects_a_sell_back_as_malformed() -> None:
     state = open_catalog()
     replica = Replica(state, CatalogService(state, sides=("buy",)), FakeContext())
     request(replica, take_stock("r1", side=SELL))
@@ -286,8 +283,8 @@ def test_a_shop_whose_customers_only_buy_takes_nothing_back() -> None:
     assert not replica.context.proposed
 
 
-def test_the_table_of_open_questions_is_bounded() -> None:
-    """Beyond it requests are refused at once; it empties with the deadlines."""
+def test_the_number_of_pending_requests_is_bounded() -> None:
+    """Further requests are rejected at once, until the pending requests time out."""
     replica = catalog()
     for number in range(OPEN_LIMIT):
         request = Request(number, QueryItem("1", "local"), 1_100.0)
@@ -303,9 +300,9 @@ def test_the_table_of_open_questions_is_bounded() -> None:
 # --- the ledger feed ---
 
 
-def test_a_copy_of_a_take_does_nothing() -> None:
-    """The network brings a message twice, and there is room for one of the two. The customer hears
-    "surely not done" only if neither sells. Another take is decided by itself."""
+def test_a_duplicated_deduction_message_is_not_proposed_again() -> None:
+    """Otherwise the duplicate could sell after the customer was told of a definite failure. A retry
+    under a new message number is decided separately."""
     replica = catalog()
     request = RequestTake(next(NUMBERS), take_stock("r1"))
     replica.receive(request, role="order", replica=1)
@@ -332,8 +329,8 @@ def sell(replica: Replica, *names: str) -> None:
     replica.commit()
 
 
-def test_who_follows_gets_the_sales_of_a_step_together() -> None:
-    """With the length and a stamp; nothing while there is none. Another replica gets nothing."""
+def test_a_ledger_subscriber_gets_the_sales_of_one_step_in_one_message() -> None:
+    """Nothing is sent while there are no sales, or to a replica that has not subscribed."""
     replica = catalog()
     replica.receive(FollowLedger(0), role="order", replica=2)
     assert not replica.context.pushes
@@ -347,7 +344,7 @@ def test_who_follows_gets_the_sales_of_a_step_together() -> None:
 
 
 def test_no_sale_above_the_visible_index_is_sent() -> None:
-    """Applied isn't enough: a holder may still answer from an older copy."""
+    """Applying a sale is not enough: a lease holder may still serve an older cache entry."""
     replica = catalog(visible_index=2)
     replica.receive(FollowLedger(0), role="order")
     sell(replica, "r1", "r2")
@@ -359,8 +356,8 @@ def test_no_sale_above_the_visible_index_is_sent() -> None:
         assert (part.after, len(part.sales), part.length) == (index - 3, 1, index - 2)
 
 
-def test_a_follower_renews_its_wish() -> None:
-    """After so many sales, and after a while. One from before the ledger gets it from sale 1 on."""
+def test_a_ledger_subscription_must_be_renewed_after_a_sale_or_time_limit() -> None:
+    """A subscription from before the start of the ledger begins at sale 1."""
     state = open_catalog(json.dumps({"items": [_item(1_000)], "ledger_chain": "b"}))
     replica = Replica(state, CatalogService(state))
     sell(replica, *(f"r{number}" for number in range(FOLLOWED_SALES + 9)))
@@ -381,8 +378,8 @@ def _item(stock: int) -> dict[str, object]:
     return {"item": "1", "title": "One", "topic": "a", "price": 1, "stock": stock}
 
 
-def test_only_a_leader_sends_the_ledger_and_only_to_a_few() -> None:
-    """With its leadership the followers end, too."""
+def test_only_a_leader_streams_the_ledger_and_to_a_limited_number_of_replicas() -> None:
+    """Subscriptions end when the leader steps down."""
     replica = catalog()
     for number in range(FOLLOWERS_LIMIT + 1):
         replica.receive(FollowLedger(0), role="order", replica=number)
@@ -399,8 +396,8 @@ def test_only_a_leader_sends_the_ledger_and_only_to_a_few() -> None:
 # --- reads ---
 
 
-def test_a_linearizable_read_waits_for_the_release_of_what_it_saw() -> None:
-    """The view names the applied index at which it was read; the lower levels may be early."""
+def test_only_a_linearizable_read_waits_until_its_index_is_visible() -> None:
+    """The response names the applied index at which the item was read."""
     replica = catalog(leading=False)
     for level, held in (("linearizable", True), ("local", False), ("primary", False)):
         replica.ask(QueryItem("2", level))
@@ -414,8 +411,7 @@ def test_a_linearizable_read_waits_for_the_release_of_what_it_saw() -> None:
     assert replica.context.activity == ["query_by_item,2"] * 3
 
 
-def test_a_topic_is_matched_exactly_and_no_topic_means_all() -> None:
-    """In the data set's order."""
+def test_a_topic_is_matched_exactly_and_an_empty_topic_lists_all_items() -> None:
     replica = catalog()
     found: dict[str, list[str]] = {}
     for topic in ("a", "b", "", "A", "a "):
@@ -428,8 +424,8 @@ def test_a_topic_is_matched_exactly_and_no_topic_means_all() -> None:
     assert replica.context.activity[0] == "query_by_topic,a"
 
 
-def test_a_read_that_no_majority_confirms_is_unavailable() -> None:
-    """Said by the core, or by the clock; no operation line for it."""
+def test_a_read_that_no_majority_confirms_fails_and_is_not_logged() -> None:
+    """The failure comes from the core or from the request's deadline."""
     replica = catalog()
     for status, expected in (
         (
@@ -447,16 +443,15 @@ def test_a_read_that_no_majority_confirms_is_unavailable() -> None:
     assert not replica.context.activity
 
 
-def test_a_missing_item_is_missing_at_an_index() -> None:
-    """So that the answer can be ordered, too."""
+def test_a_missing_item_response_carries_the_index_of_the_read() -> None:
+    """The index lets this response be ordered like any other."""
     replica = catalog()
     replica.ask(QueryItem("9", "linearizable"))
     replica.confirm()
     assert answer(replica).payload == ItemMissing("9", 2)
 
 
-def test_an_outcome_is_found_by_its_request_id() -> None:
-    """A sale, a refusal, nothing; always a linearizable read."""
+def test_an_outcome_is_found_by_its_idempotency_key_with_a_linearizable_read() -> None:
     replica = catalog()
     sold = take(replica, "r1")
     take(replica, "r2", "3")
@@ -471,8 +466,7 @@ def test_an_outcome_is_found_by_its_request_id() -> None:
         assert answer(replica).payload == expected
 
 
-def test_a_registration_is_an_entry() -> None:
-    """Answered when it is applied."""
+def test_an_order_group_registration_is_committed_through_the_log() -> None:
     state = CatalogState()
     state.start(json.dumps({"items": [_item(1)], "ledger_chain": ""}))
     replica = Replica(state, CatalogService(state))
@@ -482,8 +476,7 @@ def test_a_registration_is_an_entry() -> None:
     assert state.order_group == ORDERS
 
 
-def test_the_digest_is_told_by_every_replica_at_once() -> None:
-    """With the books by item."""
+def test_a_follower_returns_its_digest_and_item_totals_immediately() -> None:
     replica = catalog(leading=False)
     replica.ask(AskDigest())
     payload = answer(replica).payload
@@ -499,8 +492,7 @@ def test_the_digest_is_told_by_every_replica_at_once() -> None:
     }
 
 
-def test_a_follower_that_is_gone_makes_room() -> None:
-    """Its last wish has run out."""
+def test_an_expired_ledger_subscription_frees_its_slot() -> None:
     replica = catalog()
     for number in range(FOLLOWERS_LIMIT):
         replica.receive(FollowLedger(0), role="order", replica=number)

@@ -1,4 +1,4 @@
-"""The catalog's rule: what a committed command does."""
+"""The catalog's state machine: the effect of each committed command."""
 
 from __future__ import annotations
 
@@ -75,8 +75,7 @@ def check_roundtrip(state: CatalogState) -> None:
     assert other.digest() == state.digest()
 
 
-def test_a_take_gives_the_sale_its_number_price_and_chain() -> None:
-    """The first sale is number 1, at the item's price, on the chain's base."""
+def test_a_stock_deduction_records_a_sale_with_number_price_and_chain_hash() -> None:
     state = open_catalog()
     outcome = state.apply(3, take("r1", "2", 2, START + 7))
     assert isinstance(outcome.fact, StockTaken)
@@ -88,8 +87,8 @@ def test_a_take_gives_the_sale_its_number_price_and_chain() -> None:
     assert stock(state, "2") == 3
 
 
-def test_the_same_id_gives_the_same_sale_and_another_purchase_is_a_conflict() -> None:
-    """A repeat changes nothing; item, quantity and side are the fingerprint."""
+def test_a_retry_returns_the_same_sale_and_a_reused_key_is_a_conflict() -> None:
+    """A purchase's fingerprint is its item, quantity and side."""
     state = open_catalog()
     first = state.apply(3, take("r1"))
     before = whole(state)
@@ -100,8 +99,7 @@ def test_the_same_id_gives_the_same_sale_and_another_purchase_is_a_conflict() ->
     assert whole(state) == before
 
 
-def test_a_refusal_is_an_outcome_even_after_a_restock() -> None:
-    """Attempt 1 was refused, so attempt 2 is, although there is stock now."""
+def test_a_retry_of_a_rejected_purchase_is_rejected_even_after_a_restock() -> None:
     state = open_catalog()
     assert state.apply(3, take("r1", "3")).fact == TakeRefused("out_of_stock")
     assert state.apply(4, take("r2", "9")).fact == TakeRefused("unknown_item")
@@ -111,16 +109,16 @@ def test_a_refusal_is_an_outcome_even_after_a_restock() -> None:
     assert state.apply(8, take("r1", "3", 2)).fact == TakeConflict()
 
 
-def test_two_takes_of_the_last_copy_in_the_log_sell_it_once() -> None:
-    """The log's order decides, not the proposer."""
+def test_competing_purchases_never_sell_more_than_the_stock() -> None:
+    """The order in the log decides which purchases succeed."""
     state = open_catalog()
     facts = [state.apply(3 + n, take(f"r{n}")).fact for n in range(5)]
     assert [type(fact) for fact in facts] == [StockTaken] * 3 + [TakeRefused] * 2
     assert state.ledger.length == 3
 
 
-def test_a_fenced_take_leaves_nothing_but_its_stamp() -> None:
-    """Another group, an older epoch, or a stamp past the deadline: the id stays free."""
+def test_a_fenced_deduction_only_advances_cluster_time() -> None:
+    """Another group, an older epoch or a missed deadline leaves the idempotency key unused."""
     state = open_catalog()
     state.apply(3, register(epoch=4))
     late = take("r1", stamp=START + 50, order_epoch=4, deadline_stamp=START + 49)
@@ -133,22 +131,19 @@ def test_a_fenced_take_leaves_nothing_but_its_stamp() -> None:
     assert isinstance(state.apply(7, take("r1", order_epoch=4)).fact, StockTaken)
 
 
-def test_no_take_before_an_order_group_is_registered() -> None:
-    """A catalog without an registered order group fences all takes, also those of no group."""
+def test_all_deductions_are_fenced_until_an_order_group_registers() -> None:
     state = CatalogState()
     state.start(DATA)
     assert state.apply(2, take("r1")).fact == TakeFenced("group", START)
     assert state.apply(3, take("r1", order_group="")).fact == TakeFenced("group", START)
 
 
-def test_a_take_exactly_at_its_deadline_is_in_time() -> None:
-    """Past the deadline means later than it."""
+def test_a_deduction_exactly_at_its_deadline_succeeds() -> None:
     state = open_catalog()
     assert isinstance(state.apply(3, take("r1", deadline_stamp=START)).fact, StockTaken)
 
 
-def test_the_stamp_never_goes_back() -> None:
-    """Stamped time is the maximum of all stamps."""
+def test_cluster_time_never_goes_back() -> None:
     state = open_catalog()
     state.apply(3, take("r1", stamp=START + 100))
     outcome = state.apply(4, take("r2", stamp=START + 1))
@@ -157,8 +152,7 @@ def test_the_stamp_never_goes_back() -> None:
     assert state.stamp == START + 100
 
 
-def test_refusals_age_out_after_a_day_of_stamped_time_and_sales_never() -> None:
-    """23 h 59 later the refusal stands, at 24 h it is forgotten; the sale is not."""
+def test_rejections_expire_after_a_day_of_cluster_time_and_sales_never_expire() -> None:
     state = open_catalog()
     deadline: dict[str, Any] = {"deadline_stamp": START + 10 * KEEP_MS}
     state.apply(3, take("r1", "3"))
@@ -173,8 +167,7 @@ def test_refusals_age_out_after_a_day_of_stamped_time_and_sales_never() -> None:
     check_roundtrip(state)
 
 
-def test_a_sell_gives_stock_back_under_a_sale_of_its_own() -> None:
-    """Sells are sales: numbered, with side sell, never out of stock."""
+def test_a_sell_back_adds_stock_and_is_recorded_as_a_sale() -> None:
     state = open_catalog()
     outcome = state.apply(3, take("s1", "3", 4, side=SELL))
     assert isinstance(outcome.fact, StockTaken)
@@ -185,8 +178,8 @@ def test_a_sell_gives_stock_back_under_a_sale_of_its_own() -> None:
     check_books(state)
 
 
-def test_a_bazaar_may_refuse_to_buy_back_more_than_it_has() -> None:
-    """As seed 002 does; the rule is in the data set, and stays in the state."""
+def test_a_store_can_reject_a_sell_back_that_exceeds_its_current_stock() -> None:
+    """Course design 002 requires this. The rule comes from the data set and survives a restart."""
     state = CatalogState()
     state.start(DATA[:-1] + ', "sells_within_stock": true}')
     for each in (state, restarted(state)):
@@ -195,8 +188,8 @@ def test_a_bazaar_may_refuse_to_buy_back_more_than_it_has() -> None:
         assert isinstance(each.apply(4, take("s2", "1", 3, side=SELL)).fact, StockTaken)
 
 
-def test_a_change_sets_the_price_and_restocks_once_per_id() -> None:
-    """A repeat gives the first answer; another change under the id is a conflict."""
+def test_an_item_change_is_applied_once_per_idempotency_key() -> None:
+    """A retry gets the first response, and a different change with the same key is a conflict."""
     state = open_catalog()
     outcome = state.apply(3, change("c1", "1", 1234, 5))
     assert isinstance(outcome.fact, ItemChanged)
@@ -215,8 +208,7 @@ def test_a_change_sets_the_price_and_restocks_once_per_id() -> None:
     check_books(state)
 
 
-def test_a_sale_keeps_the_price_of_its_moment() -> None:
-    """A repeat after a change of price tells the old price."""
+def test_a_retry_after_a_price_change_returns_the_original_price() -> None:
     state = open_catalog()
     state.apply(3, take("r1"))
     state.apply(4, change("c1", "1", 9, None))
@@ -226,8 +218,8 @@ def test_a_sale_keeps_the_price_of_its_moment() -> None:
     assert (repeated.sale.price, fresh.sale.price) == (1000, 9)
 
 
-def test_a_registration_fences_older_leaders_and_former_groups() -> None:
-    """A new group enters when it has the whole ledger; the old one never comes back."""
+def test_a_registration_fences_older_epochs_and_former_order_groups() -> None:
+    """A new group can register only with the complete ledger, and the old group cannot return."""
     state = open_catalog()
     state.apply(3, take("r1"))
     chain = state.ledger.chain
@@ -245,8 +237,8 @@ def test_a_registration_fences_older_leaders_and_former_groups() -> None:
     check_roundtrip(state)
 
 
-def test_an_invalid_command_stops_the_replica() -> None:
-    """The state is unchanged."""
+def test_an_invalid_command_raises_and_leaves_the_state_unchanged() -> None:
+    """The exception stops the replica."""
     state = open_catalog()
     before = whole(state)
     deep = "[" * 100_000
@@ -271,14 +263,13 @@ def test_an_invalid_command_stops_the_replica() -> None:
     assert whole(state) == before
 
 
-def test_init_lines_are_those_of_the_seeds_file() -> None:
-    """Number, stock, whole cost, topic, title."""
+def test_initial_items_are_logged_in_the_course_design_format() -> None:
+    """The fields are item number, stock, cost, topic and title."""
     lines = [line_of(item) for item in CatalogState().start(DATA)]
     assert lines == ["init,1,3,10,a,One", "init,2,5,20.50,a,Two", "init,3,0,0.05,b,Three"]
 
 
-def test_a_data_set_that_makes_no_sense_is_refused() -> None:
-    """The start says what is wrong; nothing is half loaded silently."""
+def test_an_invalid_data_set_is_rejected() -> None:
     items = json.loads(DATA)["items"]
     for data in (
         "",
@@ -294,8 +285,7 @@ def test_a_data_set_that_makes_no_sense_is_refused() -> None:
             CatalogState().start(data)
 
 
-def test_a_snapshot_that_was_tampered_with_is_refused() -> None:
-    """A sale out of sequence, a book that doesn't balance."""
+def test_an_inconsistent_snapshot_is_rejected() -> None:
     state = open_catalog()
     state.apply(3, take("r1"))
     state.apply(4, take("r2"))
@@ -315,8 +305,8 @@ def test_a_snapshot_that_was_tampered_with_is_refused() -> None:
         CatalogState().resume("no json")
 
 
-def test_broken_books_stop_the_replica() -> None:
-    """An impossible state raises: it must not go on."""
+def test_negative_stock_or_a_ledger_gap_raises_an_error() -> None:
+    """A replica must not continue from an impossible state."""
     state = open_catalog()
     book = state.inventory.get("1")
     assert book is not None
@@ -327,8 +317,8 @@ def test_broken_books_stop_the_replica() -> None:
         empty.load([[2, "r", "1", 1, "buy", 1, 1, "c", 3]])
 
 
-def test_a_backup_starts_a_new_group_with_the_same_ledger() -> None:
-    """The chain is kept, log indexes begin anew, the ids are still known."""
+def test_a_group_restored_from_a_backup_keeps_its_ledger_and_idempotency_keys() -> None:
+    """The hash chain is kept, while log indexes start again."""
     state = open_catalog()
     sold = state.apply(300, take("r1")).fact
     state.apply(301, take("r2", "3"))
@@ -342,8 +332,7 @@ def test_a_backup_starts_a_new_group_with_the_same_ledger() -> None:
     assert restored.apply(3, take("r2", "3")).fact == TakeRefused("out_of_stock")
 
 
-def test_the_chains_base_is_given_or_made_from_the_data_set() -> None:
-    """Two data sets have two bases; a given text wins."""
+def test_the_base_of_the_hash_chain_is_given_or_derived_from_the_data_set() -> None:
     states = [CatalogState(), CatalogState(), CatalogState()]
     given = json.dumps({"items": [], "ledger_chain": "given"})
     for state, data in zip(states, (DATA, json.dumps({"items": []}), given), strict=True):
@@ -352,8 +341,8 @@ def test_the_chains_base_is_given_or_made_from_the_data_set() -> None:
     assert states[2].ledger.base == "given"
 
 
-def test_the_ledger_knows_whose_past_it_holds() -> None:
-    """Number and chain must both be right; who has nothing is at home anywhere."""
+def test_the_ledger_recognizes_its_history_by_row_number_and_chain_hash() -> None:
+    """An empty history without a hash matches every ledger."""
     ledger = Ledger(CatalogState().rows, "base")
     sales = sales_of(5)
     for index, sale in enumerate(sales):
@@ -430,9 +419,8 @@ def word_of(fact: object) -> str:
 
 
 @pytest.mark.parametrize("seed", sampled(range(20), 4))
-def test_random_commands_do_what_the_dumb_model_says(seed: int) -> None:
-    """300 commands over few ids and items, a restore in the middle of everything, equal digests
-    at every point."""
+def test_random_commands_give_the_same_results_as_a_reference_model(seed: int) -> None:
+    """A replica that restarts at random points keeps the digest of one that never restarts."""
     chance = random.Random(seed)
     state, twin, model = open_catalog(), open_catalog(), Model()
     for index in range(3, 303):
@@ -468,8 +456,7 @@ def test_random_commands_do_what_the_dumb_model_says(seed: int) -> None:
     ]
 
 
-def test_a_restore_at_every_point_gives_the_same_end() -> None:
-    """Whatever the point at which a replica restarts from a snapshot, it ends equal."""
+def test_a_restart_from_a_snapshot_at_any_point_gives_the_same_final_state() -> None:
     chance = random.Random(7)
     commands = [register()]
     for number in range(40):

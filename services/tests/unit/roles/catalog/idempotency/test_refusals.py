@@ -1,4 +1,4 @@
-"""Refused purchases and their memory: each is kept for a day and blocks no other purchase."""
+"""Rejected purchases are remembered for a day, and block no other purchase."""
 
 from __future__ import annotations
 
@@ -26,8 +26,7 @@ from tests.unit.roles.catalog.test_catalog_state import check_books, check_round
 
 
 @pytest.mark.slow
-def test_no_number_of_refusals_stands_in_the_operators_way() -> None:
-    """Fifty thousand refusals later an item is restocked and sold; each of them still stands."""
+def test_many_stored_rejections_block_neither_a_restock_nor_a_sale() -> None:
     state = open_catalog()
     for number in range(50_001):
         assert state.apply(3, take(f"r{number}", "3")).fact == TakeRefused("out_of_stock")
@@ -38,10 +37,10 @@ def test_no_number_of_refusals_stands_in_the_operators_way() -> None:
     check_roundtrip(state)
 
 
-def test_a_full_table_of_changes_says_when_there_is_a_place_again(
+def test_a_full_table_of_item_changes_reports_when_to_retry(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """The operator's own table is bounded, too: the oldest change leaves it after a day."""
+    """The oldest change expires after a day."""
     monkeypatch.setattr(outcomes_module.Outcomes.__init__, "__defaults__", (1,))
     state = open_catalog()
     state.apply(3, change("c1", "3", None, 1))
@@ -51,9 +50,8 @@ def test_a_full_table_of_changes_says_when_there_is_a_place_again(
     assert isinstance(late, ItemChanged)
 
 
-def test_refusals_are_forgotten_in_the_order_of_their_stamps_at_the_cost_of_each() -> None:
-    """A day after a flood nothing of it is left, and nothing had to be searched for: a dict that
-    is emptied from its front gets slower with each entry that has gone."""
+def test_rejections_expire_oldest_first_at_a_constant_cost_each() -> None:
+    """A dict that is emptied from its front would get slower with each deleted entry."""
     refusals = Refusals()
     empty = refusals.digest
     for number in range(100_000):
@@ -66,8 +64,9 @@ def test_refusals_are_forgotten_in_the_order_of_their_stamps_at_the_cost_of_each
     assert (refusals.digest, refusals.room_at(1)) == (empty, 0)
 
 
-def test_there_is_room_when_what_is_too_much_is_old_enough() -> None:
-    """Not when the oldest is: else each that is due would let all in that ask before it goes."""
+def test_the_table_has_space_only_when_all_excess_rejections_have_expired() -> None:
+    """If only the oldest counted, each expiry would admit every request that arrives before the
+    deletion."""
     refusals = Refusals()
     for number in range(5):
         refusals.add(f"r{number}", START + number, ("take", "1", 1, "buy"), "out_of_stock")
@@ -75,8 +74,8 @@ def test_there_is_room_when_what_is_too_much_is_old_enough() -> None:
     assert found == [0, *(START + number + KEEP_MS for number in (0, 2, 4))]
 
 
-def test_only_the_outer_pages_of_a_table_change() -> None:
-    """So a full one costs a head little, also the first head after a restart."""
+def test_a_snapshot_rewrites_only_the_first_and_last_page_of_a_table() -> None:
+    """This keeps snapshots of a full table cheap, including the first one after a restart."""
     state = open_catalog()
     for number in range(3 * PAGE_RECORDS):
         state.refusals.add(f"r{number}", START + number, ("take", "1", 1, "buy"), "out_of_stock")
@@ -95,8 +94,8 @@ def test_only_the_outer_pages_of_a_table_change() -> None:
     check_roundtrip(state)
 
 
-def test_refusals_that_are_due_at_once_are_deleted_in_pieces() -> None:
-    """No command waits for all of them."""
+def test_rejections_that_expire_together_are_deleted_in_bounded_batches() -> None:
+    """No single command has to wait for all of the deletions."""
     refusals = Refusals()
     for number in range(2 * MOST_AGED + 1):
         refusals.add(f"r{number}", START, ("take", "1", 1, "buy"), "out_of_stock")
@@ -106,14 +105,13 @@ def test_refusals_that_are_due_at_once_are_deleted_in_pieces() -> None:
 
 
 @pytest.mark.parametrize("text", ["?", "AAAA", "A" * 55 + "="])
-def test_refusals_that_no_table_wrote_are_not_loaded(text: str) -> None:
-    """A broken snapshot is refused, whatever is wrong in it."""
+def test_a_corrupt_rejection_page_is_not_loaded(text: str) -> None:
     with pytest.raises(ValueError, match=r".+"):
         Refusals().load(text, 0)
 
 
-def test_what_is_given_back_or_restocked_has_an_end() -> None:
-    """Else a customer could sell back so much that the stock exceeds every number type."""
+def test_sell_backs_and_restocks_cannot_exceed_the_stock_limit() -> None:
+    """Otherwise a customer could sell back enough to overflow any number type."""
     state = open_catalog()
     assert isinstance(state.apply(3, change("c1", "1", None, 999_999)).fact, ItemChanged)
     for number in range(998):
@@ -129,8 +127,7 @@ def test_what_is_given_back_or_restocked_has_an_end() -> None:
     check_roundtrip(state)
 
 
-def test_a_table_with_a_refusal_twice_or_without_a_reason_is_not_loaded() -> None:
-    """It would be another table than the one that was written."""
+def test_a_page_with_a_duplicate_rejection_or_an_unknown_reason_is_not_loaded() -> None:
     refusals = Refusals()
     refusals.add("r1", START, ("take", "1", 1, "buy"), REASONS[-1])
     ((_, text),) = refusals.pages(())

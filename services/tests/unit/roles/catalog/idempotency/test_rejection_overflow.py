@@ -26,8 +26,8 @@ def reject(store, count):
     return carts
 
 
-def test_every_rejection_has_its_reason_and_the_table_keeps_its_limit(store):
-    """Also for plain purchases and for questions about a key."""
+def test_rejections_keep_their_true_reason_when_the_table_is_full(store):
+    """This also holds for plain purchases and for lookups by idempotency key."""
     *_, last = reject(store, 20)
     assert len(store.state.refusals) == KEPT
     assert store.ask(cart(("a", 1, 7))).reason == "price_changed"
@@ -35,8 +35,7 @@ def test_every_rejection_has_its_reason_and_the_table_keeps_its_limit(store):
     assert store.ask(FindPurchase(last.request_id)).reason == "out_of_stock"
 
 
-def test_a_late_attempt_cannot_buy_and_an_order_keeps_its_key(store):
-    """However many rejections and restocks lie between."""
+def test_retries_keep_their_outcome_despite_many_rejections_and_a_restock(store):
     bought = cart(("a", 1))
     number, rejected = store.ask(bought).order.number, reject(store, 200)
     store.wait(BRIEF_MS - 1_000)
@@ -46,8 +45,8 @@ def test_a_late_attempt_cannot_buy_and_an_order_keeps_its_key(store):
     assert store.ask(bought).order.number == number
 
 
-def test_only_rejections_beyond_the_table_are_forgotten_early(store):
-    """So their number depends on the rate alone."""
+def test_only_rejections_beyond_the_table_limit_expire_early(store):
+    """Their number therefore depends only on the rate of rejections."""
     rejected = reject(store, 50)
     for _ in range(3):
         store.wait(BRIEF_MS)
@@ -58,8 +57,9 @@ def test_only_rejections_beyond_the_table_are_forgotten_early(store):
     assert store.ask(rejected[KEPT]).order.number == 1
 
 
-def test_rejections_that_arrive_too_fast_leave_their_keys_unused(monkeypatch):
-    """Orders still succeed, and the store recovers by itself."""
+def test_rejections_beyond_the_overflow_limit_get_overloaded_instead(monkeypatch):
+    """Their idempotency keys stay unused. Orders still succeed, and the store recovers by
+    itself."""
     monkeypatch.setattr(overflow, "MAX_BRIEF", 5)
     store = WiredShop(refusal_bytes=KEPT * COST_BYTES)
     reject(store, KEPT + 5)
@@ -70,8 +70,7 @@ def test_rejections_that_arrive_too_fast_leave_their_keys_unused(monkeypatch):
     assert store.ask(late).reason == "out_of_stock"
 
 
-def test_a_snapshot_has_both_tables_and_their_limits(store):
-    """A replica that loads it goes on like the others."""
+def test_a_snapshot_restores_the_main_and_the_overflow_rejection_table(store):
     *_, last = reject(store, 600)
     store.wait(BRIEF_MS)
     reject(store, 1)

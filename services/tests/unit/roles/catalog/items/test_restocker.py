@@ -1,4 +1,4 @@
-"""The automatic restock: who proposes it, and what `apply` makes of it."""
+"""Automatic restocking: when the leader proposes it, and how it is applied."""
 
 from __future__ import annotations
 
@@ -45,8 +45,8 @@ def machine(replica: Replica) -> CatalogState:
     return replica.machine
 
 
-def test_only_items_below_the_threshold_get_pieces() -> None:
-    """What is at 0 goes to 100, with its copies invalidated and a line in the activity log."""
+def test_only_items_below_the_threshold_are_restocked() -> None:
+    """A restock also invalidates the item's cache entries and appears in the activity log."""
     state = open_catalog()
     outcome = state.apply(3, restock())
     assert outcome.fact == ItemsRestocked(1)
@@ -57,8 +57,7 @@ def test_only_items_below_the_threshold_get_pieces() -> None:
     check_roundtrip(state)
 
 
-def test_an_item_at_the_threshold_gets_nothing() -> None:
-    """It isn't below."""
+def test_an_item_at_the_threshold_is_not_restocked() -> None:
     state = open_catalog()
     assert state.apply(3, restock(3, 4)).fact == ItemsRestocked(1)
     assert [stock(state, item) for item in "123"] == [3, 5, 4]
@@ -66,8 +65,8 @@ def test_an_item_at_the_threshold_gets_nothing() -> None:
     assert [stock(state, item) for item in "123"] == [4, 5, 4]
 
 
-def test_apply_decides_when_a_purchase_or_another_restock_came_first() -> None:
-    """The command names the rule: an item that was full or empty at the proposal may differ."""
+def test_a_restock_uses_the_stock_at_apply_time_rather_than_at_proposal_time() -> None:
+    """The command holds only the rule, because a purchase or another restock may come first."""
     state = open_catalog()
     state.apply(3, restock())
     assert state.apply(4, restock()).fact == ItemsRestocked(0)
@@ -79,7 +78,7 @@ def test_apply_decides_when_a_purchase_or_another_restock_came_first() -> None:
 
 
 @pytest.mark.parametrize(("below", "level"), [(0, 5), (6, 5), (-1, 5), (1, MOST_STOCK + 1)])
-def test_an_impossible_rule_changes_nothing(below: int, level: int) -> None:
+def test_an_invalid_restock_rule_is_unsupported_and_changes_nothing(below: int, level: int) -> None:
     """Only a release with other limits can have logged it."""
     state = open_catalog()
     before = state.digest()
@@ -88,8 +87,7 @@ def test_an_impossible_rule_changes_nothing(below: int, level: int) -> None:
     assert state.digest() == before
 
 
-def test_the_leader_proposes_a_restock_each_interval_while_an_item_is_below() -> None:
-    """One entry at a time, none where nothing is sold out."""
+def test_the_leader_proposes_a_restock_each_interval_while_an_item_is_low() -> None:
     replica = catalog()
     replica.wait(1)
     replica.wait(INTERVAL_MS - 1)
@@ -109,8 +107,7 @@ def test_the_leader_proposes_a_restock_each_interval_while_an_item_is_below() ->
     assert stock(machine(replica), "2") == 100
 
 
-def test_a_restock_that_fails_is_proposed_again() -> None:
-    """A lost leadership or a full log delays it by one interval."""
+def test_a_failed_restock_is_proposed_again_after_one_interval() -> None:
     replica = catalog()
     replica.wait(1)
     replica.wait(INTERVAL_MS)
@@ -121,7 +118,7 @@ def test_a_restock_that_fails_is_proposed_again() -> None:
     assert stock(machine(replica), "3") == 100
 
 
-def test_a_backup_proposes_nothing_and_a_new_leader_waits_for_one_interval() -> None:
+def test_a_follower_never_restocks_and_a_new_leader_waits_one_interval() -> None:
     """Otherwise a series of elections would restock more often than the setting says."""
     replica = catalog(leading=False, leader=1)
     replica.wait(3 * INTERVAL_MS)
@@ -136,8 +133,8 @@ def test_a_backup_proposes_nothing_and_a_new_leader_waits_for_one_interval() -> 
     assert replica.context.proposed
 
 
-def test_the_digest_names_the_rule() -> None:
-    """The checks need it: an automatic restock is in no client's history."""
+def test_the_digest_includes_the_restock_rule() -> None:
+    """The checkers need the rule, because an automatic restock is in no client's history."""
     replica = catalog()
     replica.ask(AskDigest())
     payload = replica.context.take_said()[0].payload

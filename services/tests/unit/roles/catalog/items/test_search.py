@@ -31,8 +31,8 @@ def ids(page):
 @pytest.mark.parametrize(
     "text", ["", "MUG red", "red blue", "GRÖSSE 25", "u-99 cup", ".*", "mugcups"]
 )
-def test_pages_add_up_to_a_plain_scan(inventory, monkeypatch, text, topic, work):
-    """Also when each query reaches its work limit."""
+def test_paged_search_results_equal_a_full_scan(inventory, monkeypatch, text, topic, work):
+    """This also holds when each query reaches its work limit."""
     monkeypatch.setattr(search, "MAX_WORK", work)
     pages = [inventory.search(text, topic, "", 70)]
     while pages[-1][1]:
@@ -45,15 +45,14 @@ def test_pages_add_up_to_a_plain_scan(inventory, monkeypatch, text, topic, work)
     ]
 
 
-def test_an_edited_item_is_found_on_the_first_page(inventory):
-    """Its former title no longer matches."""
+def test_an_edited_item_is_found_by_its_new_title_only(inventory):
     inventory.edit(inventory["sku-998"], ItemEdit("sku-998", title="Red and blue"))
     assert ids(inventory.search("blue red", "", "", 0)) == ["sku-998"]
     assert inventory.search("998 mug", "", "", 0) == ([], "")
 
 
-def test_a_cursor_survives_a_change_of_topic(inventory):
-    """The list continues where the item was."""
+def test_a_cursor_stays_valid_when_its_item_changes_topic(inventory):
+    """The list continues at the item's former position."""
     _, cursor = inventory.page("Cups", "", 2)
     inventory.edit(inventory[cursor], ItemEdit(cursor, topic="other"))
     assert ids(inventory.page("Cups", cursor, 1)) == ["sku-4"]
@@ -81,7 +80,7 @@ def test_edits_are_found_whether_or_not_their_block_was_rebuilt(inventory, count
     ],
 )
 def test_accents_are_ignored_unless_they_make_another_letter(pairs, equal):
-    """In the query and in the item, composed or not."""
+    """This holds for the query and for the item, in composed and decomposed form."""
     for pair, step, form in product(pairs.split(), (1, -1), ("NFC", "NFD")):
         title, text = normalize(form, pair).split("/")[::step]
         found = Inventory()

@@ -26,8 +26,8 @@ def _keys(state):
 
 
 @pytest.mark.parametrize("level", [4, levels.NEWEST])
-def test_every_reader_sees_each_expiry(level):
-    """Level 4 keeps its released rows. Other orders and their rows lie between the holds."""
+def test_every_ledger_reader_sees_each_hold_of_a_mass_expiry(level):
+    """Level 4 keeps its released row format. Other orders and their rows lie between the holds."""
     store = WiredShop(level=level)
     store.operate(edit("a", stock=1_000))
     expired = [n for n in range(1, 701) if n % 7 and not 300 < n < 400]
@@ -67,7 +67,9 @@ def test_every_reader_sees_each_expiry(level):
 
 @pytest.mark.parametrize("cached", [0, order_book.CACHED_UNITS])
 @pytest.mark.parametrize("seed", sampled(range(5)))
-def test_a_customers_units_are_those_of_its_open_orders(monkeypatch, seed, cached):
+def test_the_units_of_a_customer_are_the_sum_of_its_held_and_confirmed_orders(
+    monkeypatch, seed, cached
+):
     """Holds of one customer overlap, and end in any order and in the same entry."""
     monkeypatch.setattr(order_book, "CACHED_UNITS", cached)
     chance, store = random.Random(seed), WiredShop()
@@ -92,7 +94,7 @@ def test_a_customers_units_are_those_of_its_open_orders(monkeypatch, seed, cache
 
 
 @pytest.mark.parametrize("seed", sampled(range(5)))
-def test_the_rows_do_not_depend_on_the_cache(monkeypatch, seed):
+def test_ledger_rows_do_not_depend_on_the_cache_of_customer_totals(monkeypatch, seed):
     """Replicas cache different totals, and must write the same ledger."""
 
     def changes(cached):
@@ -110,7 +112,7 @@ def test_the_rows_do_not_depend_on_the_cache(monkeypatch, seed):
     assert changes(0) == changes(2) == changes(99)
 
 
-def test_totals_are_listed_in_the_order_of_the_holds():
+def test_customer_totals_are_listed_in_the_order_of_the_holds():
     """The order is part of the row's hash."""
     store = WiredShop()
     store.operate(edit("b", stock=5))
@@ -124,7 +126,7 @@ def test_totals_are_listed_in_the_order_of_the_holds():
 
 
 @pytest.mark.parametrize("newest_first", [False, True])
-def test_a_customers_newest_hold_expires_without_a_total(monkeypatch, newest_first):
+def test_the_newest_hold_of_a_customer_expires_without_storing_a_total(monkeypatch, newest_first):
     """Each total costs every replica an index write."""
     monkeypatch.setattr(order_book, "CACHED_UNITS", 0)
     store = WiredShop()
@@ -139,7 +141,7 @@ def test_a_customers_newest_hold_expires_without_a_total(monkeypatch, newest_fir
     assert listed == ([0, 1] if newest_first else [1, 0])
 
 
-def test_a_lookup_decodes_each_correcting_batch_once():
+def test_a_lookup_of_customer_totals_decodes_each_expiry_batch_once():
     """A cart may name thousands of items whose totals one batch has corrected."""
     store, names = WiredShop(), [f"i{number}" for number in range(10)]
     store.operate(CreateItems(key(), tuple(ItemState(name, "t", "", 1, 9) for name in names)))
@@ -152,7 +154,7 @@ def test_a_lookup_decodes_each_correcting_batch_once():
     assert (units, decoded.call_count) == (dict.fromkeys(names, 1), 2)
 
 
-def test_a_page_of_orders_decodes_each_batch_once():
+def test_a_page_of_orders_decodes_each_expiry_batch_once():
     """Neighbors with different durations expire in different batches."""
     store = WiredShop()
     store.operate(edit("a", stock=64))
@@ -166,7 +168,7 @@ def test_a_page_of_orders_decodes_each_batch_once():
     assert ({each.state for each in orders}, decoded.call_count) == ({"expired"}, 4)
 
 
-def test_a_large_hold_keeps_its_own_row():
+def test_a_large_hold_expires_in_its_own_ledger_row():
     """A batch would repeat the customer for every line."""
     store, names = WiredShop(), [f"i{number}" for number in range(40)]
     store.operate(CreateItems(key(), tuple(ItemState(name, "t", "", 1, 9) for name in names)))

@@ -87,8 +87,7 @@ MIXED = (
 )
 
 
-def test_a_lone_order_is_proposed_in_the_step_that_receives_it() -> None:
-    """An idle leader proposes a plain command without waiting."""
+def test_an_idle_leader_proposes_a_single_order_without_waiting() -> None:
     leader = Leader()
     leader.submit(take_stock("a"))
     assert leader.proposals() == [Take(take_stock("a"), START)]
@@ -115,7 +114,7 @@ def test_waiting_orders_form_one_entry_with_an_outcome_each() -> None:
     assert {sent.index for sent in leader.context.pushes} == {leader.context.applied}
 
 
-def test_a_batch_has_one_invalidation() -> None:
+def test_a_batch_invalidates_all_affected_cache_keys_together() -> None:
     """The early keys and the applied keys both cover every affected cache entry."""
     leader = Leader()
     leader.submit(take_stock("a", "1"), cart("b", "1", "2"), take_stock("c", "2"))
@@ -126,7 +125,7 @@ def test_a_batch_has_one_invalidation() -> None:
 
 
 @pytest.mark.parametrize("other", [take_stock("b", "3"), shop.SettleOrder("b", 1, "cancelled")])
-def test_a_member_with_unknown_effects_prevents_early_invalidation(other: Any) -> None:
+def test_an_order_with_unknown_effects_prevents_early_invalidation_of_its_batch(other: Any) -> None:
     """A cancellation or an expected rejection may change items that the early keys would omit."""
     leader = Leader()
     leader.submit(cart("hold", "2", hold_seconds=60))
@@ -162,14 +161,14 @@ def test_a_batch_gives_the_same_state_as_single_entries() -> None:
     assert batched.state.digest() == single.state.digest()
 
 
-def test_orders_are_not_batched_below_level_4() -> None:
+def test_orders_are_not_batched_below_feature_level_4() -> None:
     """Each order has its own entry while older replicas may be in the group."""
     leader = Leader(level=3)
     leader.submit(take_stock("a"), cart("b", "2"))
     assert [type(each) for each in leader.proposals()] == [Take, shop.OrderCommand]
 
 
-def test_a_batch_entry_is_unsupported_at_level_3() -> None:
+def test_a_batch_entry_is_unsupported_at_feature_level_3() -> None:
     """The entry is rejected before it changes the state."""
     state = catalog_state(level=3)
     before = state.digest()
@@ -178,7 +177,7 @@ def test_a_batch_entry_is_unsupported_at_level_3() -> None:
     assert state.digest() == before
 
 
-def test_the_lines_of_an_entry_are_bounded() -> None:
+def test_the_number_of_order_lines_per_log_entry_is_bounded() -> None:
     """Full batches are proposed at once, and the remainder waits for their commit."""
     leader, per_entry = Leader(), MAX_BATCH_LINES // 2
     leader.submit(*[cart(f"key-{n}", "1", "2") for n in range(2 * per_entry + 3)])
@@ -188,7 +187,7 @@ def test_the_lines_of_an_entry_are_bounded() -> None:
     assert len(leader.outcomes()) == 2 * per_entry + 3
 
 
-def test_the_number_of_open_orders_is_bounded() -> None:
+def test_the_number_of_pending_orders_is_bounded() -> None:
     """An order beyond the limit is rejected as overloaded until the others are committed."""
     leader = Leader()
     leader.submit(*[take_stock("same") for _ in range(OPEN_LIMIT + 1)])
@@ -198,8 +197,8 @@ def test_the_number_of_open_orders_is_bounded() -> None:
     assert len(leader.proposals()) == 1
 
 
-def test_loss_of_leadership_is_definite_only_for_unproposed_orders() -> None:
-    """Waiting orders get NotLeader, proposed orders are unknown, and a new term starts clean."""
+def test_after_losing_leadership_only_unproposed_orders_fail_definitely() -> None:
+    """Waiting orders get NotLeader, proposed orders are unknown, and a new epoch starts clean."""
     leader = Leader()
     leader.submit(take_stock("a"), cart("b", "2"))
     leader.submit(take_stock("c"), cart("d", "2"))
@@ -213,7 +212,7 @@ def test_loss_of_leadership_is_definite_only_for_unproposed_orders() -> None:
     assert leader.proposals() == [Take(take_stock("e"), START)]
 
 
-def test_an_order_that_times_out_in_the_queue_is_unknown() -> None:
+def test_an_order_that_times_out_in_the_queue_has_an_unknown_outcome() -> None:
     """A timeout is never definite, because the order may still be committed."""
     leader = Leader()
     leader.submit(take_stock("a"))
@@ -235,8 +234,7 @@ def test_each_order_times_out_at_its_own_deadline_and_gets_one_reply(level: int)
     assert leader.service.wake_at() == math.inf
 
 
-def test_a_request_handler_can_wait_for_its_own_fact() -> None:
-    """`commit` resumes each handler with its part of the entry's outcome."""
+def test_each_request_handler_gets_its_own_result_from_a_committed_batch() -> None:
     context, pending, facts = FakeContext(), PendingRequests(10), []
 
     def propose(batch, _items):
@@ -274,8 +272,8 @@ def test_a_batch_above_the_entry_size_limit_is_split() -> None:
     assert (leader.outcomes(), leader.state.ledger.orders) == ({}, 2)
 
 
-def test_an_entry_with_an_invalid_member_changes_nothing() -> None:
-    """All members are checked before the first is applied."""
+def test_a_batch_entry_with_an_invalid_command_changes_nothing() -> None:
+    """All commands are checked before the first is applied."""
     state, valid = catalog_state(), take_stock("a")
     before = state.digest()
     batch = shop.OrderBatch((Take(valid, START), Take(replace(valid, quantity=0), START)))
@@ -284,8 +282,8 @@ def test_an_entry_with_an_invalid_member_changes_nothing() -> None:
     assert state.digest() == before
 
 
-def test_the_limit_of_writes_in_flight_counts_orders() -> None:
-    """They would fit into one entry, and the limit frees up when that is committed."""
+def test_the_limit_on_writes_in_flight_counts_orders_rather_than_entries() -> None:
+    """The orders would fit into one entry. Its commit makes space for further orders."""
     leader = Leader()
     leader.service = CatalogService(leader.state, max_batched=2)
     leader.submit(*(take_stock(key, "2") for key in "abc"))
@@ -296,7 +294,7 @@ def test_the_limit_of_writes_in_flight_counts_orders() -> None:
 
 
 def test_an_invalidation_names_an_item_once_per_sale() -> None:
-    """The course designs' cache log has a line for each, whether sent early or at apply."""
+    """The course designs' cache log has a line per sale, whether sent early or at apply."""
     leader = Leader()
     leader.submit(*(take_stock(key, "1") for key in "abc"))
     ((_, command),), (early,) = leader.context.proposed, leader.context.early_keys
@@ -323,7 +321,7 @@ def using(item: str) -> shop.EditItems:
 
 
 @pytest.mark.parametrize(("used", "extra"), [("2", []), ("3", [item_key("3")])])
-def test_a_confirmation_is_invalidated_early(used: str, extra: list[str]) -> None:
+def test_confirming_a_hold_invalidates_its_items_early(used: str, extra: list[str]) -> None:
     """Each item of the hold is named once, even if it is no longer used."""
     leader, confirmation = leader_with_hold()
     leader.ask(using(used))
@@ -336,15 +334,17 @@ def test_a_confirmation_is_invalidated_early(used: str, extra: list[str]) -> Non
 
 
 @pytest.mark.parametrize(("lasts_ms", "state"), [(0, "confirmed"), (1, "cancelled")])
-def test_a_possible_release_is_not_invalidated_early(lasts_ms: int, state: str) -> None:
-    """It may correct the stock of items that the hold does not have."""
+def test_a_request_that_may_release_a_hold_is_not_invalidated_early(
+    lasts_ms: int, state: str
+) -> None:
+    """A release may correct the stock of items that are not part of the hold."""
     leader, attempt = leader_with_hold(lasts_ms)
     attempt = replace(attempt, request=replace(attempt.request, state=state))
     leader.receive(attempt, role="order", replica=1)
     assert leader.context.early_keys[-1] == ()
 
 
-def test_the_lines_of_an_order_include_its_used_items() -> None:
+def test_the_line_count_of_an_order_includes_the_items_that_it_uses() -> None:
     """An unknown order counts as one line."""
     ordering = leader_with_hold()[0].state.ordering
     assert (ordering.line_count(1), ordering.line_count(2)) == (2, 1)

@@ -1,4 +1,4 @@
-"""Copies of an item go when a sale is proposed, if it is sure to be one."""
+"""An item's cache entries are invalidated at proposal time if the sale is certain to succeed."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from tests.support.in_memory.catalog_data import open_catalog, take_stock
 ITEM = {"item": "1", "title": "T", "topic": "t", "price": 100, "stock": 3}
 
 
-def test_copies_go_at_the_proposal_only_for_sure_sales() -> None:
-    """Four want one of the last three pieces. Who is refused makes no copy old."""
+def test_a_purchase_is_invalidated_early_only_if_stock_is_sufficient() -> None:
+    """Four purchases compete for the last three units."""
     state = open_catalog(json.dumps({"items": [ITEM], "ledger_chain": ""}))
     service = CatalogService(state)
     replica = Replica(state, service)

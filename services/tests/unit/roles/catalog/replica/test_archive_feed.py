@@ -1,4 +1,4 @@
-"""The lag and the problems that the catalog's leader reports."""
+"""The archive lag and the archiver problems that the catalog's leader reports."""
 
 from types import SimpleNamespace
 from urllib.parse import parse_qsl, urlsplit
@@ -44,7 +44,7 @@ class Leader(SimpleNamespace):
         return self.feed.status().get(f"archive_{name}")
 
 
-def test_the_lag_is_the_age_of_the_oldest_missing_row():
+def test_the_archive_lag_is_the_age_of_the_oldest_unarchived_row():
     """One working archiver is enough."""
     leader = Leader()
     leader.report(1)
@@ -54,8 +54,8 @@ def test_the_lag_is_the_age_of_the_oldest_missing_row():
     assert leader.lag(500) == (0, 0, "denied")
 
 
-def test_the_lag_grows_without_a_working_archiver():
-    """Also in an idle store, and at a new leader that has never heard of one."""
+def test_the_archive_lag_grows_without_a_working_archiver():
+    """This also holds in an idle store, and at a new leader that no archiver has contacted."""
     leader = Leader()
     assert leader.lag(60_000)[:2] == (60, 3)
     leader.report(3)
@@ -74,8 +74,8 @@ def test_only_a_confirmed_leader_serves_rows():
     assert leader.lag() == (None, None, None)
 
 
-def test_a_problem_shows_until_its_archiver_recovers_or_is_gone():
-    """A working archiver does not hide it."""
+def test_a_problem_is_reported_until_its_archiver_recovers_or_disappears():
+    """Another archiver that works does not hide the problem."""
     leader = Leader()
     leader.report(3, "denied", archiver="a")
     leader.report(3, "corrupt", archiver="b", uploading=True)
@@ -98,8 +98,8 @@ def test_archivers_learn_when_an_upload_last_succeeded():
     assert leader.report(3, "denied", uploading=True).silent_ms == 0
 
 
-def test_a_new_leader_knows_nothing_of_the_archive():
-    """Not even from its own earlier leadership."""
+def test_a_new_leader_starts_without_any_archive_status():
+    """It also discards the status from its own earlier leadership."""
     leader = Leader()
     leader.report(3, archiver="a", verified=leader.clock - 9_000)
     leader.report(3, archiver="b")
@@ -111,8 +111,8 @@ def test_a_new_leader_knows_nothing_of_the_archive():
     assert leader.shown("unverified_seconds") == 1
 
 
-def test_each_failure_is_counted_once(monkeypatch):
-    """Even if it is over before its report, and across leaders of this release and of 0.3.0."""
+def test_each_archiver_failure_is_counted_once(monkeypatch):
+    """This includes failures that end before their report, and leader changes to and from 0.3.0."""
     first, second, old = Leader(), Leader(), Leader()
 
     def ask_json(_address, _method, path, *_):
@@ -135,8 +135,8 @@ def test_each_failure_is_counted_once(monkeypatch):
 
 
 @pytest.mark.parametrize("shift", [-9_000_000, 9_000_000])
-def test_a_clock_reset_does_not_change_the_lag(shift):
-    """The time of the last check moves with it."""
+def test_a_clock_reset_does_not_change_the_archive_lag(shift):
+    """The time of the last verification moves with the clock."""
     leader = Leader()
     leader.report(2, verified=(checked := leader.clock))
     leader.shop.shift_clock(shift)

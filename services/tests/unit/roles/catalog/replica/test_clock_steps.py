@@ -108,7 +108,7 @@ def catalog(request):
 
 
 @pytest.mark.parametrize("hours", [1, 48, -1])
-def test_a_step_ends_no_hold_and_no_rejection(catalog, hours):
+def test_a_clock_step_does_not_expire_holds_or_rejections_early(catalog, hours):
     """The hold still expires, within 1% of its duration."""
     rejected = catalog.order(("b", 2))
     catalog.wall_error_ms = hours * HOUR_MS
@@ -120,8 +120,8 @@ def test_a_step_ends_no_hold_and_no_rejection(catalog, hours):
 
 
 @pytest.mark.parametrize("hours", [1, -1])
-def test_time_is_right_again_after_a_corrected_step(catalog, hours):
-    """That takes about as long as the clocks were wrong."""
+def test_cluster_time_recovers_after_a_clock_step_is_corrected(catalog, hours):
+    """Recovery takes about as long as the clocks were wrong."""
     catalog.wall_error_ms = hours * HOUR_MS
     catalog.run(MINUTE_MS)
     catalog.wall_error_ms = 0
@@ -129,7 +129,7 @@ def test_time_is_right_again_after_a_corrected_step(catalog, hours):
     assert -250 <= catalog.error_ms <= 0
 
 
-def test_time_converges_on_a_lasting_step(catalog):
+def test_cluster_time_converges_after_a_lasting_clock_step(catalog):
     """Until then, the leader reports the difference."""
     catalog.wall_error_ms = 1_500
     catalog.run(1_000)
@@ -140,15 +140,15 @@ def test_time_converges_on_a_lasting_step(catalog):
 
 
 def test_a_suspended_machine_resumes_at_the_right_time(catalog):
-    """The monotonic clock counts the suspension, so the hold has run out."""
+    """The monotonic clock counts the suspension, so the hold has expired."""
     catalog.now += 8 * HOUR_MS
     catalog.run(5_000)
     assert -250 <= catalog.error_ms <= 0
     assert catalog.open_holds == 0
 
 
-def test_uptime_earns_no_allowance_for_a_step(catalog):
-    """1% of this uptime is more than the step."""
+def test_a_long_uptime_does_not_let_a_clock_step_expire_holds(catalog):
+    """Cluster time slews by up to 1%, and 1% of this uptime is more than the step."""
     catalog.now += 200 * HOUR_MS
     catalog.run(5_000)
     catalog.order(("a", 1), hold_seconds=60)
@@ -157,7 +157,7 @@ def test_uptime_earns_no_allowance_for_a_step(catalog):
     assert catalog.open_holds == 1
 
 
-def test_a_failover_does_not_adopt_a_step():
+def test_a_new_leader_does_not_adopt_a_clock_step_after_a_failover():
     """The followers saw the clocks before the step."""
     catalog = Catalog(3)
     catalog.order(("a", 1), hold_seconds=60)
@@ -169,7 +169,7 @@ def test_a_failover_does_not_adopt_a_step():
     assert abs(catalog.error_ms) <= 250
 
 
-def test_a_leader_that_started_after_the_step_adopts_it():
+def test_a_leader_that_started_after_a_clock_step_adopts_the_new_time():
     """To a new process, a step looks like an outage."""
     catalog = Catalog(3)
     catalog.wall_error_ms = HOUR_MS
@@ -181,7 +181,7 @@ def test_a_leader_that_started_after_the_step_adopts_it():
 
 
 @pytest.mark.parametrize("hours", [48, -48])
-def test_a_reset_ends_the_offset_and_no_hold(catalog, hours):
+def test_a_clock_reset_removes_the_offset_without_expiring_holds(catalog, hours):
     """A later step is slewed again."""
     catalog.wall_error_ms = hours * HOUR_MS
     catalog.reset()
@@ -196,8 +196,8 @@ def test_a_reset_ends_the_offset_and_no_hold(catalog, hours):
 
 @pytest.mark.parametrize("hours", [48, -48])
 @pytest.mark.parametrize("history", ["lagged", "restarted", "jumped"])
-def test_a_replica_that_missed_the_reset_leads_with_the_new_time(hours, history):
-    """It has `jumped` if it adopted the step as a leader, and nobody heard of that."""
+def test_a_replica_that_missed_a_clock_reset_leads_with_the_new_time(hours, history):
+    """It has `jumped` if it adopted the step as a leader, and no other replica learned of that."""
     catalog = Catalog(3)
     catalog.order(("a", 1), hold_seconds=60)
     absent = catalog.nodes.pop(0)
@@ -221,7 +221,7 @@ def test_a_replica_that_missed_the_reset_leads_with_the_new_time(hours, history)
 @pytest.mark.parametrize(
     ("clocks", "hours"), [((9, 1, 1), 1), ((-9, 1, 1), 1), ((1, 2, 3), 0), ((-9, 1), 0)]
 )
-def test_a_reset_needs_a_majority_of_equal_clocks(clocks, hours):
+def test_a_clock_reset_needs_a_majority_of_agreeing_clocks(clocks, hours):
     """The first clock is the leader's. A replica without a clock is down."""
     catalog = Catalog(3)
     catalog.nodes.pop(len(clocks), None)
@@ -239,8 +239,8 @@ def following(request):
 
 
 @pytest.mark.parametrize("minutes", [(10, 60, 0), (480, 540, 480)])
-def test_the_leader_follows_steps_forward_and_their_undoing(minutes):
-    """A hold keeps its duration through all of them."""
+def test_the_leader_follows_forward_clock_steps_and_their_reversal(minutes):
+    """A hold keeps its duration through all of the steps."""
     catalog = Catalog(3, follow_clocks=True)
     catalog.order(("a", 1), hold_seconds=60)
     for each in minutes:
@@ -255,7 +255,7 @@ def test_the_leader_follows_steps_forward_and_their_undoing(minutes):
     assert (catalog.open_holds, catalog.logged_resets) == (0, 3)
 
 
-def test_undoing_a_step_never_makes_the_shift_negative(following):
+def test_reversing_a_clock_step_never_makes_the_clock_shift_negative(following):
     """Here the clocks end a little behind log time."""
     for error_ms in (HOUR_MS, -5_000):
         following.wall_error_ms = error_ms
@@ -264,9 +264,9 @@ def test_undoing_a_step_never_makes_the_shift_negative(following):
 
 
 @pytest.mark.parametrize("slept_hours", [0, 8])
-def test_a_clock_that_falls_back_is_reported_and_not_followed(following, slept_hours):
-    """Correcting it during a restart ends no hold. A laptop's sleep looks like a step forward, and
-    does not make a later step back trustworthy."""
+def test_a_backward_clock_step_is_reported_and_not_followed(following, slept_hours):
+    """Correcting the clock during a restart expires no hold. A laptop's sleep looks like a step
+    forward, and does not make a later step back trustworthy."""
     right_ms = following.wall_error_ms = slept_hours * HOUR_MS
     following.run(16_000)
     following.wall_error_ms -= 2 * HOUR_MS
@@ -280,7 +280,7 @@ def test_a_clock_that_falls_back_is_reported_and_not_followed(following, slept_h
     assert following.open_holds == 1
 
 
-def test_a_boot_in_1970_keeps_the_time_until_ntp_arrives(following):
+def test_cluster_time_survives_a_boot_in_1970_until_ntp_sets_the_clock(following):
     """Cluster time lacks only the outage, and then catches up."""
     following.restart()
     following.wall_error_ms = -START
@@ -293,7 +293,9 @@ def test_a_boot_in_1970_keeps_the_time_until_ntp_arrives(following):
 
 
 @pytest.mark.parametrize("forward_hours", [1, 2])
-def test_a_negative_shift_is_followed_forward_and_not_back(following, forward_hours):
+def test_with_a_negative_clock_shift_the_leader_follows_only_forward_steps(
+    following, forward_hours
+):
     """Release 0.6.0 committed such a shift by itself, with the same command as a manual reset."""
     following.wall_error_ms = -2 * HOUR_MS
     following.reset()
@@ -318,8 +320,8 @@ def test_the_leader_follows_only_if_all_reachable_clocks_agree(clocks, hours):
 
 
 @pytest.mark.parametrize("seconds", [(60, 0, 60), (60, 120, 180), (8, 8, 8)])
-def test_brief_and_small_steps_are_only_slewed(seconds):
-    """Each lasts for 10 s."""
+def test_brief_or_small_clock_steps_are_only_slewed(seconds):
+    """Each step lasts for 10 s."""
     catalog = Catalog(1, follow_clocks=True)
     for each in seconds:
         catalog.wall_error_ms = 1_000 * each
@@ -327,8 +329,8 @@ def test_brief_and_small_steps_are_only_slewed(seconds):
     assert abs(catalog.error_ms) <= 500
 
 
-def test_level_6_does_not_follow_the_clocks():
-    """Its release could not read the row."""
+def test_a_leader_at_feature_level_6_does_not_follow_clock_steps():
+    """The release of that level could not read the ledger row."""
     catalog = Catalog(1, level=6, follow_clocks=True)
     catalog.wall_error_ms = HOUR_MS
     catalog.run(20_000)
@@ -336,7 +338,7 @@ def test_level_6_does_not_follow_the_clocks():
 
 
 @pytest.mark.parametrize("event", ["failover", "manual reset"])
-def test_an_interrupted_wait_moves_the_time_once(event):
+def test_a_clock_step_is_followed_once_despite_a_failover_or_manual_reset(event):
     """The hold stays open."""
     catalog = Catalog(3, follow_clocks=True)
     catalog.order(("a", 1), hold_seconds=60)

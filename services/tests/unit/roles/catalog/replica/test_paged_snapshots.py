@@ -62,8 +62,8 @@ def test_every_change_reaches_the_snapshot():
         assert stock == [item.stock for item in inventory.all()]
 
 
-def test_an_order_rewrites_one_page_of_one_column():
-    """Descriptions are not written again."""
+def test_an_order_rewrites_one_page_of_one_snapshot_column():
+    """Item descriptions are not written again."""
     pair = PairedStates(50)
     stored = dict(pair.catalog.sections(())[1])
     pair.place("31")
@@ -72,7 +72,7 @@ def test_an_order_rewrites_one_page_of_one_column():
     assert [text for name, text in sections if name not in stored] == [",0,2"]
 
 
-def test_restarted_order_replicas_agree_after_the_upgrade():
+def test_restarted_and_running_order_replicas_agree_after_the_upgrade_to_level_3():
     """Snapshots below level 3 do not keep the order of the items' first sales."""
     pair = PairedStates(level=2)
     for item in "302":
@@ -85,8 +85,8 @@ def test_restarted_order_replicas_agree_after_the_upgrade():
 
 
 @pytest.mark.parametrize(("role", "key"), [("catalog", "items"), ("order", "pieces")])
-def test_an_unknown_column_is_rejected(role, key):
-    """A newer release wrote it."""
+def test_a_snapshot_with_an_unknown_column_is_rejected(role, key):
+    """Such a snapshot was written by a newer release."""
     state = getattr(PairedStates(), role)
     plain = json.loads(state.head())
     plain[key]["color"] = []
@@ -95,7 +95,7 @@ def test_an_unknown_column_is_rejected(role, key):
 
 
 def test_a_large_snapshot_is_written_over_several_steps(monkeypatch):
-    """One large entry makes it due."""
+    """A single large entry triggers the snapshot."""
     monkeypatch.setattr(applier, "SNAPSHOT_CHARACTERS", 1_000)
     state = CatalogState()
     settings = CoreSettings(

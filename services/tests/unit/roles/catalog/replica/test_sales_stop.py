@@ -40,8 +40,8 @@ def source(shop):
 
 
 @pytest.mark.parametrize("row", [1, 99], ids=["another row", "no such row"])
-def test_nothing_is_written_after_a_proof(row):
-    """Not even a rejection, an expiry, a restock or a clock reset. Reads and retries continue."""
+def test_nothing_is_written_after_a_proof_of_a_missing_row(row):
+    """This includes rejections, expiries, restocks and clock resets. Reads and retries continue."""
     shop = new_shop(restock=RestockPlan(5, 9, 1000), follow_clocks=True)
     shop.ask(hold := cart(("a", 1), hold_seconds=5))
     shop.operate(proof(row=row))
@@ -67,7 +67,7 @@ def test_nothing_is_written_after_a_proof(row):
     assert shop.states() == ["expired"]
 
 
-def test_a_store_at_the_first_level_stops_too():
+def test_a_missing_row_also_stops_sales_at_feature_level_1():
     """The rule needs no finalized upgrade."""
     shop = new_shop(level=1)
     shop.operate(proof())
@@ -75,22 +75,22 @@ def test_a_store_at_the_first_level_stops_too():
 
 
 @pytest.mark.parametrize(("group", "stops"), [("group", True), ("replaced", False), ("", False)])
-def test_only_the_present_groups_prove_anything(group, stops):
+def test_only_a_proof_from_a_current_group_stops_sales(group, stops):
     """A replica from before a restore or `force-new` belongs to another group."""
     shop = new_shop()
     shop.operate(proof("order-1", group=group))
     assert sells(shop) is not stops
 
 
-def test_a_row_that_the_ledger_has_is_forgotten():
-    """A replica can halt over entries without rows."""
+def test_a_proof_of_a_row_that_the_ledger_has_is_discarded():
+    """A replica can halt because of log entries that have no ledger rows."""
     shop = new_shop()
     shop.operate(proof(row=1, chain=shop.state.ledger.chain_at(1)))
     assert sells(shop) and not shop.catalog.context.proofs.known
 
 
-def test_a_deposed_leader_does_not_take_its_lag_for_a_loss():
-    """Its read fails, so it shares nothing that a verdict would count."""
+def test_a_deposed_leader_does_not_mistake_its_lag_for_missing_rows():
+    """Its linearizable read fails, so it reports nothing that a health verdict would count."""
     shop = new_shop()
     shop.catalog.ask(proof())
     shop.catalog.confirm(UNAVAILABLE)
@@ -98,8 +98,8 @@ def test_a_deposed_leader_does_not_take_its_lag_for_a_loss():
     assert [each.state for each in shop.catalog.context.proofs.known] == [0]
 
 
-def test_resuming_covers_only_the_rows_that_are_known():
-    """A preview changes nothing, and the same witness does not stop sales again."""
+def test_resuming_sales_abandons_only_the_known_missing_rows():
+    """A dry run changes nothing, and the same source does not stop sales again."""
     shop = new_shop()
     shop.operate(proof())
     assert shop.operate(ResumeSales(dry_run=True)).sources == (HISTORY,)
@@ -112,8 +112,8 @@ def test_resuming_covers_only_the_rows_that_are_known():
     assert not sells(shop)
 
 
-def test_the_remedy_uses_the_source_with_the_most_rows():
-    """Of two equal sources, a replica also has the keys of rejections."""
+def test_the_suggested_recovery_source_is_the_one_with_the_most_rows():
+    """In a tie a replica is preferred, because it also has the idempotency keys of rejections."""
     shop = new_shop()
     for name, row in (("catalog-1", 50), (HISTORY, 60), ("catalog-2", 60)):
         shop.operate(proof(name, row))
@@ -130,7 +130,7 @@ def test_a_ledger_mismatch_stops_item_changes_and_cannot_be_overridden():
     assert sells(shop)
 
 
-def test_the_mismatch_of_a_replaced_order_group_stops_nothing():
+def test_a_ledger_mismatch_of_a_replaced_order_group_does_not_stop_sales():
     """The registered group would have no reason to register again."""
     shop = new_shop()
     shop.operate(RegisterOrders("replaced", 1, 99, "hash"))

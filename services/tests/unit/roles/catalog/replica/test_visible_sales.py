@@ -1,4 +1,4 @@
-"""Which sales may be shown, by the log index up to which the state is visible (PROTOCOL 4.3)."""
+"""The visible log index determines which sales may be shown (PROTOCOL 4.3)."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ SALE = Sale(1, "r", "1", 1, BUY, 100, 1, "chain")
 
 
 @pytest.mark.parametrize("seed", sampled(range(20), 4))
-def test_the_newest_visible_sale_is_that_of_a_plain_search(seed: int) -> None:
-    """Wherever the index lies, also where several sales came from a backup at index 0."""
+def test_the_newest_visible_sale_matches_a_linear_search(seed: int) -> None:
+    """Several sales may share an index, such as index 0 after a restore from a backup."""
     chance, ledger, indexes, index = random.Random(seed), CatalogState().ledger, list[int](), 0
     for number in range(1, chance.randrange(2, 60)):
         index += chance.choice((0, 1, 1, 3)) if index else chance.choice((0, 1))
