@@ -1,5 +1,5 @@
-"""The core follows the scenario files. `REWRITE=1` writes its actual behaviour into them; review
-the difference."""
+"""Runs the core against the scenario files in `scripts/`. `REWRITE=1` writes the actual traces into
+the files; review the diff afterwards."""
 
 from __future__ import annotations
 
@@ -14,8 +14,7 @@ FILES = sorted(Path(__file__).parent.glob("scripts/*.txt"))
 
 
 @pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
-def test_core_follows_the_script(path: Path) -> None:
-    """Every block of the file gives the trace below it."""
+def test_the_core_produces_the_expected_trace_for_each_script(path: Path) -> None:
     text = path.read_text(encoding="utf-8")
     trace = played(text)
     if os.environ.get("REWRITE"):

@@ -1,4 +1,4 @@
-"""Which settings a core refuses, and what it does with those on a bound."""
+"""Validation of the core's settings, and the core's behavior at their limits."""
 
 from __future__ import annotations
 
@@ -26,8 +26,9 @@ FINE: dict[str, Any] = {"role": "catalog", "replica": 0, "members": (0, 1, 2)}
         ("lease_ms", 501, "1000"),
     ],
 )
-def test_settings_that_cant_work_are_refused_by_name(name: str, value: Any, limit: str) -> None:
-    """The text has the value and what limits it."""
+def test_an_invalid_setting_is_rejected_with_its_name_value_and_limit(
+    name: str, value: Any, limit: str
+) -> None:
     with pytest.raises(ValueError, match=f"^{name}:") as raised:
         CoreSettings(**FINE | {name: value})
     assert str(value) in str(raised.value)
@@ -45,20 +46,17 @@ def test_settings_that_cant_work_are_refused_by_name(name: str, value: Any, limi
         {"lease_ms": 0.0},
     ],
 )
-def test_the_bounds_themselves_are_allowed(changed: dict[str, Any]) -> None:
-    """A value on a bound is inside it."""
+def test_settings_exactly_at_their_limits_are_accepted(changed: dict[str, Any]) -> None:
     CoreSettings(**FINE | changed)
 
 
-def test_a_group_without_leases_grants_none() -> None:
-    """A holder gets a refusal at once."""
+def test_a_leader_rejects_lease_requests_when_leases_are_disabled() -> None:
     lone = LoneLeader(lease_ms=0.0)
     assert lone.receive(m.Renew("holder", "", lone.now)) == [("holder", m.NotGranted(-1, 1))]
     assert not lone.step()
 
 
-def test_a_leader_that_shuts_down_looks_often_for_a_target() -> None:
-    """Four times in each heartbeat interval, while no replica can take over."""
+def test_a_leader_that_shuts_down_looks_for_a_successor_four_times_per_heartbeat() -> None:
     lone = LoneLeader()
     often = lone.core.replica.settings.heartbeat_interval_ms / 4
     lone.step(fx.ShutDown())

@@ -1,4 +1,5 @@
-"""Rules that need several replicas and a network: reads, failback, proof of death, repair."""
+"""Behavior that needs several replicas and a network: reads, failback, failure detection and log
+repair."""
 
 from __future__ import annotations
 
@@ -36,8 +37,8 @@ def answers(lines: list[str]) -> list[str]:
     return [line for line in lines if " answers " in line]
 
 
-def test_waiting_proposals_are_bounded() -> None:
-    """Further ones are refused at once, and surely not appended."""
+def test_a_leader_rejects_proposals_above_the_pending_limit() -> None:
+    """A rejected proposal is never appended."""
     made = group("pending_proposals=2")
     made.play(["cut 1>0", "cut 2>0"])
     assert answers(made.play(["propose 0 a b c", "run 5"])) == ["0 answers c overloaded"]
@@ -48,8 +49,7 @@ def test_waiting_proposals_are_bounded() -> None:
     assert answers(made.play(["propose 0 d", "run 5"])) == ["0 answers d done 5: 3 words"]
 
 
-def test_waiting_reads_are_bounded_at_a_backup() -> None:
-    """Further ones are refused at once; the others are answered when the network is back."""
+def test_a_follower_rejects_reads_above_the_pending_limit() -> None:
     made = group("pending_reads=2")
     made.play(["cut 1>0", "cut 0>1"])
     assert answers(made.play(["read 1"] * 4)) == ["1 answers read overloaded"] * 2
@@ -57,24 +57,21 @@ def test_waiting_reads_are_bounded_at_a_backup() -> None:
     assert answers(made.play(["read 1", "run 20"])) == ["1 answers read ready"]
 
 
-def test_waiting_reads_are_bounded_at_the_leader() -> None:
-    """While no majority confirms it."""
+def test_a_leader_rejects_reads_above_the_pending_limit() -> None:
     made = group("pending_reads=2")
     made.play(["cut 1>0", "cut 2>0"])
     assert answers(made.play(["read 0"] * 4)) == ["0 answers read overloaded"] * 2
     assert answers(made.play(["mend 1>0", "run 150"])) == ["0 answers read ready"] * 2
 
 
-def test_a_read_at_a_backup_is_given_up_in_time() -> None:
-    """Two timeouts after it arrived; then nothing waits any more."""
+def test_a_follower_read_fails_after_two_timeouts_without_a_read_index() -> None:
     made = group()
     made.play(["cut 1>0"])
     assert answers(made.play(["read 1", "run 700"])) == []
     assert answers(made.play(["run 300"])) == ["1 answers read unavailable"]
 
 
-def test_a_backup_asks_the_next_leader_for_reads_that_wait() -> None:
-    """The old leader's answer is lost with it."""
+def test_a_follower_retries_pending_reads_with_the_next_leader() -> None:
     made = group()
     made.play(["cut 0>2"])
     assert answers(made.play(["read 2", "run 20"])) == []
@@ -82,10 +79,9 @@ def test_a_backup_asks_the_next_leader_for_reads_that_wait() -> None:
 
 
 @pytest.mark.parametrize("losses", [1, 2, 3])
-def test_a_replica_that_loses_its_leadership_often_waits_longer_for_its_failback(
+def test_the_failback_delay_doubles_with_each_repeated_loss_of_leadership(
     losses: int,
 ) -> None:
-    """Twice as long for each loss but the first."""
     made = group("steady_ms=1000")
     waits = []
     for _ in range(losses):
@@ -97,15 +93,14 @@ def test_a_replica_that_loses_its_leadership_often_waits_longer_for_its_failback
         assert 1_000 * 2**number <= wait <= 1_000 * 2**number + 900, waits
 
 
-def test_a_silence_begins_the_wait_for_a_failback_anew() -> None:
-    """Also without a restart."""
+def test_a_pause_of_the_preferred_replica_restarts_the_failback_delay() -> None:
     made = group("steady_ms=1000")
     made.play(["crash 0", "run 300", "start 0", "run 500", "pause 0", "run 1500", "resume 0"])
     assert leaders(made) == 1
     assert 950 <= until_it_leads(made, 0) <= 1_300
 
 
-def test_no_failback_goes_to_a_replica_that_has_just_died() -> None:
+def test_a_leader_does_not_fail_back_to_a_replica_that_has_just_crashed() -> None:
     """The failback would be due before the failure timeout ends, and would stop the writes."""
     made = group("steady_ms=1000")
     made.play(["crash 0", "run 300", "start 0", "run 800"])
@@ -114,8 +109,7 @@ def test_no_failback_goes_to_a_replica_that_has_just_died() -> None:
     assert leaders(made) == 1
 
 
-def test_a_transferred_leadership_does_not_count_as_lost() -> None:
-    """However often that happens."""
+def test_a_leadership_transfer_does_not_lengthen_the_failback_delay() -> None:
     made = group("steady_ms=1000")
     for _ in range(3):
         made.play(["shutdown 0", "run 100", "crash 0", "run 100", "start 0"])
@@ -123,8 +117,7 @@ def test_a_transferred_leadership_does_not_count_as_lost() -> None:
         assert 900 <= until_it_leads(made, 0) <= 1_900
 
 
-def test_each_death_of_a_process_is_proved_anew() -> None:
-    """A process that has started again is alive."""
+def test_a_leader_crash_is_detected_by_a_probe_also_after_an_earlier_failover() -> None:
     made = group("steady_ms=60000")
     for dead, next_one in ((0, 1), (1, 0)):
         lines = made.play([f"crash {dead}", "run 60"])
@@ -133,16 +126,15 @@ def test_each_death_of_a_process_is_proved_anew() -> None:
         made.play([f"start {dead}", "run 300"])
 
 
-def test_each_campaign_is_reported() -> None:
-    """Also one for the epoch that the one before was for: somebody looks for a flapping network."""
+def test_each_pre_vote_is_logged_even_if_it_repeats_the_epoch() -> None:
+    """Operators need these events to diagnose a flapping network."""
     made = group()
     for _ in range(2):
         lines = made.play(["cut 0>2 1>2", "run 900", "mend 0>2 1>2", "run 300"])
         assert lines.count("2 event pre_vote_started epoch 2") == 1
 
 
-def test_a_deposed_leader_campaigns_above_the_epoch_that_it_observes() -> None:
-    """It skips the epochs in between."""
+def test_a_partitioned_leader_rejoins_the_group_after_missing_several_epochs() -> None:
     made = group("steady_ms=60000")
     made.play(["cut 0>1", "cut 0>2", "cut 1>0", "cut 2>0", "run 1500"])
     assert leaders(made) == 1
@@ -152,7 +144,6 @@ def test_a_deposed_leader_campaigns_above_the_epoch_that_it_observes() -> None:
 
 
 def test_entries_that_the_network_lost_are_sent_again() -> None:
-    """From the first one without an answer, and the peer has each once."""
     made = group("batch_entries=2")
     made.play(["cut 0>1", *(f"propose 0 w{number}" for number in range(12)), "run 20", "mend 0>1"])
     made.play(["run 1200"])
@@ -161,8 +152,7 @@ def test_entries_that_the_network_lost_are_sent_again() -> None:
     assert len(states) == 1
 
 
-def test_five_voters_go_on_with_three_and_stop_with_two() -> None:
-    """A majority's echo confirms a leader, not the fastest one."""
+def test_a_leader_of_five_voters_serves_reads_with_three_but_not_with_two() -> None:
     made = group(size=5)
     made.play(["crash 3 4", "run 100"])
     assert answers(made.play(["read 0", "run 20"])) == ["0 answers read ready"]
@@ -171,8 +161,8 @@ def test_five_voters_go_on_with_three_and_stop_with_two() -> None:
     assert any("no majority answered" in line for line in made.play(["run 600"]))
 
 
-def test_a_backup_that_becomes_the_leader_refuses_the_reads_that_waited() -> None:
-    """The leader that they asked is gone; they can be repeated at once."""
+def test_a_follower_that_becomes_leader_fails_its_pending_reads() -> None:
+    """The previous leader is gone, and clients can retry the reads at once."""
     made = group()
     assert answers(made.play(["cut 0>1", "read 1", "run 20"])) == []
     assert answers(made.play(["crash 0", "run 700"])) == ["1 answers read unavailable"]

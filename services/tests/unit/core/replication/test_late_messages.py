@@ -1,5 +1,5 @@
-"""What a replica does with messages of an epoch before or after its own, and with logs that differ
-from its own (PROTOCOL 1.1 to 1.9)."""
+"""How a replica handles messages from older and newer epochs, and logs that differ from its own
+(PROTOCOL 1.1 to 1.9). Also covers which events need an immediate step."""
 
 from __future__ import annotations
 
@@ -86,8 +86,7 @@ def with_suffix() -> tuple[Wired, int]:
 
 
 def test_an_empty_append_confirms_the_log_only_up_to_its_previous_index() -> None:
-    """An entry after it may differ from the leader's: it isn't acknowledged, and the leader's
-    commit index doesn't commit it."""
+    """A later entry may differ from the leader's, so it is neither acknowledged nor committed."""
     wired, index = with_suffix()
     [answer] = wired.deliver(2, 1, wired.append(1, epoch=2, previous=index - 1, commit=index))
     assert answer == m.Appended(2, accepted=True, match=index - 1, round=9)
@@ -97,8 +96,8 @@ def test_an_empty_append_confirms_the_log_only_up_to_its_previous_index() -> Non
     assert wired.state(1).commit == index
 
 
-def test_an_append_that_does_not_fit_is_refused_with_the_index_to_try() -> None:
-    """The end of the log, or the entry before the whole epoch that is in the way."""
+def test_a_mismatched_append_is_rejected_with_the_index_to_retry_from() -> None:
+    """The hint is the end of the log, or the last index before the conflicting epoch."""
     wired, index = with_suffix()
     fits = wired.append(1, epoch=2, previous=index, commit=0)
     gap = m.Append(2, index + 3, 1, (), 0, 0, 9, transferring=False, previous_chain="x")
@@ -109,8 +108,7 @@ def test_an_append_that_does_not_fit_is_refused_with_the_index_to_try() -> None:
     assert wired.deliver(2, 1, fits) == [m.Appended(2, accepted=True, match=index, round=9)]
 
 
-def test_messages_of_a_deposed_leader_change_nothing() -> None:
-    """Its appends are answered with the newer epoch, and no state is fetched from it."""
+def test_a_follower_rejects_messages_of_a_deposed_leader_with_the_newer_epoch() -> None:
     wired, index = with_suffix()
     wired.deliver(2, 1, wired.append(1, epoch=3, previous=index, commit=index))
     before = wired.group.play(["log 1"])[-1]
@@ -121,8 +119,7 @@ def test_messages_of_a_deposed_leader_change_nothing() -> None:
     assert wired.state(1).epoch == 3
 
 
-def test_only_a_newer_epoch_ends_a_leadership() -> None:
-    """A late `StaleEpoch` of the own epoch doesn't."""
+def test_a_stale_epoch_message_deposes_a_leader_only_if_its_epoch_is_newer() -> None:
     wired = Wired()
     wired.deliver(1, 0, m.StaleEpoch(wired.state(0).epoch))
     assert leaders(wired.group) == 0
@@ -131,8 +128,7 @@ def test_only_a_newer_epoch_ends_a_leadership() -> None:
     assert wired.state(0).seen_epoch == 5
 
 
-def test_acknowledgements_of_another_epoch_do_not_count() -> None:
-    """Neither for the commit index nor for a round."""
+def test_acknowledgements_from_another_epoch_or_beyond_the_log_commit_nothing() -> None:
     wired = Wired()
     wired.group.play(["cut 1>0", "cut 2>0"])
     assert answers(wired.group.play(["propose 0 word", "read 0", "run 20"])) == []
@@ -147,8 +143,7 @@ def test_acknowledgements_of_another_epoch_do_not_count() -> None:
     assert wired.state(0).commit == last
 
 
-def test_votes_of_another_epoch_make_no_leader() -> None:
-    """Nor does an answer without a vote."""
+def test_only_granted_votes_of_the_campaigns_epoch_elect_a_leader() -> None:
     wired = Wired()
     wired.group.play(["crash 0", "cut 2>1", "run 60"])
     for other in (
@@ -172,8 +167,7 @@ def test_votes_of_another_epoch_make_no_leader() -> None:
     assert leaders(wired.group) == 1
 
 
-def test_a_transfer_request_of_another_epoch_is_ignored() -> None:
-    """That leadership is over."""
+def test_a_leadership_transfer_request_from_another_epoch_is_ignored() -> None:
     wired = Wired()
     for epoch in (0, 2, 7):
         wired.deliver(0, 1, m.TimeoutNow(epoch, 0, ()))
@@ -184,8 +178,7 @@ def test_a_transfer_request_of_another_epoch_is_ignored() -> None:
     assert leaders(wired.group) == 1
 
 
-def test_the_voters_of_a_snapshot_are_those_that_count() -> None:
-    """From its installation on: a replica that isn't among them is a learner."""
+def test_a_voter_becomes_a_learner_when_it_installs_a_snapshot_that_omits_it() -> None:
     wired = Wired()
     core = wired.state(1)
     names = [process.incarnation for process in wired.group._processes]
@@ -202,16 +195,14 @@ def test_the_voters_of_a_snapshot_are_those_that_count() -> None:
     assert (core.commit, core.applied, core.durable, core.log.last_index) == (index,) * 4
 
 
-def test_a_heartbeat_of_a_newer_leader_ends_a_leadership() -> None:
-    """One of the same epoch comes from nobody else."""
+def test_a_leader_steps_down_on_a_heartbeat_from_a_newer_leader() -> None:
     wired = Wired()
     heartbeat = status.heartbeat(wired.state(1), 0)
     wired.deliver(1, 0, replace(heartbeat, epoch=4, leading=True))
     assert (leaders(wired.group), wired.state(0).known_leader) == (-1, 1)
 
 
-def test_a_replica_hurries_to_its_disk_only_when_others_wait_for_it() -> None:
-    """A follower when it lags behind what is committed, or the voters change."""
+def test_a_follower_awaits_its_disk_write_only_if_it_lags_or_the_voters_are_changing() -> None:
     wired = Wired()
     waits = {
         process.replica: process.core.waits_for_disk()
@@ -237,8 +228,9 @@ def answer_of(wired: Wired, replica: int, **changed: Any) -> fx.Received:
     return fx.Received(m.Envelope(state.group, replica, incarnation, replace(answer, **changed)))
 
 
-def test_a_leader_hurries_for_the_answers_that_complete_a_majority() -> None:
-    """Its own disk alone commits nothing, and a second backup's answer changes nothing."""
+def test_a_leader_handles_an_acknowledgement_at_once_only_if_it_can_make_progress() -> None:
+    """The leader's own write commits nothing, and the second follower's acknowledgement is
+    redundant."""
     wired = Wired()
     core = wired.group._processes[0].core
     assert core is not None
@@ -260,8 +252,8 @@ def test_a_leader_hurries_for_the_answers_that_complete_a_majority() -> None:
     assert not core.replicator.awaits(answer_of(wired, 2))
 
 
-def test_a_lease_holders_answer_is_awaited_when_its_entry_is_applied() -> None:
-    """Before that nothing is shown anyway."""
+def test_a_leader_defers_an_invalidation_acknowledgement_until_its_entry_is_applied() -> None:
+    """The write cannot become visible before it is applied."""
     core = Wired().group._processes[0].core
     assert core is not None
     index = core.replica.applied
@@ -277,8 +269,8 @@ def heartbeat_of(wired, replica, arrived=math.inf):
     return fx.Received(envelope, arrived)
 
 
-def test_a_followers_heartbeat_waits_only_in_a_steady_group():
-    """Campaigns and transfers depend on it."""
+def test_handling_of_a_followers_heartbeat_is_deferred_only_in_a_steady_group():
+    """Campaigns and leadership transfers depend on these heartbeats."""
     wired = Wired()
     leader, follower = (wired.group._processes[each].core for each in (0, 1))
     heartbeat = heartbeat_of(wired, 2)
@@ -291,7 +283,7 @@ def test_a_followers_heartbeat_waits_only_in_a_steady_group():
         assert core.awaits(heartbeat)
 
 
-def test_a_heartbeat_that_waited_counts_from_its_arrival():
+def test_a_peers_timeout_counts_from_the_arrival_of_a_deferred_heartbeat():
     """Otherwise a dead peer would delay campaigns for longer."""
     wired = Wired()
     core = wired.group._processes[1].core
@@ -303,8 +295,8 @@ def test_a_heartbeat_that_waited_counts_from_its_arrival():
 
 
 @pytest.mark.parametrize(("elapsed", "sent"), [(0.5, False), (0.9, True)])
-def test_a_heartbeat_that_is_nearly_due_leaves_with_a_round(elapsed, sent):
-    """The followers then wake once."""
+def test_a_nearly_due_heartbeat_is_sent_together_with_a_read_round(elapsed, sent):
+    """The followers then wake up only once."""
     core = Wired().group._processes[0].core
     replica, interval_ms = core.replica, core.replica.settings.heartbeat_interval_ms
     assert core.step([], replica.now + interval_ms, 1).heartbeat
@@ -314,8 +306,10 @@ def test_a_heartbeat_that_is_nearly_due_leaves_with_a_round(elapsed, sent):
 
 
 @pytest.mark.parametrize(("elapsed", "sent"), [(0.2, False), (0.9, True), (1.01, True)])
-def test_a_follower_sends_its_heartbeat_when_the_leaders_arrives(elapsed, sent):
-    """Its timer waits for a slightly late leader, and extra heartbeats get no response."""
+def test_a_follower_sends_its_nearly_due_heartbeat_when_the_leaders_heartbeat_arrives(
+    elapsed, sent
+):
+    """The follower's timer waits for a slightly late leader. Extra heartbeats get no response."""
     wired = Wired()
     core = wired.group._processes[1].core
     replica, interval_ms = core.replica, core.replica.settings.heartbeat_interval_ms
@@ -325,16 +319,15 @@ def test_a_follower_sends_its_heartbeat_when_the_leaders_arrives(elapsed, sent):
     assert bool(core.step([heartbeat_of(wired, 0)], arrival, 1).heartbeat) == sent
 
 
-def test_a_heartbeat_of_another_group_says_nothing() -> None:
-    """Such a replica was not erased when the group was restored from a backup."""
+def test_a_heartbeat_from_another_group_is_ignored() -> None:
+    """The sender is a replica that was not erased when the group was restored from a backup."""
     wired = Wired()
     heartbeat = status.heartbeat(wired.state(1), 0)
     wired.deliver(1, 0, replace(heartbeat, group="other", epoch=9, leading=True))
     assert (leaders(wired.group), wired.state(0).seen_epoch) == (0, 1)
 
 
-def test_a_heartbeat_of_a_leadership_that_was_voted_out_says_nothing() -> None:
-    """This replica has voted in epoch 5 and knows no leader of it yet."""
+def test_a_replica_ignores_a_leaders_heartbeat_after_voting_in_a_newer_epoch() -> None:
     wired = Wired()
     wired.deliver(1, 2, m.RequestVote(5, 9, 9, transferring_epoch=1))
     assert wired.state(2).epoch == 5
@@ -343,8 +336,8 @@ def test_a_heartbeat_of_a_leadership_that_was_voted_out_says_nothing() -> None:
     assert wired.state(2).known_leader == -1
 
 
-def test_only_a_replica_that_has_caught_up_is_steady() -> None:
-    """And that isn't about to go: else it would get the leadership too early."""
+def test_a_peer_counts_as_steady_only_if_caught_up_and_not_shutting_down() -> None:
+    """Otherwise the leadership would be transferred to the peer too early."""
     wired = Wired()
     heartbeat = status.heartbeat(wired.state(1), 0)
     for changed, steady in (
@@ -369,8 +362,10 @@ def test_only_a_replica_that_has_caught_up_is_steady() -> None:
         ({"log": log_after(3), "durable": 0}, "base ≤ applied"),
     ],
 )
-def test_an_impossible_state_stops_the_process(changed: dict[str, Any], broken: str) -> None:
-    """A replica that went on could break a promise to a customer."""
+def test_a_violated_state_invariant_raises_an_invariant_error(
+    changed: dict[str, Any], broken: str
+) -> None:
+    """A replica that continued could violate its guarantees to clients."""
     wired = Wired()
     core = wired.group._processes[0].core
     assert core is not None
@@ -381,15 +376,13 @@ def test_an_impossible_state_stops_the_process(changed: dict[str, Any], broken: 
         core.end()
 
 
-def test_a_leader_that_has_deleted_the_entries_is_followed_all_the_same() -> None:
-    """Its first message may say that the state has to be fetched."""
+def test_a_replica_follows_a_new_leader_whose_first_message_reports_deleted_entries() -> None:
     wired, index = with_suffix()
     wired.deliver(2, 1, m.EntriesDeleted(3, index + 5, 9))
     assert (wired.state(1).epoch, wired.state(1).known_leader) == (3, 2)
 
 
-def test_a_silence_of_more_than_a_timeout_ends_a_steady_time() -> None:
-    """One of exactly a timeout is still tolerated."""
+def test_a_peer_is_no_longer_steady_after_a_silence_of_more_than_a_timeout() -> None:
     wired = Wired()
     state, heartbeat = wired.state(0), status.heartbeat(wired.state(1), 0)
     now = wired.group.now
@@ -409,8 +402,7 @@ def syncing() -> Wired:
     return wired
 
 
-def test_a_log_sync_goes_on_as_long_as_parts_come() -> None:
-    """Each gives it another timeout."""
+def test_each_received_part_extends_the_log_sync_deadline_by_a_timeout() -> None:
     wired = syncing()
     for index, ms in enumerate((250, 399, 399), wired.state(1).commit + 1):
         wired.group.play([f"run {ms}"])
@@ -421,8 +413,7 @@ def test_a_log_sync_goes_on_as_long_as_parts_come() -> None:
     assert wired.state(1).state is not State.SYNCING
 
 
-def test_a_candidate_that_was_removed_learns_it_from_the_synced_log() -> None:
-    """It gives up at once, and counts no vote by the old set."""
+def test_a_candidate_becomes_a_learner_if_the_synced_log_removes_it_from_the_voters() -> None:
     wired = syncing()
     state = wired.state(1)
     log = Log(state.log.after(0, 99, 99_999))
@@ -431,8 +422,8 @@ def test_a_candidate_that_was_removed_learns_it_from_the_synced_log() -> None:
     assert (state.state, state.voter) == (State.FOLLOWER, False)
 
 
-def test_a_candidate_whose_source_lacks_the_entries_campaigns_last() -> None:
-    """The source has them, and leads when its turn comes."""
+def test_a_candidate_delays_its_next_campaign_if_its_source_has_compacted_needed_entries() -> None:
+    """The source has those entries, so it should campaign first."""
     wired = syncing()
     entry = m.Entry(1, 400, m.NOOP, "", "")
     wired.deliver(2, 1, m.LogEntries(2, 399, (entry,), 500))
@@ -442,8 +433,7 @@ def test_a_candidate_whose_source_lacks_the_entries_campaigns_last() -> None:
     assert begun in wired.group.play(["run 300"])
 
 
-def test_a_no_op_that_another_leader_commits_opens_no_leadership() -> None:
-    """Its own leader has lost the leadership before."""
+def test_a_former_leader_does_not_open_for_requests_when_its_no_op_index_is_applied() -> None:
     wired = Wired()
     wired.state(1).noop_index = wired.state(1).log.last_index + 1
     lines = wired.group.play(["propose 0 word", "run 200"])

@@ -1,5 +1,4 @@
-"""The rules of the Raft paper in mode `raft`, each by a test of its name
-(docs/internals/protocols.md)."""
+"""One test for each rule of the Raft paper, in mode `raft` (docs/internals/protocols.md)."""
 
 from __future__ import annotations
 
@@ -58,16 +57,15 @@ class RaftGroup(Group):
         return self.play(["loud", "mend 0>1 0>2 1>0 2>0", "run 1000"])
 
 
-def test_terms() -> None:
-    """A leader of an older epoch is refused, and follows the newer one."""
+def test_a_deposed_leader_becomes_a_follower_in_the_newer_epoch() -> None:
+    """An epoch is the Raft paper's term."""
     group = RaftGroup()
     group.replace_leader()
     assert {group.state(replica).epoch for replica in EVERYBODY} == {group.state(1).epoch}
     assert group.state(0).state is State.FOLLOWER
 
 
-def test_one_vote_per_term() -> None:
-    """The second candidate of an epoch gets no vote."""
+def test_a_replica_grants_only_one_vote_per_epoch() -> None:
     parts = Parts(0)
     part = Election(parts.replica, parts.outbox, parts.writer, Raft())
     for candidate in (1, 2):
@@ -76,8 +74,8 @@ def test_one_vote_per_term() -> None:
     assert granted == [True, False]
 
 
-def test_votes_only_for_up_to_date_logs() -> None:
-    """Compared by the epoch of the last entry, then by the last index."""
+def test_a_replica_votes_only_for_a_candidate_with_an_up_to_date_log() -> None:
+    """Logs are compared by the epoch of the last entry, then by the last index."""
     parts = Parts(0)
     parts.log(2, 2)
     part = Election(parts.replica, parts.outbox, parts.writer, Raft())
@@ -87,8 +85,7 @@ def test_votes_only_for_up_to_date_logs() -> None:
     assert granted == [False, False, True, True]
 
 
-def test_randomised_timeout_ends_split_votes() -> None:
-    """Two candidates of one epoch get a vote each; the next time one is first."""
+def test_randomized_timeouts_resolve_a_split_vote() -> None:
     group = RaftGroup()
     group.play(["pause 1", "pause 2", "crash 0", "run 1000", "resume 1", "resume 2"])
     split = group.play(["run 10"])
@@ -97,8 +94,7 @@ def test_randomised_timeout_ends_split_votes() -> None:
     assert sum("leadership_began" in line for line in group.play(["run 3000"])) == 1
 
 
-def test_pre_vote() -> None:
-    """A replica that receives nothing doesn't end the leadership of another."""
+def test_pre_vote_keeps_a_partitioned_replica_from_disrupting_the_leader() -> None:
     group = RaftGroup()
     group.play(["cut 0>2 1>2", "run 5000"])
     assert group.state(2).state is State.PRE_CANDIDATE
@@ -106,23 +102,21 @@ def test_pre_vote() -> None:
     assert group.leader() == 0
 
 
-def test_check_quorum() -> None:
-    """A leader that no majority answers steps down after a timeout."""
+def test_check_quorum_makes_a_leader_step_down_without_a_majority() -> None:
     group = RaftGroup()
     lines = group.play(["cut 1>0 2>0", "run 600"])
     assert any("0 event stepped_down epoch 1: no majority answered" in line for line in lines)
 
 
-def test_consistency_check_and_conflict_hints() -> None:
-    """A follower refuses entries that don't fit its log, and names where to go on: whole epochs are
-    passed over at once."""
+def test_a_conflict_hint_repairs_a_diverged_log_after_one_rejected_append() -> None:
+    """This is Raft's consistency check. The hint skips whole epochs."""
     lines = RaftGroup().replace_leader()
     refused = [line for line in lines if re.match(r"0 > . Appended .* refused", line)]
     assert len(refused) == 1
 
 
-def test_log_matching() -> None:
-    """Two logs with the same epoch at an index are the same up to there."""
+def test_all_logs_match_at_every_index_after_a_leader_change() -> None:
+    """This is Raft's Log Matching property."""
     group = RaftGroup()
     group.play(["cut 0>2", "propose 0 a b", "run 50"])
     group.replace_leader()
@@ -131,15 +125,15 @@ def test_log_matching() -> None:
         assert len({log.chain_at(index) for log in logs}) == 1
 
 
-def test_leader_append_only() -> None:
-    """A log is truncated by a follower alone."""
+def test_a_deposed_leader_truncates_its_log_only_after_seeing_the_new_leader() -> None:
+    """This is Raft's Leader Append-Only property."""
     lines = RaftGroup().replace_leader()
     truncated = next(i for i, line in enumerate(lines) if "0 event log_truncated" in line)
     assert any("0 event leader_observed" in line for line in lines[:truncated])
 
 
-def test_leader_completeness_and_state_machine_safety() -> None:
-    """Each leader has every entry that was committed before it, and all apply the same ones."""
+def test_committed_entries_survive_leader_crashes_and_are_applied_in_the_same_order() -> None:
+    """These are Raft's Leader Completeness and State Machine Safety properties."""
     group, committed = RaftGroup(), list[str]()
     for word in ("a", "b", "c", "d"):
         leader = group.leader()
@@ -150,8 +144,8 @@ def test_leader_completeness_and_state_machine_safety() -> None:
     assert [group.words(replica) for replica in EVERYBODY] == [committed] * 3
 
 
-def test_commit_only_own_term_entries() -> None:
-    """Figure 8 (c): an entry of an older epoch is on three of five disks, and isn't committed."""
+def test_an_entry_of_an_older_epoch_is_not_committed_by_counting_replicas() -> None:
+    """In figure 8 (c) of the Raft paper, the entry is on three of five disks."""
     group = Group()
     steps = [block.commands for block in blocks(FIGURE_8.read_text("utf-8"))]
     for commands in steps[:3]:
@@ -162,8 +156,7 @@ def test_commit_only_own_term_entries() -> None:
     assert all(core.replica.commit < 3 for core in cores)
 
 
-def test_no_op() -> None:
-    """The first entry of each leadership."""
+def test_each_leader_begins_its_epoch_with_a_no_op_entry() -> None:
     group = RaftGroup()
     group.replace_leader()
     log = group.state(1).log
@@ -171,8 +164,7 @@ def test_no_op() -> None:
     assert set(firsts.values()) == {m.NOOP}
 
 
-def test_commit_index_at_followers() -> None:
-    """A follower applies an entry when the leader's commit index reaches it."""
+def test_a_follower_applies_an_entry_only_after_it_learns_the_commit_index() -> None:
     group = RaftGroup()
     group.play(["propose 0 a", "run 3"])
     assert (group.words(0), group.words(1)) == (["a"], [])
@@ -180,8 +172,7 @@ def test_commit_index_at_followers() -> None:
     assert group.words(1) == ["a"]
 
 
-def test_install_snapshot_keeps_a_fitting_suffix() -> None:
-    """Entries after the snapshot stay where the log has its last entry."""
+def test_installing_a_snapshot_keeps_the_matching_log_entries_after_it() -> None:
     parts = Parts(0, mode="raft")
     log = parts.log(1, 1, 1)
     snapshot = m.Snapshot(3, 1, log.chain_at(3), ((0, "i0"),), json.dumps(["", 0]), 0)
@@ -189,24 +180,22 @@ def test_install_snapshot_keeps_a_fitting_suffix() -> None:
     assert (parts.replica.applied, log.last_index) == (3, 4)
 
 
-def test_read_index() -> None:
-    """A leader that was replaced without its knowledge answers no linearizable read."""
+def test_a_partitioned_leader_serves_no_linearizable_read() -> None:
+    """This is Raft's ReadIndex rule."""
     group = RaftGroup()
     lines = group.play(["cut 1>0 2>0 0>1 0>2", "read 0", "run 2000"])
     assert not any(line.startswith("0 answers read done") for line in lines)
     assert any(line.startswith("0 answers read") for line in lines)
 
 
-def test_exactly_once_by_request_id() -> None:
-    """Repeated and doubled purchases under faults: one order for each request id."""
+def test_retried_and_duplicated_purchases_create_one_order_per_idempotency_key() -> None:
     plan = plan_of(7).changed(catalog_mode="raft", order_mode="raft", duplicate=0.1, loss=0.05)
     result = run_seed(7, plan)
     assert not result.failure, result.failure
     assert result.counts["retries"] > 0
 
 
-def test_transfer() -> None:
-    """`TimeoutNow`: the target campaigns at once, without a pre-vote."""
+def test_the_target_of_a_leadership_transfer_campaigns_without_a_pre_vote() -> None:
     lines = RaftGroup().play(["shutdown 0", "run 50"])
     assert any("transfer_received by 0 after epoch 1" in line for line in lines)
     assert any("leadership_began epoch 2" in line for line in lines)

@@ -1,4 +1,4 @@
-"""The table of states and transitions, and that the core allows nothing else."""
+"""The table of replica states and transitions, and its enforcement by the core."""
 
 from __future__ import annotations
 
@@ -49,8 +49,7 @@ def core() -> Core:
     return Core(settings, Nothing(), Durable("i1"), 0.0, LeaseManager)
 
 
-def test_every_state_is_reached_from_empty() -> None:
-    """Only `empty` itself is never entered again."""
+def test_every_state_is_reachable_from_empty_and_none_returns_to_empty() -> None:
     reached = {State.EMPTY}
     while True:
         more = {end for start, end in TRANSITIONS if start in reached} - reached
@@ -61,7 +60,7 @@ def test_every_state_is_reached_from_empty() -> None:
     assert all(end is not State.EMPTY for _, end in TRANSITIONS)
 
 
-def test_every_state_but_empty_leads_back_to_follower() -> None:
+def test_every_state_except_empty_has_a_transition_to_follower() -> None:
     """A replica can always give up a campaign or a leadership."""
     others = set(State) - {State.EMPTY, State.FOLLOWER}
     assert all((state, State.FOLLOWER) in TRANSITIONS for state in others)
@@ -70,8 +69,7 @@ def test_every_state_but_empty_leads_back_to_follower() -> None:
 @pytest.mark.parametrize(
     ("start", "end"), list(itertools.permutations(State, 2)), ids=lambda state: state.value
 )
-def test_the_core_allows_what_the_table_says(start: State, end: State) -> None:
-    """Anything else is an impossible state."""
+def test_the_core_allows_only_the_state_transitions_in_the_table(start: State, end: State) -> None:
     replica = core()
     replica.replica.state = start
     if (start, end) in TRANSITIONS:
@@ -82,8 +80,8 @@ def test_the_core_allows_what_the_table_says(start: State, end: State) -> None:
             replica.become(end)
 
 
-def test_the_diagram_names_every_transition() -> None:
-    """docs/internals/protocols.md shows it. Mermaid rejects a hyphen in a state's id."""
+def test_the_state_diagram_shows_every_transition() -> None:
+    """docs/internals/protocols.md shows the diagram. Mermaid rejects a hyphen in a state's id."""
     lines = diagram().splitlines()
     assert len(lines) == len(TRANSITIONS) + 3
     assert '    state "pre-candidate" as pre_candidate' in lines

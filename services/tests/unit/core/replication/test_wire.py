@@ -1,4 +1,4 @@
-"""Every record survives the wire; text that is no record is a WireError."""
+"""Records survive encoding and decoding, and malformed text raises `WireError`."""
 
 from __future__ import annotations
 
@@ -86,8 +86,7 @@ def record_of(kind: type[Record], random: Random) -> Any:
 
 
 @pytest.mark.parametrize("kind", RECORDS, ids=lambda kind: kind.__name__)
-def test_every_record_comes_back_equal(kind: type[Record]) -> None:
-    """A record is equal after encoding and decoding, and has the same text when encoded again."""
+def test_every_record_survives_an_encode_decode_round_trip(kind: type[Record]) -> None:
     random = Random(kind.__name__)
     for _ in range(20):
         record = record_of(kind, random)
@@ -99,8 +98,9 @@ def test_every_record_comes_back_equal(kind: type[Record]) -> None:
 
 
 @pytest.mark.parametrize("kind", RECORDS, ids=lambda kind: kind.__name__)
-def test_later_records_of_a_class_are_checked_like_the_first(kind: type[Record]) -> None:
-    """The result for a missing, extra or mistyped field does not depend on earlier messages."""
+def test_record_validation_does_not_depend_on_previously_decoded_messages(
+    kind: type[Record],
+) -> None:
     text = encode(record_of(kind, Random(kind.__name__)))
     decode(text)
     plain = json.loads(text)
@@ -117,7 +117,6 @@ def test_later_records_of_a_class_are_checked_like_the_first(kind: type[Record])
 
 
 def test_nested_records_keep_their_types() -> None:
-    """An envelope holds an append, which holds entries."""
     entry = Entry(2, 7, "command", '{"a": 1}', "chain")
     append = Append(2, 6, 1, (entry, entry), 5, 4, 9, transferring=False, previous_chain="before")
     envelope = Envelope("group", 1, "i1", append)
@@ -159,14 +158,14 @@ def test_nested_records_keep_their_types() -> None:
         (b"\xff\xfe", "no JSON"),
     ],
 )
-def test_malformed_text_is_refused(text: str | bytes, reason: str) -> None:
-    """The decoder raises WireError, which names the record and the field."""
+def test_malformed_text_raises_a_wire_error_that_gives_the_reason(
+    text: str | bytes, reason: str
+) -> None:
     with pytest.raises(WireError, match=reason):
         decode(text)
 
 
-def test_cut_and_changed_text_never_raises_anything_else() -> None:
-    """Valid text with any one change decodes, or is a WireError."""
+def test_truncated_or_corrupted_text_raises_only_wire_errors() -> None:
     random = Random(5)
     record = record_of(Append, random)
     text = encode(record)
@@ -179,35 +178,35 @@ def test_cut_and_changed_text_never_raises_anything_else() -> None:
             continue
 
 
-def test_floats_may_come_as_integers_but_not_the_other_way() -> None:
-    """JSON knows one kind of number; a float without a fraction may lose its point."""
+def test_an_integer_is_accepted_for_a_float_field() -> None:
+    """JSON has one number type, so a float without a fraction may lose its decimal point."""
     assert decode('["Renew", "h", "s", 5]') == Renew("h", "s", 5.0)
 
 
 @pytest.mark.parametrize(
     "record", [Renew("h", "s", float("nan")), Renew("h", "s", float("inf")), Renew("\ud800", "", 0)]
 )
-def test_what_no_receiver_could_read_is_not_encoded(record: Record) -> None:
-    """The sender gets a ValueError for NaN, for infinity, and for half a surrogate pair."""
+def test_encoding_rejects_nan_infinity_and_lone_surrogates(record: Record) -> None:
+    """No receiver could decode these values."""
     with pytest.raises(ValueError, match=r"float|surrogates"):
         encode(record)
 
 
-def test_a_new_record_can_be_sent_at_once() -> None:
-    """Its class is all that it needs."""
+def test_a_new_record_class_needs_no_registration() -> None:
     kind = type("OfThisTestAlone", (Record,), {}, frozen=True)
     assert decode(encode(kind())) == kind()
 
 
-def test_two_records_can_not_share_a_name() -> None:
-    """The name is all that travels."""
+def test_two_record_classes_cannot_share_a_name() -> None:
+    """Only the name identifies a record's class on the wire."""
     with pytest.raises(ValueError, match="two records are called StaleEpoch"):
         type("StaleEpoch", (Record,), {})
 
 
-def test_the_text_of_a_command_never_changes() -> None:
-    """The hash chain of the log covers it: with another text, a replica would disagree with its own
-    journal, and with a replica of another version. A change needs a new journal format."""
+def test_the_encoding_of_a_command_never_changes() -> None:
+    """The log's hash chain covers the encoded text. With another encoding, a replica would disagree
+    with its own journal and with replicas of other versions. A change needs a new journal
+    format."""
     sale = Sale(7, "request-ä", "2", 3, "buy", 1_099, 1_700_000_000_000, "0f0f")
     chain = "before"
     for command, text, expected in (
@@ -232,8 +231,8 @@ def test_the_text_of_a_command_never_changes() -> None:
         assert chain == expected
 
 
-def test_text_is_compact_and_not_escaped_beyond_the_needs_of_json() -> None:
-    """An entry's size in a message is computed from that (`log.wire_bytes`)."""
+def test_encoded_text_is_compact_and_escapes_only_what_json_requires() -> None:
+    """`log.wire_bytes` relies on this to compute an entry's size in a message."""
     text = encode(Invalidate("ä", 1, ("item:1",)))
     assert text == '["Invalidate","ä",1,["item:1"]]'
     assert json.loads(text)[3] == ["item:1"]

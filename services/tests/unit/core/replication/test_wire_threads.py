@@ -33,8 +33,8 @@ print(decoded)
 """
 
 
-def test_concurrent_first_decodes(request):
-    """Old msgspec versions crash the process here, which sets our lower bound."""
+def test_two_threads_can_decode_a_new_record_type_concurrently(request):
+    """Old msgspec versions crash the process here, which determines our minimum version."""
     done = subprocess.run(
         [sys.executable, "-c", PROGRAM],
         cwd=request.config.rootpath / "services",

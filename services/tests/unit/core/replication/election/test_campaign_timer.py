@@ -24,7 +24,8 @@ def timer(own: int, policy: Policy | None = None) -> tuple[Parts, CampaignTimer]
 
 @pytest.mark.parametrize("own", [0, 1, 2])
 def test_each_preferred_voter_delays_a_campaign_by_a_quarter_of_the_timeout(own: int) -> None:
-    """After a proven death at once, after a silence in addition to the timeout."""
+    """The delay starts at once after a proven death, and after the timeout if the leader is
+    silent."""
     parts, due = timer(own)
     due.leader_gone()
     assert due.due() == own * TIMEOUT / 4
@@ -34,8 +35,8 @@ def test_each_preferred_voter_delays_a_campaign_by_a_quarter_of_the_timeout(own:
     assert due.due() == TIMEOUT + own * TIMEOUT / 4
 
 
-def test_a_heartbeat_of_the_leader_begins_the_timeout_anew() -> None:
-    """Whatever was proven dead isn't the leader."""
+def test_a_leaders_heartbeat_restarts_the_election_timeout() -> None:
+    """This holds even if an earlier leader was proven dead."""
     parts, due = timer(0)
     due.leader_gone()
     parts.replica.leader_observed = 300.0
@@ -43,8 +44,8 @@ def test_a_heartbeat_of_the_leader_begins_the_timeout_anew() -> None:
     assert due.due() == 300.0 + TIMEOUT
 
 
-def test_after_the_start_an_unknown_group_voterss_as_alive_for_a_timeout() -> None:
-    """After a restart of all, the smallest id campaigns first, whichever starts first."""
+def test_unheard_voters_count_as_alive_for_one_timeout_after_startup() -> None:
+    """When all replicas restart, the smallest id then campaigns first, whichever starts first."""
     parts, due = timer(2)
     for peer in parts.replica.peers.values():
         peer.received = -math.inf
@@ -56,16 +57,15 @@ def test_after_the_start_an_unknown_group_voterss_as_alive_for_a_timeout() -> No
     assert due.view().alive == ()
 
 
-def test_a_replica_that_shuts_down_goes_last() -> None:
-    """Behind every living voter."""
+def test_a_replica_that_is_shutting_down_campaigns_last() -> None:
     parts, due = timer(0)
     parts.replica.shutting_down = True
     assert due.others_go_first()
     assert due.due() == 2 * TIMEOUT / 4
 
 
-def test_campaigns_that_failed_together_are_repeated_at_different_times() -> None:
-    """Two candidates that split the votes don't split them again."""
+def test_replicas_retry_failed_campaigns_after_different_delays() -> None:
+    """This keeps two candidates from splitting the vote again."""
     delays = []
     for own in (0, 1, 2):
         _, due = timer(own)
@@ -74,8 +74,7 @@ def test_campaigns_that_failed_together_are_repeated_at_different_times() -> Non
     assert len(set(delays)) == len(delays)
 
 
-def test_a_leader_that_has_won_forgets_its_failed_campaigns() -> None:
-    """They delay the next one no more."""
+def test_winning_an_election_resets_the_campaign_backoff() -> None:
     _, due = timer(0)
     assert due.view().frontends_ms == 0.0
     due.failed()
@@ -84,8 +83,8 @@ def test_a_leader_that_has_won_forgets_its_failed_campaigns() -> None:
     assert due.due() == 0.0
 
 
-def test_a_nomination_counts_for_two_timeouts() -> None:
-    """Or until a leader has begun; and for the replica that it names."""
+def test_a_nomination_lasts_two_timeouts_and_applies_only_to_the_nominee() -> None:
+    """A nomination also ends when a newer leader begins."""
     parts, due = timer(1)
     due.nominated(Nominated(1, 3))
     for now, nominated in ((2 * TIMEOUT, True), (2 * TIMEOUT + 1, False)):
@@ -97,8 +96,9 @@ def test_a_nomination_counts_for_two_timeouts() -> None:
         assert due.view().nominated is nominated
 
 
-def test_who_can_not_sync_its_log_campaigns_after_all_others() -> None:
-    """Also while frontends nominate it again and again: else there would never be a leader."""
+def test_a_replica_that_cannot_sync_its_log_campaigns_after_all_others() -> None:
+    """This holds even while frontends keep nominating it. Otherwise no leader would ever be
+    elected."""
     _, stuck = timer(2, PickedLeader())
     stuck.restart_later()
     parts, other = timer(0, PickedLeader())

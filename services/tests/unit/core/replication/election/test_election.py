@@ -30,8 +30,8 @@ def vote_of(parts: Parts) -> bool:
     return vote.granted
 
 
-def test_a_replica_votes_once_in_an_epoch() -> None:
-    """A repeated request gets the same vote again, another candidate none."""
+def test_a_replica_votes_for_only_one_candidate_per_epoch() -> None:
+    """A repeated request from the same candidate gets the same vote again."""
     parts = Parts(0)
     part = election(parts)
     for candidate, granted in ((1, GRANTED), (1, GRANTED), (2, REFUSED)):
@@ -45,10 +45,9 @@ def test_a_replica_votes_once_in_an_epoch() -> None:
     ("silent_ms", "transferring_epoch", "granted"),
     [(100.0, 0, REFUSED), (100.0, 1, GRANTED), (400.0, 0, REFUSED), (401.0, 0, GRANTED)],
 )
-def test_no_vote_against_a_living_leader(
+def test_a_vote_is_denied_while_the_leader_is_alive_unless_it_is_transferring(
     silent_ms: float, transferring_epoch: int, granted: bool
 ) -> None:
-    """Unless that leader has asked the candidate to campaign."""
     parts = Parts(0)
     parts.follow(1)
     parts.replica.now = silent_ms
@@ -59,8 +58,8 @@ def test_no_vote_against_a_living_leader(
     assert parts.replica.leader_transferring is bool(transferring_epoch)
 
 
-def test_a_pre_vote_against_a_silent_leader_waits_for_the_proof_of_its_death() -> None:
-    """A fresh connect decides; what is refused is dead."""
+def test_a_pre_vote_is_granted_once_a_probe_shows_that_the_leader_is_dead() -> None:
+    """The probe opens a new connection, and a refused connection proves the death."""
     parts = Parts(0)
     parts.follow(1)
     part = election(parts)
@@ -71,8 +70,7 @@ def test_a_pre_vote_against_a_silent_leader_waits_for_the_proof_of_its_death() -
     assert parts.take_sent() == [(2, m.PreVoted(2, GRANTED, 1))]
 
 
-def test_the_death_of_a_backup_is_no_reason_to_campaign() -> None:
-    """The leader may live."""
+def test_a_dead_follower_is_not_reported_as_a_dead_leader() -> None:
     parts = Parts(0)
     parts.follow(1)
     part = election(parts)
@@ -81,7 +79,7 @@ def test_the_death_of_a_backup_is_no_reason_to_campaign() -> None:
 
 
 def test_a_pre_vote_is_repeated_until_a_leader_is_observed() -> None:
-    """A peer that couldn't be reached may be reached by now."""
+    """A peer that was unreachable may be reachable by now."""
     parts = Parts(0)
     part = election(parts)
     parts.replica.state = State.PRE_CANDIDATE
@@ -96,8 +94,7 @@ def test_a_pre_vote_is_repeated_until_a_leader_is_observed() -> None:
     assert part.tick() == ev.CampaignFailed()
 
 
-def test_a_candidate_wins_with_a_majority_that_has_its_own_persisted_vote() -> None:
-    """The peers' votes may come first; the own one counts when it is on the disk."""
+def test_a_candidate_wins_only_after_its_own_vote_is_persisted() -> None:
     parts = Parts(0)
     part = election(parts)
     assert part.on_vote(parts.peer(1), m.Vote(1, GRANTED, 0, 0, 1)) is None, "nobody has asked"
@@ -108,8 +105,7 @@ def test_a_candidate_wins_with_a_majority_that_has_its_own_persisted_vote() -> N
     assert part.own_vote_persisted() == ev.Won(1, 0)
 
 
-def test_a_campaign_is_for_an_epoch_above_all_that_were_seen() -> None:
-    """Whichever answer has shown them; an older one afterwards takes nothing back."""
+def test_a_campaign_uses_an_epoch_above_every_epoch_seen() -> None:
     parts = Parts(0)
     part = election(parts)
     part.start_campaign()
@@ -124,8 +120,7 @@ def test_a_campaign_is_for_an_epoch_above_all_that_were_seen() -> None:
     assert parts.replica.voted_for == fx.VotedFor(11, 0)
 
 
-def test_the_most_up_to_date_log_is_the_one_with_the_newest_epoch() -> None:
-    """Not the longest one."""
+def test_a_candidate_syncs_from_the_log_with_the_newest_epoch_not_the_longest_log() -> None:
     parts = Parts(0)
     parts.log(1, 1, 1)
     part = election(parts)
@@ -135,8 +130,8 @@ def test_the_most_up_to_date_log_is_the_one_with_the_newest_epoch() -> None:
     assert part.on_vote(parts.peer(2), m.Vote(1, GRANTED, 1, 2, 2)) == ev.LogBehind(2, 1)
 
 
-def test_raft_votes_only_for_up_to_date_logs() -> None:
-    """Pre-vote and vote; compared by the epoch of the last entry, then by the last index."""
+def test_raft_grants_pre_votes_and_votes_only_for_up_to_date_logs() -> None:
+    """Logs are compared by the epoch of the last entry, then by the last index."""
     parts = Parts(0)
     parts.log(1)
     part = election(parts, Raft())
@@ -147,8 +142,8 @@ def test_raft_votes_only_for_up_to_date_logs() -> None:
         assert vote_of(parts) is granted
 
 
-def test_a_nomination_is_counted_and_refused_where_the_mode_takes_none() -> None:
-    """Primary-backup finds its leader without frontends."""
+def test_a_nomination_is_rejected_and_logged_in_primary_backup_mode() -> None:
+    """This mode elects its leader without the frontends."""
     parts = Parts(0)
     assert election(parts).on_nominated(fx.Nominated(0, 0)) is None
     [event] = parts.outbox.effects.events
@@ -157,7 +152,7 @@ def test_a_nomination_is_counted_and_refused_where_the_mode_takes_none() -> None
 
 
 def test_a_nominated_replica_campaigns_as_soon_as_the_leader_is_dead() -> None:
-    """While it lives, a nomination makes it no candidate, and has it looked at."""
+    """Until then, a nomination only makes the replica probe the leader."""
     parts = Parts(1)
     parts.follow(2)
     part = election(parts, PickedLeader())
@@ -169,8 +164,8 @@ def test_a_nominated_replica_campaigns_as_soon_as_the_leader_is_dead() -> None:
     assert part.tick() == ev.CampaignDue()
 
 
-def test_the_others_give_a_nominated_replica_a_head_start() -> None:
-    """Of two heartbeats, and the quarters of the timeout by rank."""
+def test_other_replicas_give_a_nominated_replica_a_head_start() -> None:
+    """They wait for two heartbeats, plus a quarter of the timeout per rank."""
     parts = Parts(0)
     parts.follow(2)
     part = election(parts, PickedLeader())
@@ -180,8 +175,8 @@ def test_the_others_give_a_nominated_replica_a_head_start() -> None:
     assert part.wake_at() == 300.0
 
 
-def test_a_nomination_is_refused_when_it_is_stale_or_names_an_unfit_replica() -> None:
-    """And counted. Unfit: the nominated replica lacks entries, shuts down, or is no voter."""
+def test_a_stale_nomination_or_a_nomination_of_an_unfit_replica_is_rejected() -> None:
+    """A replica is unfit if it lacks entries, is shutting down or is not a voter."""
     parts = Parts(0)
     parts.follow(1, epoch=5)
     part = election(parts, PickedLeader())
@@ -195,7 +190,7 @@ def test_a_nomination_is_refused_when_it_is_stale_or_names_an_unfit_replica() ->
 
 
 def test_a_candidate_of_an_older_epoch_gets_no_vote() -> None:
-    """But the newer epoch, and the end of the log."""
+    """The rejection carries the newer epoch and the position of the last entry."""
     parts = Parts(0)
     parts.writer.vote(5, 1)
     parts.outbox.begin()
@@ -204,8 +199,8 @@ def test_a_candidate_of_an_older_epoch_gets_no_vote() -> None:
     assert parts.take_sent() == [(1, m.Vote(4, REFUSED, 5, 0, 1))]
 
 
-def test_who_was_removed_gets_no_pre_vote() -> None:
-    """Unless its log is ahead: the entry that added it may be missing here."""
+def test_a_removed_replica_gets_no_pre_vote_unless_its_log_is_ahead() -> None:
+    """If its log is ahead, this replica may lack the entry that added it."""
     parts = Parts(0)
     parts.log(1)
     parts.replica.voters.rebase(((0, "i0"), (1, "i1")))
@@ -214,8 +209,8 @@ def test_who_was_removed_gets_no_pre_vote() -> None:
         assert parts.take_sent() == [(2, m.PreVoted(7, granted, 0))]
 
 
-def test_a_learner_refuses_no_candidate_for_its_log() -> None:
-    """In mode raft its log may end in its own removal, which the candidate lacks."""
+def test_a_learner_does_not_deny_a_vote_because_its_own_log_is_longer() -> None:
+    """In mode `raft`, the learner's log may end in its own removal, which the candidate lacks."""
     parts = Parts(0)
     parts.log(1)
     parts.replica.voters.rebase(((1, "i1"), (2, "i2")))
@@ -223,8 +218,7 @@ def test_a_learner_refuses_no_candidate_for_its_log() -> None:
     assert vote_of(parts) is GRANTED
 
 
-def test_a_leader_that_is_observed_meanwhile_ends_a_pre_vote() -> None:
-    """However many would vote."""
+def test_a_pre_vote_cannot_be_won_while_a_leader_is_heard() -> None:
     parts = Parts(0)
     part = election(parts)
     parts.replica.state = State.PRE_CANDIDATE
@@ -236,8 +230,7 @@ def test_a_leader_that_is_observed_meanwhile_ends_a_pre_vote() -> None:
     assert part.on_pre_voted(parts.peer(1), m.PreVoted(2, GRANTED, 0)) == ev.PreVoteWon()
 
 
-def test_one_probe_at_a_time() -> None:
-    """Each connection that ends asks for one."""
+def test_lost_connections_trigger_only_one_leader_probe_at_a_time() -> None:
     parts = Parts(0)
     parts.follow(1)
     part = election(parts)
@@ -249,8 +242,7 @@ def test_one_probe_at_a_time() -> None:
     assert parts.outbox.effects.probe == [1, 1]
 
 
-def test_a_less_preferred_pre_candidate_gives_way() -> None:
-    """To one whose pre-vote it grants, and to no other."""
+def test_a_pre_candidate_yields_only_to_a_preferred_peer_whose_pre_vote_it_grants() -> None:
     for epoch, goes_on in ((1, True), (9, False)):
         parts = Parts(1)
         parts.writer.vote(1, 1)
@@ -263,16 +255,16 @@ def test_a_less_preferred_pre_candidate_gives_way() -> None:
         assert won == (ev.PreVoteWon() if goes_on else None)
 
 
-def test_a_transferred_leadership_gets_the_next_epoch() -> None:
-    """Whatever other epochs were seen: the table of leases holds for this one alone."""
+def test_a_campaign_after_a_leadership_transfer_uses_exactly_the_next_epoch() -> None:
+    """Higher epochs are ignored, because the transferred lease table is valid only for the next
+    epoch."""
     parts = Parts(0)
     parts.replica.seen_epoch = 7
     election(parts).start_campaign(2)
     assert parts.replica.voted_for == fx.VotedFor(3, 0)
 
 
-def test_a_campaign_has_half_a_timeout_or_three_heartbeats() -> None:
-    """Then it is given up."""
+def test_a_campaign_fails_after_the_longer_of_half_a_timeout_and_three_heartbeats() -> None:
     for heartbeat, end in ((100.0, 300.0), (50.0, 200.0)):
         parts = Parts(0, heartbeat_interval_ms=heartbeat)
         part = election(parts)
@@ -285,8 +277,9 @@ def test_a_campaign_has_half_a_timeout_or_three_heartbeats() -> None:
         assert part.tick() == ev.CampaignFailed()
 
 
-def test_votes_are_counted_again_when_the_synced_log_is_on_the_disk() -> None:
-    """A leader counts itself for its whole log. It gets a timeout for that."""
+def test_votes_are_recounted_when_the_synced_log_is_persisted() -> None:
+    """A leader counts its whole log as stored on its own disk. The candidate gets one timeout for
+    the write."""
     parts = Parts(0)
     part = election(parts)
     parts.replica.state = State.CANDIDATE
@@ -304,8 +297,8 @@ def test_votes_are_counted_again_when_the_synced_log_is_on_the_disk() -> None:
     assert part.recount() == ev.CampaignFailed(), "the synced log has removed this replica"
 
 
-def test_a_learner_is_no_candidate_whoever_nominates_it() -> None:
-    """It may know that another replica is nominated."""
+def test_a_learner_rejects_its_own_nomination() -> None:
+    """A learner still accepts the nomination of another replica."""
     parts = Parts(0)
     parts.replica.voters.rebase(((1, "i1"), (2, "i2")))
     part = election(parts, PickedLeader())
@@ -315,8 +308,8 @@ def test_a_learner_is_no_candidate_whoever_nominates_it() -> None:
     assert parts.outbox.effects.events[0].detail.endswith("it is no voter")
 
 
-def test_a_nomination_of_the_leader_itself_is_no_reason_to_probe_it() -> None:
-    """The frontend reaches it."""
+def test_a_nomination_of_the_current_leader_triggers_no_probe() -> None:
+    """The nomination shows that the frontend can reach the leader."""
     parts = Parts(0)
     parts.follow(2)
     election(parts, PickedLeader()).on_nominated(fx.Nominated(2, 1))

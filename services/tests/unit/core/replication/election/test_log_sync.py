@@ -29,8 +29,8 @@ def part_of_source(after: int, *epochs: int) -> m.LogEntries:
     return m.LogEntries(5, after, log.after(after, 99, 99_999), log.last_index)
 
 
-def test_the_entries_after_the_own_commit_index_are_fetched() -> None:
-    """In parts, each asked for when the one before is here; a part that comes twice counts once."""
+def test_a_candidate_fetches_the_entries_after_its_commit_index_part_by_part() -> None:
+    """Each part is requested when the previous part has arrived. A duplicate part is ignored."""
     parts, part = syncing()
     whole = part_of_source(1, 1, 1, 2)
     for after in (1, 2):
@@ -46,15 +46,16 @@ def test_the_entries_after_the_own_commit_index_are_fetched() -> None:
     assert part.on_log_entries(parts.peer(2), whole) is None, "nothing is fetched any more"
 
 
-def test_a_part_above_the_commit_index_joins_an_equal_log() -> None:
-    """The source has compacted the entries before it; here they are, uncommitted."""
+def test_log_sync_skips_compacted_entries_that_the_candidate_already_has() -> None:
+    """The source has compacted these entries. The candidate has them, but has not committed
+    them."""
     parts, part = syncing(1, 1)
     compacted = part_of_source(3, 1, 1, 2)
     assert part.on_log_entries(parts.peer(2), compacted) == ev.LogFetched(compacted.entries)
 
 
-def test_a_part_that_joins_no_equal_log_leaves_the_campaign_to_the_source() -> None:
-    """Entries are missing in between, or are others."""
+def test_log_sync_fails_if_the_candidate_lacks_entries_that_the_source_compacted() -> None:
+    """The candidate's entries are missing or differ, so it leaves the election to the source."""
     for own in ((1,), (1, 3)):
         parts, part = syncing(*own)
         compacted = part_of_source(3, 1, 1, 2)
@@ -63,8 +64,8 @@ def test_a_part_that_joins_no_equal_log_leaves_the_campaign_to_the_source() -> N
         assert part.on_log_entries(parts.peer(2), nothing) == ev.SourceCompacted()
 
 
-def test_only_the_candidate_that_has_this_replicas_vote_gets_its_log() -> None:
-    """After a newer vote the log may change."""
+def test_a_replica_sends_its_log_only_to_the_candidate_that_has_its_current_vote() -> None:
+    """After a newer vote, the log may change."""
     parts = Parts(2)
     parts.log(1)
     parts.writer.vote(5, 1)

@@ -1,4 +1,4 @@
-"""The modes of a group, as policies over a passive view (PROTOCOL 2)."""
+"""The election policy of each mode, as functions of a read-only view (PROTOCOL 2)."""
 
 from __future__ import annotations
 
@@ -34,21 +34,18 @@ def view(replica: int, attempts: int = 0, *, goes_last: bool = False) -> Campaig
     )
 
 
-def test_each_mode_that_can_be_set_has_a_policy() -> None:
-    """And the other way round."""
+def test_the_configurable_modes_and_the_policies_match() -> None:
     assert set(POLICIES) == set(MODES)
 
 
-def test_an_unknown_mode_is_refused_with_those_that_are_known() -> None:
-    """By name."""
+def test_an_unknown_mode_is_rejected_with_the_list_of_known_modes() -> None:
     assert policy_of("primary-backup").name == "primary-backup"
     with pytest.raises(ValueError, match=r"mode: 'paxos' is not known; allowed: .*primary-backup"):
         policy_of("paxos")
 
 
 @pytest.mark.parametrize("policy", POLICIES.values(), ids=lambda each: each.name)
-def test_every_voter_campaigns_in_the_end(policy: Policy) -> None:
-    """A delay is bounded, and the same again for the same view."""
+def test_every_policy_gives_a_bounded_and_deterministic_campaign_delay(policy: Policy) -> None:
     for replica in (0, 1, 2):
         for attempts in range(20):
             seen = view(replica, attempts, goes_last=True)
@@ -57,8 +54,7 @@ def test_every_voter_campaigns_in_the_end(policy: Policy) -> None:
             assert policy.pre_vote_interval(seen) > 0
 
 
-def test_the_smallest_id_is_preferred_in_primary_backup() -> None:
-    """Each smaller id that is ready goes first."""
+def test_primary_backup_mode_prefers_the_smallest_id() -> None:
     policy = PrimaryBackup()
     assert [rank(policy, replica, (0, 1, 2)) for replica in (0, 1, 2)] == [0, 1, 2]
     assert [policy.campaign_delay(view(replica)) for replica in (0, 1, 2)] == [0.0, 100.0, 200.0]
@@ -68,8 +64,9 @@ def test_the_smallest_id_is_preferred_in_primary_backup() -> None:
     assert later == [[0.0, 25.0, 50.0, 75.0, 0.0], [100.0, 150.0, 200.0, 250.0, 100.0]]
 
 
-def test_the_greatest_id_is_preferred_in_leader_and_frontends_have_a_head_start() -> None:
-    """Two heartbeats after a proven death; as long as they nominate after a silence."""
+def test_leader_mode_prefers_the_greatest_id_and_waits_for_nominations() -> None:
+    """A replica waits for two heartbeats after a proven death. After a silence, it waits for as
+    long as frontends nominate."""
     policy = PickedLeader()
     assert [policy.campaign_delay(view(replica)) for replica in (2, 1, 0)] == [200.0, 300.0, 400.0]
     silent = replace(view(2), leader_gone=False)
@@ -79,9 +76,9 @@ def test_the_greatest_id_is_preferred_in_leader_and_frontends_have_a_head_start(
     assert policy.campaign_delay(view(2, attempts=1)) == 200.0 + 75.0
 
 
-def test_raft_randomised_timeout() -> None:
-    """A hash of incarnation, epoch and attempt: another one each time, within a timeout after a
-    silence and within half of one after a proven death. None is preferred."""
+def test_raft_mode_randomizes_the_campaign_delay_and_prefers_no_replica() -> None:
+    """The delay is a hash of incarnation, epoch and attempt. It is below a timeout after a silence,
+    and below half a timeout after a proven death."""
     policy = Raft()
     views = [view(replica, attempts) for replica in (0, 1, 2) for attempts in range(10)]
     after_death = {policy.campaign_delay(each) for each in views}

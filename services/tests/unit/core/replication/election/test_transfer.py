@@ -1,4 +1,4 @@
-"""Which replica gets the leadership, and what its request is worth (PROTOCOL 2.4)."""
+"""Leadership transfer: how the target is chosen, and when a request is valid (PROTOCOL 2.4)."""
 
 from __future__ import annotations
 
@@ -38,8 +38,9 @@ def leader(own: int, **settings: object) -> tuple[Parts, LeadershipTransfer]:
     return parts, transfer(parts)
 
 
-def test_leadership_goes_back_to_a_preferred_replica_that_is_steady() -> None:
-    """Two seconds; twice as long for each leadership that it lost lately, but the first."""
+def test_a_leader_fails_back_to_a_preferred_replica_that_has_been_steady() -> None:
+    """The replica must be steady for two seconds. Each recently lost leadership after the first
+    doubles that time."""
     parts, part = leader(1)
     parts.peer(2).steady_since = 0.0
     parts.peer(0).steady_since = 8_001.0
@@ -53,8 +54,8 @@ def test_leadership_goes_back_to_a_preferred_replica_that_is_steady() -> None:
     assert part.tick() == ev.TransferDue(0)
 
 
-def test_a_leader_that_shuts_down_takes_the_preferred_of_those_that_can() -> None:
-    """Steady or not."""
+def test_a_leader_that_shuts_down_transfers_to_the_most_preferred_live_replica() -> None:
+    """The target does not have to be steady."""
     parts, part = leader(0)
     parts.replica.shutting_down = True
     assert part.tick() == ev.TransferDue(1)
@@ -62,8 +63,8 @@ def test_a_leader_that_shuts_down_takes_the_preferred_of_those_that_can() -> Non
     assert part.tick() == ev.TransferDue(2)
 
 
-def test_the_target_is_asked_when_nothing_waits_and_it_has_the_whole_log() -> None:
-    """If it doesn't lead within a timeout, the old leader steps down and campaigns."""
+def test_a_transfer_waits_for_pending_proposals_and_for_the_target_to_catch_up() -> None:
+    """If the target does not take over within a timeout, the old leader steps down."""
     parts, part = leader(0)
     parts.log(1)
     part.start(ev.TransferDue(1))
@@ -86,8 +87,10 @@ def test_the_target_is_asked_when_nothing_waits_and_it_has_the_whole_log() -> No
 @pytest.mark.parametrize(
     ("won", "holds"), [(ev.Won(2, 1), True), (ev.Won(2, 0), False), (ev.Won(4, 1), False)]
 )
-def test_the_table_of_leases_holds_for_the_next_epoch_alone(won: ev.Won, holds: bool) -> None:
-    """The old leader may have granted others since."""
+def test_a_transferred_lease_table_is_valid_only_for_the_next_epoch(
+    won: ev.Won, holds: bool
+) -> None:
+    """The old leader may have granted other leases since."""
     parts = Parts(1)
     parts.follow(0)
     part = transfer(parts)
@@ -97,8 +100,7 @@ def test_the_table_of_leases_holds_for_the_next_epoch_alone(won: ev.Won, holds: 
     assert part.table_for(won) is None
 
 
-def test_the_operators_choice_ends_with_the_leadership() -> None:
-    """Until then no preferred replica gets the leadership back."""
+def test_an_operators_choice_of_leader_suspends_failback_until_that_leadership_ends() -> None:
     parts, part = leader(1)
     parts.peer(0).steady_since = 0.0
     part.on_request(fx.Request("operator", m.ChooseLeader(1), math.inf))
@@ -107,8 +109,7 @@ def test_the_operators_choice_ends_with_the_leadership() -> None:
     assert part.tick() == ev.TransferDue(0)
 
 
-def test_a_request_of_another_epoch_comes_too_late() -> None:
-    """Or at a replica that isn't a voter."""
+def test_a_transfer_request_is_ignored_if_stale_or_sent_to_a_learner() -> None:
     parts = Parts(1)
     parts.follow(0, epoch=3)
     part = transfer(parts)
@@ -117,8 +118,7 @@ def test_a_request_of_another_epoch_comes_too_late() -> None:
     assert part.on_timeout_now(parts.peer(0), m.TimeoutNow(3, 0, ())) is None
 
 
-def test_a_leadership_that_was_lost_long_ago_is_forgotten() -> None:
-    """After ten minutes the preferred replica is trusted again."""
+def test_lost_leaderships_stop_delaying_failback_after_ten_minutes() -> None:
     parts, part = leader(1)
     for _ in range(3):
         part.leader_changed(0, transferred=False)
@@ -129,8 +129,8 @@ def test_a_leadership_that_was_lost_long_ago_is_forgotten() -> None:
         assert part.tick() == event
 
 
-def test_a_queue_that_doesnt_drain_ends_the_leadership() -> None:
-    """A timeout after the transfer began; the core wakes up for that."""
+def test_a_leader_steps_down_if_its_queue_does_not_drain_during_a_transfer() -> None:
+    """The limit is one timeout from the start of the transfer, and the core wakes up for it."""
     parts, part = leader(0)
     parts.log(1)
     parts.replica.state = State.TRANSFERRING
@@ -144,8 +144,8 @@ def test_a_queue_that_doesnt_drain_ends_the_leadership() -> None:
     assert part.wake_at() == 10_800.0
 
 
-def test_a_replica_that_gives_way_itself_gets_no_leadership() -> None:
-    """It would pass it on at once."""
+def test_a_replica_that_is_shutting_down_or_transferring_is_no_transfer_target() -> None:
+    """The replica would pass the leadership on at once."""
     parts, part = leader(0)
     parts.replica.shutting_down = True
     heartbeat = status.heartbeat(Parts(1).replica, 0)
@@ -154,8 +154,7 @@ def test_a_replica_that_gives_way_itself_gets_no_leadership() -> None:
         assert part.tick() == ev.TransferDue(2)
 
 
-def test_a_leader_that_is_removed_gives_its_leadership_away() -> None:
-    """When it is open: the next one needs its no-op."""
+def test_a_removed_leader_transfers_leadership_once_its_no_op_is_applied() -> None:
     parts, part = leader(0)
     parts.replica.voters.rebase(((1, "i1"), (2, "i2")))
     parts.replica.applied = 0
@@ -164,8 +163,7 @@ def test_a_leader_that_is_removed_gives_its_leadership_away() -> None:
     assert part.tick() == ev.TransferDue(1)
 
 
-def test_only_a_few_lost_leaderships_count() -> None:
-    """Here the eighth doubles the wait for the last time."""
+def test_the_failback_delay_stops_doubling_after_eight_lost_leaderships() -> None:
     parts, part = leader(1, steady_ms=10.0)
     for _ in range(12):
         part.leader_changed(0, transferred=False)
@@ -174,8 +172,7 @@ def test_only_a_few_lost_leaderships_count() -> None:
         assert part.tick() == event
 
 
-def test_a_leader_that_finds_no_successor_looks_again_soon() -> None:
-    """A quarter of a heartbeat later."""
+def test_a_leader_without_a_successor_checks_again_after_a_quarter_heartbeat() -> None:
     parts, part = leader(0)
     assert part.wake_at() == math.inf
     parts.replica.shutting_down = True

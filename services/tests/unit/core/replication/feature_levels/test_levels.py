@@ -1,4 +1,5 @@
-"""The feature level: who may raise it, what it fences, and what it gates."""
+"""The feature level: who may raise it, which old releases it fences off, and which features it
+enables."""
 
 import json
 from dataclasses import replace
@@ -51,7 +52,7 @@ def leader():
     return parts
 
 
-def test_the_fence_rises_with_the_append_before_the_commit(leader):
+def test_the_version_fence_rises_when_the_level_entry_is_appended_not_committed(leader):
     """An old release that restarts on either journal must not see the entry."""
     assert ask(leader, UPGRADED) == m.LevelChecked((), ())
     follower = Parts(1)
@@ -62,8 +63,8 @@ def test_the_fence_rises_with_the_append_before_the_commit(leader):
         assert (persist.fence, each.replica.fence, each.replica.level) == (2, 2, 1)
 
 
-def test_outdated_disconnected_and_silent_processes_block_the_level(leader):
-    """The response names them, and nothing is appended."""
+def test_outdated_disconnected_or_silent_processes_block_a_level_raise(leader):
+    """The response names these processes, and nothing is appended."""
     assert ask(leader, UPGRADED | {"cache-0": 1}) == m.LevelChecked(("cache-0",), ())
     assert ask(leader, {"catalog-1": 2}) == m.LevelChecked((), ("catalog-2",))
     leader.peer(1).received = -1e6
@@ -71,8 +72,7 @@ def test_outdated_disconnected_and_silent_processes_block_the_level(leader):
     assert leader.outbox.effects.persist is None
 
 
-def test_a_dry_run_and_a_follower_change_nothing(leader):
-    """Neither writes to its journal."""
+def test_a_level_request_writes_nothing_in_a_dry_run_or_at_a_follower(leader):
     follower = Parts(1)
     assert ask(follower, UPGRADED).reason == m.NOT_LEADING
     assert ask(leader, UPGRADED, dry_run=True) == m.LevelChecked((), ())
@@ -82,7 +82,7 @@ def test_a_dry_run_and_a_follower_change_nothing(leader):
 @pytest.mark.parametrize(
     ("kind", "data"), [(CatalogState, data_set(ITEMS)), (OrderState, "")], ids=["catalog", "order"]
 )
-def test_the_level_is_in_snapshot_digest_and_backup(kind, data):
+def test_the_feature_level_is_part_of_the_snapshot_digest_and_backup(kind, data):
     """Only level 1 has the backup version that b93e8d8 accepts."""
     state, digests = kind(), set()
     journal = MemoryJournal(lambda: "one")
@@ -104,8 +104,10 @@ def test_the_level_is_in_snapshot_digest_and_backup(kind, data):
 
 @pytest.mark.parametrize("bootstrap_bytes", [0, 65_536])
 @pytest.mark.parametrize(("level", "version"), [(1, 7), (2, 8), (3, 9)])
-def test_the_first_transaction_sets_the_format(tmp_path, level, version, bootstrap_bytes):
-    """It does so for a data set inside or beside the bootstrap entry."""
+def test_the_first_transaction_sets_the_journal_format_for_the_feature_level(
+    tmp_path, level, version, bootstrap_bytes
+):
+    """This holds for a data set inside or beside the bootstrap entry."""
     data = data_set(ITEMS, level=level)
     settings = CoreSettings("catalog", 0, (0,), data=data, bootstrap_bytes=bootstrap_bytes)
     journal = Journal(tmp_path)
@@ -139,7 +141,7 @@ def test_a_feature_is_rejected_until_the_level_is_raised(monkeypatch):
     assert of_failure(*send(fx.Request("late", AskDigest(), 1e9))) is None
 
 
-def test_a_new_request_is_not_sent_to_an_old_peer(monkeypatch):
+def test_a_request_that_needs_a_higher_level_is_not_sent_to_an_old_peer(monkeypatch):
     """The caller gets the same error as from an upgraded peer."""
     monkeypatch.setattr(AskDigest, "min_level", 2)
     with listening(OLD_PEER) as listener, dialling(listener.server.port) as connections:
@@ -149,7 +151,7 @@ def test_a_new_request_is_not_sent_to_an_old_peer(monkeypatch):
 
 
 @pytest.mark.parametrize("direction", ["to the old peer", "from the old peer"])
-def test_an_open_stream_to_an_old_peer_is_fenced(direction):
+def test_an_open_stream_to_an_old_peer_closes_when_the_minimum_version_rises(direction):
     """This covers a peer that connects between the leader's check and its append."""
     minimum = 3
     credentials = replace(credentials_of([SECRET]), min_version=lambda: minimum)

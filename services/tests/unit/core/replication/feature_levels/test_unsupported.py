@@ -76,8 +76,8 @@ def run(group):
         (OrderState, wire.encode(RecordSales((FIRST,))).replace("]]]", ",1]]]")),
     ],
 )
-def test_an_unknown_command_changes_nothing_and_names_its_index(make, command):
-    """The message is one short line."""
+def test_an_unknown_command_changes_nothing_and_the_error_names_its_index(make, command):
+    """The error message is one short line."""
     state = make()
     before = state.head()
     with pytest.raises(Unsupported, match=r"\A.*4711.{,250}\Z"):
@@ -104,7 +104,7 @@ def test_an_unknown_command_changes_nothing_and_names_its_index(make, command):
         (OrderState, {"pieces": {"1": [0, 0, 7]}}),
     ],
 )
-def test_unknown_snapshot_contents_are_not_dropped(make, changes):
+def test_a_snapshot_with_unknown_contents_is_rejected(make, changes):
     """This holds for a restart, a restored group and the check of a backup."""
     state = make()
     head = json.dumps(json.loads(state.head()) | changes)
@@ -125,14 +125,14 @@ def test_unknown_snapshot_contents_are_not_dropped(make, changes):
         (OrderState, {"tax": 1}),
     ],
 )
-def test_unknown_data_set_keys_are_named(make, data):
+def test_a_data_set_with_an_unknown_key_is_rejected_with_the_keys_name(make, data):
     """Dropping a key would give replicas different initial states."""
     with pytest.raises(Unsupported, match="tax"):
         make().start(json.dumps(data))
 
 
 @pytest.mark.parametrize("row", [row_of(4, RENTED), row_of(4, SECOND)[:-1] + ",7]"])
-def test_a_transferred_row_of_a_newer_release_is_not_corrupt(row):
+def test_a_transferred_row_of_a_newer_release_is_unsupported_rather_than_corrupt(row):
     """A ValueError would make the receiver retry forever."""
     with pytest.raises(Unsupported, match="sale 2"):
         keys_of_rows(row_of(3, FIRST), [row])
@@ -189,8 +189,7 @@ def test_a_transferred_snapshot_with_an_unknown_key_is_not_stored():
         fx.Pushed("order", 0, (RequestTake(1, take_stock("r", side="rent")),)),
     ],
 )
-def test_no_request_appends_a_command_that_would_stop_the_group(event):
-    """The leader validates commands before it proposes them."""
+def test_a_leader_does_not_append_a_command_that_replicas_could_not_apply(event):
     group = Group("catalog", DATA)
     leader = leader_of(group)
     last = leader.core.replica.log.last_index

@@ -1,4 +1,4 @@
-"""For how long a replica has lacked what others have committed."""
+"""Replication lag: how long a replica has lacked entries that others have committed."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from emporium._core.replication.heartbeats.lag import MOST, Lag
 from tests.unit.core.replication.test_group_rules import group
 
 
-def test_a_replica_that_applies_what_it_hears_of_has_no_lag() -> None:
-    """Also when heartbeats always name an entry that is still on its way."""
+def test_a_replica_that_keeps_up_with_the_commits_has_no_lag() -> None:
+    """This holds even if each heartbeat names an entry that is still in flight."""
     lag = Lag()
     for second in range(10):
         now = second * 1_000.0
@@ -17,8 +17,7 @@ def test_a_replica_that_applies_what_it_hears_of_has_no_lag() -> None:
         assert lag.seconds(now + 10, applied=second * 100 + 5) == 0.0
 
 
-def test_the_lag_is_the_age_of_the_oldest_entry_that_is_missing() -> None:
-    """It grows while nothing is applied, and shrinks as the replica catches up."""
+def test_the_lag_is_the_age_of_the_oldest_missing_entry() -> None:
     lag = Lag()
     for second in range(1, 11):
         lag.observe(second * 1_000.0, applied=0, committed=second * 100)
@@ -29,8 +28,7 @@ def test_the_lag_is_the_age_of_the_oldest_entry_that_is_missing() -> None:
     assert lag.seconds(11_000.0, applied=1_000) == 0.0
 
 
-def test_a_long_absence_takes_bounded_memory_and_keeps_its_beginning() -> None:
-    """The oldest moment counts."""
+def test_a_long_lag_uses_bounded_memory_and_keeps_its_start_time() -> None:
     lag = Lag()
     for second in range(1, 2 * MOST):
         lag.observe(second * 1_000.0, applied=0, committed=second)
@@ -38,8 +36,8 @@ def test_a_long_absence_takes_bounded_memory_and_keeps_its_beginning() -> None:
     assert len(lag._missing) == MOST
 
 
-def test_the_status_says_how_far_a_replica_is_behind() -> None:
-    """It hears of the commits by a third replica, and doesn't get the entries."""
+def test_the_status_reports_the_lag_in_entries_and_seconds() -> None:
+    """The replica learns of the commits from a third replica, but does not receive the entries."""
     made = group()
 
     def lag() -> tuple[object, object]:

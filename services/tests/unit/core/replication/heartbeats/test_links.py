@@ -1,4 +1,4 @@
-"""Round-trip times from vitals, between clocks that share no origin (PROTOCOL 2.6)."""
+"""Round-trip times measured from vitals, between processes with unrelated clocks (PROTOCOL 2.6)."""
 
 from emporium._core.replication.heartbeats.links import MAX_PEERS, Links
 from emporium._core.replication.heartbeats.vital_signs import UNREACHABLE, Vitals
@@ -28,19 +28,19 @@ class Pair:
 
 
 def test_the_round_trip_excludes_the_time_that_the_peer_held_the_echo():
-    """The peer holds it for almost 250 ms."""
+    """The peer holds the echo for almost 250 ms."""
     assert Pair().exchange(there=3.0, back=8.0) == 11.0
 
 
 def test_a_link_is_slow_only_after_four_slow_round_trips_and_fast_after_one():
-    """The minimum of the samples counts."""
+    """The result is the minimum of the recent samples."""
     pair = Pair()
     pair.exchange()
     assert [pair.exchange(there=200.0) for _ in range(4)] == [10.0, 10.0, 10.0, 205.0]
     assert pair.exchange() == 10.0
 
 
-def test_a_link_that_loses_only_our_messages_is_down():
+def test_a_link_that_loses_only_outgoing_messages_is_unreachable():
     """A few lost reports are tolerated."""
     pair = Pair()
     pair.exchange(2)
@@ -60,15 +60,15 @@ def test_a_peer_that_returns_after_a_silence_is_reachable_before_its_first_echo(
     assert pair.exchange(there=None) == 10.0
 
 
-def test_an_echo_for_an_earlier_process_is_not_a_measurement():
-    """That process had another clock."""
+def test_an_echo_meant_for_a_previous_process_is_not_measured():
+    """The previous process had a different clock."""
     pair = Pair()
     pair.exchange()
     pair.a, pair.now = Links(A, 1_000.0), 600.0
     assert pair.exchange(there=None, back=100.0) == 0.0
 
 
-def test_the_table_is_bounded_and_forgets_peers_that_are_gone():
+def test_the_link_table_is_bounded_and_forgets_departed_peers():
     """Frontends come and go."""
     links = Links(A, 1_000.0)
     for number in range(MAX_PEERS + 5):

@@ -16,7 +16,9 @@ from emporium._core.replication.heartbeats.vital_signs import UNREACHABLE
         ((UNREACHABLE, UNREACHABLE), None),
     ],
 )
-def test_only_a_large_and_lasting_difference_counts(costs_ms, impaired_after_ms):
+def test_a_replica_is_impaired_only_if_much_slower_than_another_for_long_enough(
+    costs_ms, impaired_after_ms
+):
     """The fastest replica is never impaired."""
     outliers, first = Outliers(1_000.0), None
     for now in range(0, 10_000, 500):
@@ -27,7 +29,7 @@ def test_only_a_large_and_lasting_difference_counts(costs_ms, impaired_after_ms)
     assert outliers.impaired <= {0}
 
 
-def test_one_good_measurement_restarts_the_wait():
+def test_one_good_measurement_restarts_the_impairment_timer():
     """Intermittent stalls do not add up."""
     outliers = Outliers(1_000.0)
     for now, cost_ms in ((0, 400.0), (2_500, 2.0), (3_000, 400.0), (5_500, 400.0)):

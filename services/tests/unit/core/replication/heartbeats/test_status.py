@@ -1,4 +1,4 @@
-"""How a replica describes itself."""
+"""What a replica reports about itself in its status and heartbeats."""
 
 from __future__ import annotations
 
@@ -9,8 +9,7 @@ from emporium._core.replication.states import State
 from tests.support.in_memory.parts import Parts
 
 
-def test_a_follower_serves_while_it_has_a_leader_and_its_log() -> None:
-    """After a timeout without the leader it serves no more."""
+def test_a_follower_serves_only_with_a_verified_log_and_a_recently_heard_leader() -> None:
     parts = Parts(1)
     parts.follow(0)
     assert not status(parts.replica)["serving"]
@@ -25,8 +24,8 @@ def test_a_follower_serves_while_it_has_a_leader_and_its_log() -> None:
     assert not status(parts.replica)["serving"]
 
 
-def test_only_voters_that_were_heard_make_a_majority() -> None:
-    """An incarnation without its disk isn't the voter whose id it has."""
+def test_only_live_voters_count_towards_reaching_a_majority() -> None:
+    """A replica that lost its disk is a new incarnation, and is not the voter with the same id."""
     parts = Parts(0)
     parts.peer(1).dead = True
     assert heartbeat(parts.replica, 0).reaches_majority
@@ -34,8 +33,8 @@ def test_only_voters_that_were_heard_make_a_majority() -> None:
     assert not heartbeat(parts.replica, 0).reaches_majority
 
 
-def test_a_replica_that_the_voter_set_lacks_is_outside() -> None:
-    """Its id counts: a voter that lost its disk isn't outside, nor is one without a group."""
+def test_a_replica_reports_outside_only_if_its_id_is_not_in_the_voter_set() -> None:
+    """A voter that lost its disk is not outside, and neither is a replica without a group."""
     parts = Parts(2)
     parts.replica.incarnation = "new"
     assert not status(parts.replica)["outside"]
@@ -45,8 +44,8 @@ def test_a_replica_that_the_voter_set_lacks_is_outside() -> None:
     assert not status(parts.replica)["outside"]
 
 
-def test_the_status_names_the_first_entry_and_the_snapshot() -> None:
-    """0 without a snapshot."""
+def test_the_status_shows_the_first_last_and_snapshot_index() -> None:
+    """The snapshot index is 0 without a snapshot."""
     parts = Parts(0)
     parts.log(1, 1)
     parts.replica.log.compact_to(2)
@@ -54,8 +53,7 @@ def test_the_status_names_the_first_entry_and_the_snapshot() -> None:
     assert (shown["first_index"], shown["last_index"], shown["snapshot_index"]) == (3, 3, 0)
 
 
-def test_a_clock_far_ahead_of_the_others_is_shown() -> None:
-    """Ten seconds ahead of their median."""
+def test_the_status_flags_a_clock_over_ten_seconds_ahead_of_the_live_peers() -> None:
     parts = Parts(0)
     for peer in parts.replica.peers.values():
         peer.heartbeat = heartbeat(Parts(peer.id).replica, 0)
@@ -67,8 +65,8 @@ def test_a_clock_far_ahead_of_the_others_is_shown() -> None:
     assert not status(parts.replica)["clock_ahead"]
 
 
-def test_a_leader_serves_when_its_no_op_is_applied() -> None:
-    """Before that its own state may be older than another one's answer."""
+def test_a_leader_serves_only_after_its_no_op_is_applied() -> None:
+    """Until then, its state may be older than another leader's responses."""
     parts = Parts(0)
     parts.lead()
     parts.replica.noop_index = 2
@@ -78,8 +76,7 @@ def test_a_leader_serves_when_its_no_op_is_applied() -> None:
         assert (shown["serving"], shown["caught_up"], shown["leading"]) == (open_,) * 3
 
 
-def test_the_known_leader_is_another_replica_that_was_observed_lately() -> None:
-    """One that gives its leadership away is none."""
+def test_the_known_leader_is_a_recently_heard_peer_that_is_not_transferring() -> None:
     parts = Parts(1)
     parts.follow(0)
     for now, known in ((400.0, 0), (401.0, -1)):
@@ -93,8 +90,8 @@ def test_the_known_leader_is_another_replica_that_was_observed_lately() -> None:
     assert parts.replica.known_leader == -1
 
 
-def test_a_follower_within_a_batch_has_caught_up() -> None:
-    """With what any replica knows to be committed."""
+def test_a_follower_within_one_batch_of_the_commit_index_is_caught_up() -> None:
+    """The highest commit index that any replica reports counts."""
     parts = Parts(1, batch_entries=4)
     parts.follow(0)
     parts.replica.verified_epoch = 1
@@ -104,8 +101,7 @@ def test_a_follower_within_a_batch_has_caught_up() -> None:
         assert status(parts.replica)["caught_up"] is caught_up
 
 
-def test_a_replica_without_a_group_lags_behind_nothing() -> None:
-    """It knows of no entry."""
+def test_a_replica_without_a_group_reports_no_lag() -> None:
     parts = Parts(0)
     parts.replica.commit = parts.replica.applied = 0
     assert status(parts.replica)["lag_entries"] == 0

@@ -1,4 +1,4 @@
-"""Committed entries reach the state machine once, and its state survives in snapshots."""
+"""The applier applies each committed entry once, and takes, installs and restores snapshots."""
 
 from __future__ import annotations
 
@@ -19,8 +19,7 @@ from tests.support.in_memory.core_script_words import Words
 from tests.support.in_memory.parts import Parts
 
 
-def test_entries_are_applied_when_they_are_committed_and_on_the_own_disk() -> None:
-    """In order, each once."""
+def test_entries_are_applied_once_and_in_order_when_committed_and_durable() -> None:
     parts, words = Parts(0), Words()
     applier = Applier(parts.replica, parts.outbox, words)
     parts.log(1, 1, 1)
@@ -39,9 +38,9 @@ class Several(Words):
         return super().apply(index, command)
 
 
-def test_a_step_applies_some_of_many_entries() -> None:
-    """After a restart there are thousands: a leader that is busy for so long loses its leadership.
-    An entry may have many rows; one is always applied."""
+def test_a_step_applies_a_bounded_number_of_entries() -> None:
+    """A restart replays thousands of entries, and a leader that applied them in one step would lose
+    its leadership. An entry with many rows counts for more, but one entry is always applied."""
     for words, expected in ((Words(), [[2, 3, 4], [5], []]), (Several(), [[2, 3], [4, 5], []])):
         parts = Parts(0, apply_entries=3)
         applier = Applier(parts.replica, parts.outbox, words)
@@ -52,8 +51,8 @@ def test_a_step_applies_some_of_many_entries() -> None:
         assert applier.behind == 0
 
 
-def test_a_snapshot_is_taken_now_and_then_and_keeps_a_few_entries() -> None:
-    """For peers that lack only those."""
+def test_a_periodic_snapshot_compacts_the_log_but_keeps_recent_entries() -> None:
+    """A peer that lacks only those entries then needs no snapshot."""
     parts = Parts(0, snapshot_entries=4, keep_entries=2)
     applier = Applier(parts.replica, parts.outbox, Words())
     for index in range(2, 6):
@@ -68,8 +67,10 @@ def test_a_snapshot_is_taken_now_and_then_and_keeps_a_few_entries() -> None:
 
 
 @pytest.mark.parametrize(("characters", "base"), [(100, 2), (12, 4), (11, 5), (5, 6)])
-def test_long_commands_are_kept_in_smaller_numbers(characters: int, base: int) -> None:
-    """They are in memory: here five of six characters each, up to the snapshot at 6."""
+def test_compaction_keeps_fewer_entries_when_their_commands_are_long(
+    characters: int, base: int
+) -> None:
+    """Kept entries use memory. Here five commands of six characters precede the snapshot at 6."""
     parts = Parts(0, snapshot_entries=6, keep_entries=4, keep_characters=characters)
     applier = Applier(parts.replica, parts.outbox, Words())
     parts.log(*[1] * 9)
@@ -79,8 +80,8 @@ def test_long_commands_are_kept_in_smaller_numbers(characters: int, base: int) -
     assert (parts.replica.log.base_index, parts.replica.log.last_index) == (base, 10)
 
 
-def test_entries_with_many_rows_have_a_head_earlier() -> None:
-    """A restart makes the rows after it once more."""
+def test_entries_with_many_rows_trigger_a_snapshot_earlier() -> None:
+    """A restart must recreate all rows after the snapshot."""
     parts, taken = Parts(0, snapshot_rows=6), []
     applier = Applier(parts.replica, parts.outbox, Several())
     for index in range(2, 11):
@@ -93,8 +94,8 @@ def test_entries_with_many_rows_have_a_head_earlier() -> None:
     assert taken == [4, 7, 10]
 
 
-def test_a_large_head_is_written_less_often() -> None:
-    """Its cost for each entry stays the same: one entry more for 256 characters."""
+def test_a_large_snapshot_is_taken_less_often() -> None:
+    """The interval is one entry per 256 characters, so the cost per entry stays constant."""
     parts, words = Parts(0, snapshot_entries=2), Words()
     applier, taken = Applier(parts.replica, parts.outbox, words), []
     words.head = lambda: "x" * 1_280  # type: ignore[method-assign]
@@ -108,8 +109,8 @@ def test_a_large_head_is_written_less_often() -> None:
     assert taken == [2, 7, 12]
 
 
-def test_a_fetched_state_replaces_what_the_same_step_appended() -> None:
-    """The journal would find a gap."""
+def test_installing_a_snapshot_discards_entries_appended_in_the_same_step() -> None:
+    """Otherwise the journal would find a gap."""
     parts = Parts(0)
     parts.writer.append(m.NOOP)
     snapshot = m.Snapshot(9, 1, "chain", ((0, "i0"),), json.dumps(["", 0]), 0)
@@ -118,8 +119,8 @@ def test_a_fetched_state_replaces_what_the_same_step_appended() -> None:
     assert (persist.truncate_from, persist.compact_to, persist.entries) == (1, 9, [])
 
 
-def test_more_entries_are_kept_where_the_state_is_long_to_fetch() -> None:
-    """The tables of refusals and outcomes are full: a peer would take seconds for them."""
+def test_compaction_keeps_more_entries_when_the_snapshot_is_large() -> None:
+    """With full tables of rejections and outcomes, a peer would need seconds to fetch the state."""
 
     class Full(Words):
         def sections(self, stored: Container[str]) -> tuple[str, list[Section]]:
@@ -136,8 +137,8 @@ def test_more_entries_are_kept_where_the_state_is_long_to_fetch() -> None:
         assert parts.replica.log.base_index == base
 
 
-def test_a_head_brings_those_of_its_sections_that_the_disk_lacks() -> None:
-    """Of a state that comes from another replica, it lacks all."""
+def test_a_snapshot_writes_only_the_sections_that_are_not_on_disk_yet() -> None:
+    """For a snapshot from another replica, all sections are written."""
 
     class Sectioned(Words):
         """The head has a section for each of the newest three words."""
@@ -163,8 +164,8 @@ def test_a_head_brings_those_of_its_sections_that_the_disk_lacks() -> None:
     assert parts.outbox.persist().sections == {"3": "word 3", "4": "word 4", "5": "word 5"}
 
 
-def test_rows_are_written_a_few_at_a_time_and_all_with_the_head() -> None:
-    """Until they are on the disk they are read from memory."""
+def test_rows_are_written_in_batches_and_flushed_with_a_snapshot() -> None:
+    """Rows are read from memory until they are on disk."""
     parts, words = Parts(0, snapshot_entries=ROWS_A_WRITE + 3), Words()
     applier, written = Applier(parts.replica, parts.outbox, words), []
     for index in range(2, 2 * ROWS_A_WRITE):
@@ -181,8 +182,8 @@ def test_rows_are_written_a_few_at_a_time_and_all_with_the_head() -> None:
     assert written == [(ROWS_A_WRITE, None), (2, ROWS_A_WRITE + 2)]
 
 
-def test_a_state_that_is_ahead_replaces_state_and_log() -> None:
-    """A suffix of the own log stays where it goes on from the snapshot."""
+def test_installing_a_snapshot_replaces_the_state_and_drops_a_conflicting_log() -> None:
+    """A log suffix that continues from the snapshot is kept."""
     for epoch, last_index in ((1, 4), (2, 3)):
         journal = MemoryJournal(lambda: "a")
         journal.open()
@@ -197,8 +198,8 @@ def test_a_state_that_is_ahead_replaces_state_and_log() -> None:
         assert parts.replica.durable == last_index
 
 
-def test_a_fetched_state_keeps_the_log_that_ends_with_it() -> None:
-    """For peers that lack a few entries."""
+def test_installing_a_snapshot_keeps_a_log_that_ends_at_the_same_entry() -> None:
+    """Peers that lack only a few entries can still get them."""
     parts = Parts(0)
     log = parts.log(1, 1)
     snapshot = m.Snapshot(3, 1, log.chain_at(3), ((0, "i0"),), json.dumps(["", 0]), 0)
@@ -214,8 +215,7 @@ class Logged(Words):
         return Outcome(super().apply(index, command).fact, activity=(index,))
 
 
-def test_an_operation_is_logged_once() -> None:
-    """A restart applies it again, without a word in the activity log."""
+def test_replayed_entries_are_not_written_to_the_activity_log_again() -> None:
     parts = Parts(0)
     parts.log(1, 1, 1)
     parts.replica.replayed, parts.replica.commit, parts.replica.durable = 3, 4, 4
@@ -223,8 +223,8 @@ def test_an_operation_is_logged_once() -> None:
     assert parts.outbox.effects.activity == [4]
 
 
-def test_voters_follow_from_a_snapshot_and_the_entries_after_it() -> None:
-    """The last of them, too: a majority of the newest set counts, committed or not."""
+def test_the_voters_are_rebuilt_from_a_snapshot_and_the_entries_after_it() -> None:
+    """The newest voter set counts, even if its entry is not committed."""
     parts, words = Parts(0), Words()
     log = parts.log(1, 1)
     log.make(1, m.ADD, addition(3, "i3"))
@@ -234,9 +234,11 @@ def test_voters_follow_from_a_snapshot_and_the_entries_after_it() -> None:
 
 
 @pytest.mark.parametrize(("first", "base"), [(3, 3), (5, 5), (6, 5), (9, 5)])
-def test_a_start_takes_over_what_the_journal_keeps(first: int, base: int) -> None:
-    """A snapshot at 5, and the entries from `first` to 8: they may begin before the snapshot, for
-    peers that lack a few, or after it, and there may be none."""
+def test_a_restart_restores_the_snapshot_and_the_entries_from_the_journal(
+    first: int, base: int
+) -> None:
+    """The journal has a snapshot at 5 and the entries from `first` to 8. The entries may begin
+    before or after the snapshot, and there may be none."""
     log = Parts(1).log(*[1] * 7)
     log.entry(5)
     entries = tuple(log.entry(index) for index in range(first, 9))
@@ -254,8 +256,8 @@ def test_a_start_takes_over_what_the_journal_keeps(first: int, base: int) -> Non
     assert replica.voters.ids == (0,)
 
 
-def test_changes_of_the_voters_are_forgotten_with_a_snapshot() -> None:
-    """But for the newest, which peers may not know yet."""
+def test_a_snapshot_forgets_all_membership_changes_except_the_newest() -> None:
+    """Peers may not know the newest change yet."""
     parts, words = Parts(0), Words()
     parts.writer.append(m.ADD, addition(3, "i3"))
     parts.writer.append(m.REMOVE, removal(3, "i3"))
@@ -264,7 +266,7 @@ def test_changes_of_the_voters_are_forgotten_with_a_snapshot() -> None:
     assert (parts.replica.voters.changed_at(2), parts.replica.voters.changed_at(3)) == (0, 3)
 
 
-def test_a_new_feature_level_is_followed_by_a_snapshot() -> None:
+def test_raising_the_feature_level_triggers_a_snapshot() -> None:
     """Otherwise every restart would count all earlier orders in one step."""
     parts, words = Parts(0), Words()
     words.apply = lambda *_: Outcome(m.SetLevel(7))

@@ -1,4 +1,4 @@
-"""What a follower takes from a leader, and what it takes for committed (PROTOCOL 1.5, 1.9)."""
+"""How a follower stores and commits a leader's entries (PROTOCOL 1.5, 1.9)."""
 
 from __future__ import annotations
 
@@ -42,8 +42,7 @@ def append(log: Log, after: int, commit: int, epoch: int = 2) -> m.Append:
     )
 
 
-def test_a_leader_of_an_older_epoch_gets_the_newer_one() -> None:
-    """A newer leader gets this replica's vote, and is followed."""
+def test_a_follower_rejects_an_older_leader_and_follows_a_newer_leader() -> None:
     parts, part = following()
     log = parts.replica.log
     assert not part.accepts(parts.peer(2), append(log, 1, 1, epoch=1))
@@ -52,8 +51,7 @@ def test_a_leader_of_an_older_epoch_gets_the_newer_one() -> None:
     assert parts.replica.voted_for == fx.VotedFor(3, 2)
 
 
-def test_entries_that_conflict_with_the_leaders_are_replaced() -> None:
-    """Up to there the log is the leader's, and committed as far as the leader says."""
+def test_a_follower_replaces_entries_that_conflict_with_the_leaders_log() -> None:
     parts, part = following(1, 1)
     leaders = Parts(0).log(1, 2)
     part.on_append(parts.peer(0), append(leaders, 2, commit=9))
@@ -61,16 +59,15 @@ def test_entries_that_conflict_with_the_leaders_are_replaced() -> None:
     assert (parts.replica.log.entry(3), parts.replica.commit) == (leaders.entry(3), 3)
 
 
-def test_a_log_that_doesnt_fit_names_where_to_try() -> None:
-    """Before the whole epoch that is in the way."""
+def test_a_follower_rejects_a_mismatched_append_with_a_hint_before_the_conflicting_epoch() -> None:
     parts, part = following(1, 1, 1)
     leaders = Parts(0).log(2, 2, 2)
     part.on_append(parts.peer(0), append(leaders, 4, commit=1))
     assert parts.take_sent() == [(0, m.Appended(2, accepted=False, match=1, round=3))]
 
 
-def test_nothing_is_committed_beyond_what_was_compared_with_the_leaders_log() -> None:
-    """An entry after it may be another one there."""
+def test_a_follower_commits_only_entries_verified_against_the_leaders_log() -> None:
+    """A later entry may differ in the leader's log."""
     parts, part = following(1, 1)
     part.observe_index(ev.IndexObserved(2, 3, 0))
     assert parts.replica.commit == 1
@@ -80,8 +77,8 @@ def test_nothing_is_committed_beyond_what_was_compared_with_the_leaders_log() ->
         assert parts.replica.commit == expected
 
 
-def test_the_state_is_fetched_where_the_leader_has_deleted_entries() -> None:
-    """When it is installed, the leader learns at once that it can go on."""
+def test_a_follower_fetches_a_snapshot_when_the_leader_has_deleted_needed_entries() -> None:
+    """The follower acknowledges the snapshot as soon as it is installed."""
     parts, part = following()
     deleted = m.EntriesDeleted(2, 9, 3)
     assert part.on_deleted(parts.peer(0), deleted) == ev.StateMissing(0, None)
@@ -93,9 +90,9 @@ def test_the_state_is_fetched_where_the_leader_has_deleted_entries() -> None:
     assert part.on_deleted(parts.peer(0), deleted) is None
 
 
-def test_entries_are_left_while_a_newer_state_comes() -> None:
-    """Those that the leader has deleted: for others it may need this replica, and so may a new
-    leader."""
+def test_a_follower_ignores_old_appends_while_it_receives_a_snapshot() -> None:
+    """It ignores only entries that the leader has deleted. The leader may need this follower for
+    other entries, and so may a new leader."""
     parts, part = following()
     sent = append(Parts(0).log(1), 1, commit=1)
     part.on_deleted(parts.peer(0), m.EntriesDeleted(2, 9, 3))
@@ -110,8 +107,7 @@ def test_entries_are_left_while_a_newer_state_comes() -> None:
     assert parts.take_sent() == [(0, m.Appended(2, accepted=True, match=2, round=3))]
 
 
-def test_a_state_that_arrives_in_a_later_epoch_is_no_answer_to_the_old_leader() -> None:
-    """The new one sends what it wants to know."""
+def test_an_installed_snapshot_is_not_acknowledged_to_the_leader_of_an_older_epoch() -> None:
     parts, part = following()
     part.state_installed()
     assert not parts.take_sent(), "nobody has asked"
@@ -123,8 +119,8 @@ def test_a_state_that_arrives_in_a_later_epoch_is_no_answer_to_the_old_leader() 
     assert not parts.take_sent()
 
 
-def test_who_voted_for_another_candidate_still_follows_the_one_that_won() -> None:
-    """The vote on the disk stays as it is: there is one in each epoch."""
+def test_a_replica_that_voted_for_another_candidate_follows_the_winner() -> None:
+    """The stored vote does not change, because a replica has one vote per epoch."""
     parts, part = following()
     parts.writer.vote(2, 2)
     assert part.accepts(parts.peer(0), append(parts.replica.log, 1, 1))
@@ -132,8 +128,8 @@ def test_who_voted_for_another_candidate_still_follows_the_one_that_won() -> Non
 
 
 @pytest.mark.parametrize("compacted", [False, True])
-def test_logs_that_differ_below_an_equal_entry_stop_the_process(compacted: bool) -> None:
-    """Memory, a disk or the network gave back something else."""
+def test_a_chain_hash_mismatch_at_a_matching_entry_raises_log_broken(compacted: bool) -> None:
+    """Such a mismatch means that memory, a disk or the network has corrupted data."""
     parts, part = following(1)
     if compacted:
         parts.replica.log.compact_to(2)
@@ -143,8 +139,11 @@ def test_logs_that_differ_below_an_equal_entry_stop_the_process(compacted: bool)
 
 
 @pytest.mark.parametrize("verified", [2, 1])
-def test_a_loser_of_an_election_commits_what_its_winner_replaced(verified: int) -> None:
-    """It voted for itself, so only what the leader has sent proves that there are two disks."""
+def test_an_election_loser_commits_a_voter_replacement_only_if_the_winner_sent_it(
+    verified: int,
+) -> None:
+    """The replica voted for itself, so only an entry from the leader is known to be on two
+    disks."""
     parts, part = following(epoch=2)
     parts.replica.voted_for = fx.VotedFor(2, 1)
     part.verify_anew(verified)
@@ -154,8 +153,8 @@ def test_a_loser_of_an_election_commits_what_its_winner_replaced(verified: int) 
     assert parts.replica.commit == verified
 
 
-def test_a_returning_replica_reports_once_which_entries_it_missed() -> None:
-    """As far as the leader's first message shows; a new replica missed none."""
+def test_a_restarted_follower_logs_the_range_of_missed_entries_once() -> None:
+    """The leader's first message determines the range. A new replica has missed nothing."""
     leader = Parts(0).log(1, 1, 1, 1)
     for replayed, events in ((3, ["entries_missed"]), (0, []), (1, []), (5, [])):
         parts = Parts(1)
@@ -172,8 +171,8 @@ def test_a_returning_replica_reports_once_which_entries_it_missed() -> None:
             assert (missed.leader, missed.first, missed.last) == (0, 4, 4)
 
 
-def test_the_visible_index_follows_the_leaders_and_never_goes_back() -> None:
-    """Lease holders have dropped what is older."""
+def test_a_followers_visible_index_tracks_the_leader_and_never_decreases() -> None:
+    """Lease holders have already invalidated older cache entries."""
     parts, part = following(1, 1)
     for visible, expected in ((2, 2), (3, 3), (1, 3)):
         part.on_append(
@@ -204,8 +203,8 @@ class Backlogged:
         return [each for _, each in self.parts.take_sent() if isinstance(each, m.Appended)]
 
 
-def test_a_backlog_delays_entries_but_no_round() -> None:
-    """Nothing is rejected, and the entries are stored together, long before the backlog ends."""
+def test_a_backlogged_follower_holds_new_entries_but_still_acknowledges_rounds() -> None:
+    """No append is rejected. The held entries are stored together, long before the backlog ends."""
     follower, echo = Backlogged(), m.Appended(2, accepted=True, match=200, round=3)
     for after, count in ((200, 3), (203, 2), (205, 0)):
         assert follower.send(after, count) == [echo]
@@ -213,18 +212,18 @@ def test_a_backlog_delays_entries_but_no_round() -> None:
     assert [each.match for each in follower.apply(1)] == [203, 205]
 
 
-def test_an_uncommitted_tail_is_no_backlog() -> None:
-    """It can be applied only after the new leader's no-op is stored."""
+def test_uncommitted_entries_do_not_count_as_a_backlog() -> None:
+    """They can be applied only after the new leader's no-op is stored."""
     assert [each.match for each in Backlogged(commit=1).send(200, 1)] == [201]
 
 
-def test_a_gap_is_rejected_despite_a_backlog() -> None:
-    """The leader of a restarted follower need not wait for its replay to rewind."""
+def test_a_backlogged_follower_rejects_an_append_with_a_gap_at_once() -> None:
+    """The leader can then rewind without waiting for a restarted follower's replay."""
     assert Backlogged().send(250, 1) == [m.Appended(2, accepted=False, match=200, round=3)]
 
 
-def test_a_follower_holds_one_window_of_appends() -> None:
-    """Those that are sent again replace their earlier copies."""
+def test_a_backlogged_follower_holds_at_most_one_window_of_appends() -> None:
+    """A resent append replaces its earlier copy."""
     follower = Backlogged()
     follower.send(199, 2)
     for count in (1, 2):
@@ -245,8 +244,8 @@ def test_held_entries_are_dropped_in_a_newer_epoch(new_leader: bool) -> None:
     assert (follower.apply(199), follower.replica.log.last_index) == ([], 200)
 
 
-def test_a_held_append_of_another_history_halts_the_replica() -> None:
-    """It does not end the process, which would then never rejoin."""
+def test_a_held_append_from_a_conflicting_history_halts_the_replica() -> None:
+    """The replica halts instead of crashing, because a crashing process would never rejoin."""
     follower = Backlogged()
     follower.leaders = Parts(0).log(1, *[2] * 298)
     follower.send(200, 1)

@@ -1,4 +1,4 @@
-"""What a leader appends and commits, and when it stops leading (PROTOCOL 1.1, 1.2, 2.1)."""
+"""What a leader appends and commits, and when it steps down (PROTOCOL 1.1, 1.2, 2.1)."""
 
 from __future__ import annotations
 
@@ -22,8 +22,7 @@ def leading(*epochs: int, epoch: int = 1) -> tuple[Parts, Leadership]:
     return parts, part
 
 
-def test_a_leadership_begins_with_a_no_op() -> None:
-    """Until it is committed, proposals are refused."""
+def test_a_new_leader_rejects_proposals_until_its_no_op_is_committed() -> None:
     parts, part = leading()
     assert parts.replica.log.entry(2).kind == m.NOOP
     part.on_propose(fx.Propose("p", '"word"'))
@@ -34,8 +33,8 @@ def test_a_leadership_begins_with_a_no_op() -> None:
     assert parts.outbox.take_answers() == [fx.Answer("p", fx.DONE, 3, "a fact")]
 
 
-def test_older_entries_are_committed_with_one_of_the_own_epoch() -> None:
-    """Raft, figure 8: entry 2 is at a majority, and may still be replaced."""
+def test_older_entries_commit_only_together_with_an_entry_of_the_current_epoch() -> None:
+    """As in figure 8 of the Raft paper, entry 2 is on a majority but may still be replaced."""
     parts, part = leading(1, epoch=3)
     parts.tracker.progress(1).match = 2
     part.commit_majority()
@@ -46,7 +45,7 @@ def test_older_entries_are_committed_with_one_of_the_own_epoch() -> None:
 
 
 def test_a_leader_without_a_majority_steps_down_after_a_timeout() -> None:
-    """An echo of one peer is enough among three."""
+    """In a group of three, one peer's acknowledgement is enough."""
     parts, part = leading()
     parts.rounds.want()
     parts.replica.now = 300.0
@@ -62,11 +61,12 @@ def test_a_leader_without_a_majority_steps_down_after_a_timeout() -> None:
 
 
 @pytest.mark.parametrize(("stood_until", "leads"), [(1250.0, True), (1251.0, False)])
-def test_a_leader_that_stood_still_waits_for_one_more_timeout(
+def test_a_stalled_leader_gets_one_extra_timeout_before_it_steps_down(
     stood_until: float,
     leads: bool,
 ) -> None:
-    """It has heard nobody meanwhile. Not if others have replaced it by then, nor again soon."""
+    """The leader could not receive anything during the stall. It gets no grace period if it may
+    have been replaced by then, and no second grace period soon afterwards."""
     parts, part = leading()
     for now in (0.0, 350.0):  # a short time doesn't count
         parts.replica.now = now
@@ -82,8 +82,8 @@ def test_a_leader_that_stood_still_waits_for_one_more_timeout(
         assert part.tick() == stepped_down
 
 
-def test_what_isnt_committed_at_the_end_has_an_unknown_outcome() -> None:
-    """The next leader may commit it."""
+def test_an_uncommitted_proposal_has_an_unknown_outcome_when_the_leader_steps_down() -> None:
+    """The next leader may still commit the entry."""
     parts, part = leading()
     parts.replica.commit = parts.replica.applied = 2
     part.on_propose(fx.Propose("p", '"word"'))
@@ -91,8 +91,7 @@ def test_what_isnt_committed_at_the_end_has_an_unknown_outcome() -> None:
     assert parts.outbox.take_answers() == [fx.Answer("p", fx.UNKNOWN, 3)]
 
 
-def test_a_command_that_is_too_large_for_a_message_is_refused() -> None:
-    """It surely wasn't appended."""
+def test_a_leader_rejects_a_command_that_is_too_large_for_a_message() -> None:
     parts, part = leading()
     parts.replica.commit = parts.replica.applied = 2
     most = parts.settings.command_bytes

@@ -1,4 +1,4 @@
-"""Vote and log change in memory and in the transaction together."""
+"""The log writer changes the vote and the log in memory and in the disk transaction together."""
 
 from __future__ import annotations
 
@@ -17,7 +17,6 @@ def entries_of(log: Log) -> tuple[m.Entry, ...]:
 
 
 def test_conflicting_entries_are_truncated_on_disk_as_well() -> None:
-    """From the first one that differs."""
     parts, other = Parts(0), Parts(1).log(1, 2, 2)
     parts.log(1, 1, 1, 1)
     parts.replica.durable = 6
@@ -31,10 +30,11 @@ def test_conflicting_entries_are_truncated_on_disk_as_well() -> None:
 @pytest.mark.parametrize(
     ("first", "second", "cut"), [((1, 2, 2), (1, 2, 3), 3), ((1, 2, 2), (3, 3), 2)]
 )
-def test_what_one_step_appends_and_truncates_is_never_written(
+def test_entries_appended_and_truncated_in_one_step_are_never_written(
     first: tuple[int, ...], second: tuple[int, ...], cut: int
 ) -> None:
-    """Two leaders' entries may arrive together. The lowest conflict says where the disk is cut."""
+    """Entries from two leaders may arrive together. The disk is truncated at the lowest
+    conflict."""
     parts, last = Parts(0), Parts(2).log(*second)
     parts.log(1, 1, 1)
     parts.writer.take(entries_of(Parts(1).log(*first)))
@@ -43,8 +43,7 @@ def test_what_one_step_appends_and_truncates_is_never_written(
     assert (persist.truncate_from, persist.entries) == (cut, list(last.after(cut - 1, 99, 99_999)))
 
 
-def test_a_change_of_the_voters_that_is_truncated_never_was() -> None:
-    """The majorities are those of the log."""
+def test_truncating_a_membership_change_restores_the_previous_voters() -> None:
     parts = Parts(0)
     parts.writer.append(m.ADD, addition(3, "i3"))
     assert 3 in parts.replica.voters.ids
@@ -52,8 +51,7 @@ def test_a_change_of_the_voters_that_is_truncated_never_was() -> None:
     assert parts.replica.voters.ids == (0, 1, 2)
 
 
-def test_a_committed_entry_is_never_truncated() -> None:
-    """The process stops first."""
+def test_truncating_a_committed_entry_raises_an_invariant_error() -> None:
     parts = Parts(0)
     parts.log(1)
     parts.replica.commit = 2
@@ -61,8 +59,8 @@ def test_a_committed_entry_is_never_truncated() -> None:
         parts.writer.take(entries_of(Parts(1).log(2)))
 
 
-def test_two_entries_of_one_epoch_and_index_cant_differ() -> None:
-    """Memory, a disk or the network gave back something else."""
+def test_different_entries_with_the_same_epoch_and_index_raise_log_broken() -> None:
+    """Such a difference means that memory, a disk or the network has corrupted data."""
     parts, other = Parts(0), Parts(1).log()
     parts.log(1)
     other.make(1, m.COMMAND, '"another"')
@@ -70,8 +68,7 @@ def test_two_entries_of_one_epoch_and_index_cant_differ() -> None:
         parts.writer.take(entries_of(other))
 
 
-def test_a_vote_is_written_once() -> None:
-    """The same vote again needs no disk."""
+def test_a_repeated_vote_is_not_written_to_disk_again() -> None:
     parts = Parts(0)
     for _ in range(2):
         parts.writer.vote(3, 1)

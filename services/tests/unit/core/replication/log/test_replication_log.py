@@ -1,4 +1,4 @@
-"""The log of a replica: a base, the entries after it, and a chain hash over all."""
+"""A replica's log: a base, the entries after it, and a hash chain over all entries."""
 
 from __future__ import annotations
 
@@ -16,8 +16,7 @@ def filled(*epochs: int) -> Log:
     return log
 
 
-def test_entries_are_numbered_from_1_and_chained() -> None:
-    """Every chain hash covers the one before it."""
+def test_entries_are_numbered_from_1_and_hash_chained() -> None:
     log = Log()
     first, second = log.make(0, BOOTSTRAP, "{}"), log.make(1, NOOP)
     assert (first.index, second.index) == (1, 2)
@@ -27,15 +26,14 @@ def test_entries_are_numbered_from_1_and_chained() -> None:
     assert log.last_position == (1, 2)
 
 
-def test_a_log_with_the_same_entries_has_the_same_chain() -> None:
-    """Adding the entries of one log gives another with the same chain."""
+def test_logs_with_the_same_entries_have_the_same_chain_hash() -> None:
     log = filled(1, 1, 2)
     copy = Log(log.after(0, 10, 10_000))
     assert copy.last_chain == log.last_chain
 
 
-def test_an_entry_that_does_not_fit_is_refused() -> None:
-    """A gap, a repeated index, another history or a changed command."""
+def test_the_log_rejects_an_entry_that_does_not_continue_its_chain() -> None:
+    """The cases are a gap, a repeated index, another history and a changed command."""
     log = filled(1, 1)
     third = filled(1, 1, 1).entry(3)
     other = filled(1, 2, 2).entry(3)
@@ -46,8 +44,7 @@ def test_an_entry_that_does_not_fit_is_refused() -> None:
     log.add(third)
 
 
-def test_truncation_and_new_entries() -> None:
-    """What is truncated is gone; the log goes on before it."""
+def test_a_truncated_log_continues_after_the_last_kept_entry() -> None:
     log = filled(1, 1, 1, 1)
     kept = log.entry(2).chain
     log.truncate_from(3)
@@ -58,8 +55,7 @@ def test_truncation_and_new_entries() -> None:
     assert log.make(2, NOOP).index == 3
 
 
-def test_compaction_keeps_the_rest_and_the_chain() -> None:
-    """The base stands for everything up to it."""
+def test_compaction_keeps_later_entries_and_their_chain_hashes() -> None:
     log = filled(1, 1, 2, 2)
     chains = [log.entry(index).chain for index in (2, 3, 4)]
     log.compact_to(2)
@@ -70,16 +66,15 @@ def test_compaction_keeps_the_rest_and_the_chain() -> None:
         log.entry(2)
 
 
-def test_a_reset_log_goes_on_after_its_base() -> None:
-    """As after an installed snapshot."""
+def test_a_reset_log_continues_after_its_new_base() -> None:
+    """Installing a snapshot resets the log."""
     log = filled(1)
     log.reset(7, 3, "chain")
     assert log.last_position == (3, 7)
     assert log.make(3, NOOP).chain == chain_hash("chain", 3, 8, NOOP, "")
 
 
-def test_a_batch_is_bounded_and_has_at_least_one_entry() -> None:
-    """By number and by size."""
+def test_a_batch_is_bounded_by_count_and_size_but_has_at_least_one_entry() -> None:
     log = filled(1, 1, 1, 1)
     assert [entry.index for entry in log.after(1, 2, 10_000)] == [2, 3]
     two = 2 * (96 + len("command 0"))
@@ -89,16 +84,15 @@ def test_a_batch_is_bounded_and_has_at_least_one_entry() -> None:
     assert log.after(4, 10, 10_000) == ()
 
 
-def test_first_of_epoch_skips_a_whole_epoch() -> None:
-    """It gives the index to try after a conflict."""
+def test_first_of_epoch_returns_the_first_kept_index_of_an_entrys_epoch() -> None:
+    """The result determines the index to retry after a conflict."""
     log = filled(1, 1, 2, 2, 2, 3)
     assert [log.first_of_epoch(index) for index in (1, 2, 3, 5, 6)] == [1, 1, 3, 3, 6]
     log.compact_to(3)
     assert log.first_of_epoch(5) == 4
 
 
-def test_runs_show_which_leaderships_made_the_newest_entries() -> None:
-    """As far as they are kept, and no more than asked for."""
+def test_runs_lists_the_first_kept_index_of_each_recent_epoch() -> None:
     log = filled(1, 1, 2, 4, 4)
     assert log.runs(9) == ((1, 1), (3, 2), (4, 4))
     assert log.runs(2) == ((3, 2), (4, 4))

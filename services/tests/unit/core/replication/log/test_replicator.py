@@ -1,4 +1,4 @@
-"""How entries and snapshots reach the followers (PROTOCOL 1.5)."""
+"""How a leader sends entries and snapshots to its followers (PROTOCOL 1.5)."""
 
 from __future__ import annotations
 
@@ -27,8 +27,7 @@ def appends(parts: Parts, peer: int) -> list[tuple[int, int]]:
     return [(a.previous_index, len(a.entries)) for a in sent if isinstance(a, m.Append)]
 
 
-def test_appends_are_pipelined_up_to_a_bound() -> None:
-    """More follow when answers come."""
+def test_appends_are_pipelined_up_to_the_in_flight_limit() -> None:
     parts, part = replicating(20, batch_entries=1)
     part.flush()
     assert appends(parts, 1) == [(index, 1) for index in range(1, 1 + IN_FLIGHT)]
@@ -37,8 +36,7 @@ def test_appends_are_pipelined_up_to_a_bound() -> None:
     assert appends(parts, 1) == [(9, 1), (10, 1)]
 
 
-def test_a_refused_append_is_repeated_from_the_hint_one_at_a_time() -> None:
-    """Until the logs agree."""
+def test_after_a_rejection_the_leader_retries_one_append_from_the_hint() -> None:
     parts, part = replicating(20, batch_entries=1)
     part.flush()
     parts.take_sent()
@@ -47,8 +45,7 @@ def test_a_refused_append_is_repeated_from_the_hint_one_at_a_time() -> None:
     assert appends(parts, 1) == [(0, 1)]
 
 
-def test_what_isnt_answered_is_sent_again() -> None:
-    """After two heartbeats, from the first entry without an answer."""
+def test_unacknowledged_entries_are_resent_after_two_heartbeats() -> None:
     parts, part = replicating(2)
     for now, expected in ((0.0, [(1, 2)]), (200.0, []), (201.0, [(1, 2)])):
         parts.replica.now = now
@@ -56,8 +53,8 @@ def test_what_isnt_answered_is_sent_again() -> None:
         assert appends(parts, 1) == expected
 
 
-def test_a_peer_that_is_connected_again_gets_what_it_lacks_at_once() -> None:
-    """What was sent before may be lost."""
+def test_a_reconnected_peer_is_sent_its_missing_entries_at_once() -> None:
+    """Earlier messages may have been lost with the connection."""
     parts, part = replicating(2)
     part.flush()
     parts.take_sent()
@@ -69,8 +66,8 @@ def test_a_peer_that_is_connected_again_gets_what_it_lacks_at_once() -> None:
     assert not parts.take_sent()
 
 
-def test_a_change_of_the_voters_leaves_when_it_is_on_the_own_disk() -> None:
-    """A follower that has it knows of two disks."""
+def test_a_leader_sends_a_voter_replacement_only_after_persisting_it() -> None:
+    """A follower that stores the entry then knows that it is on two disks."""
     parts, part = replicating(1)
     parts.writer.append(m.REPLACE, replacement(2, "i2", "new"))
     part.flush()
@@ -84,7 +81,8 @@ def test_a_change_of_the_voters_leaves_when_it_is_on_the_own_disk() -> None:
 def test_a_follower_that_lacks_deleted_entries_is_told_to_fetch_the_state(
     first_missing: int,
 ) -> None:
-    """Again and again, until it has it. The newest deleted entry is enough."""
+    """The leader repeats the message until the follower has the state. It is enough that the
+    follower lacks the newest deleted entry."""
     parts, part = replicating(5)
     parts.replica.commit = parts.replica.applied = 6
     parts.replica.log.compact_to(6)
@@ -100,8 +98,8 @@ def test_a_follower_that_lacks_deleted_entries_is_told_to_fetch_the_state(
     assert appends(parts, 1) == [(6, 1)]
 
 
-def test_a_late_refusal_moves_nothing_forward() -> None:
-    """Of several appends on their way, each is refused; the first answer has the oldest hint."""
+def test_a_late_rejection_does_not_advance_the_next_index() -> None:
+    """Every append in flight is rejected, and the first rejection has the oldest hint."""
     parts, part = replicating(20, batch_entries=1)
     part.flush()
     for hint in (3, 7):
@@ -109,15 +107,13 @@ def test_a_late_refusal_moves_nothing_forward() -> None:
         assert parts.tracker.progress(1).next == 4
 
 
-def test_an_answer_beyond_the_own_log_counts_for_nothing() -> None:
-    """It can't be right, and is reported."""
+def test_an_acknowledgement_beyond_the_leaders_log_is_ignored_and_logged() -> None:
     parts, part = replicating(1)
     part.on_appended(parts.peer(1), m.Appended(1, accepted=True, match=3, round=0))
     assert (parts.events(), parts.tracker.progress(1).match) == (["match_beyond_log"], 0)
 
 
-def test_a_resync_is_reported_once() -> None:
-    """However many entries a returning replica refuses, with less than a timeout between them."""
+def test_repeated_rejections_within_a_timeout_log_only_one_resync_event() -> None:
     parts, part = replicating(9)
     reports = []
     for now in (0.0, 400.0, 800.0, 1_201.0):
@@ -128,8 +124,8 @@ def test_a_resync_is_reported_once() -> None:
     assert reports == [["resync"], [], [], ["resync"]]
 
 
-def test_a_backup_that_has_asked_for_reads_gets_each_commit_at_once() -> None:
-    """For a timeout; another one waits for the next round."""
+def test_a_follower_that_recently_served_reads_gets_each_commit_index_at_once() -> None:
+    """This lasts for one timeout. Other followers wait for the next round."""
     parts, part = replicating(3)
     for peer in (1, 2):
         part.on_appended(parts.peer(peer), m.Appended(1, accepted=True, match=4, round=0))
@@ -144,8 +140,7 @@ def test_a_backup_that_has_asked_for_reads_gets_each_commit_at_once() -> None:
     assert told == [[1], [1], []]
 
 
-def test_only_what_has_no_answer_is_sent_again() -> None:
-    """After a part was acknowledged, the rest."""
+def test_only_unacknowledged_entries_are_resent() -> None:
     parts, part = replicating(4, batch_entries=2)
     part.flush()
     assert appends(parts, 1) == [(1, 2), (3, 2)]

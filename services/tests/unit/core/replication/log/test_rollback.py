@@ -27,8 +27,8 @@ def sell(group, prefix, count):
 
 
 @pytest.mark.parametrize("settings", ["", COMPACTING])
-def test_a_rolled_back_follower_gives_up_its_vote(settings):
-    """The leader's doubt makes it halt, also if the leader has compacted its log."""
+def test_a_follower_with_a_rolled_back_disk_halts(settings):
+    """The leader detects the rollback, even if it has compacted its log."""
     group = formed(settings)
     group.play(["copy 1"])
     sell(group, "a", 20)
@@ -36,8 +36,7 @@ def test_a_rolled_back_follower_gives_up_its_vote(settings):
     assert group.halted == {1: UNTRUSTED_JOURNAL}
 
 
-def test_a_rolled_back_follower_does_not_keep_a_leader_in_office():
-    """It halts, which leaves the leader without a majority."""
+def test_a_rolled_back_follower_does_not_count_towards_the_leaders_majority():
     group = formed()
     group.play(["copy 1"])
     sell(group, "a", 3)
@@ -46,8 +45,8 @@ def test_a_rolled_back_follower_does_not_keep_a_leader_in_office():
 
 
 @pytest.mark.parametrize("settings", ["", COMPACTING])
-def test_a_follower_that_only_lags_keeps_its_vote(settings):
-    """Missing entries that it never acknowledged are no rollback."""
+def test_a_follower_that_only_lags_is_not_halted(settings):
+    """Missing entries that the follower never acknowledged do not indicate a rollback."""
     group = formed(settings)
     sell(group, "a", 3)
     group.play(["crash 1"])
@@ -79,7 +78,8 @@ def test_committed_entries_survive_a_majority_that_forgot_them(settings, electio
 
 @pytest.mark.parametrize("lost", [1, 2, 20])
 def test_an_intact_candidate_halts_instead_of_campaigning_forever(lost):
-    """After a restart of all, it syncs from a log of a later epoch that is not longer."""
+    """After all replicas restart, the candidate syncs from a log that has a later epoch but is not
+    longer."""
     group = formed()
     group.play(["copy 1", "crash 2", "run 3000"])
     sell(group, "a", lost)
@@ -88,8 +88,8 @@ def test_an_intact_candidate_halts_instead_of_campaigning_forever(lost):
     assert group.halted == {0: CONFLICTING_HISTORY} and group.leader is not None
 
 
-def test_sparse_commits_do_not_look_like_a_standstill():
-    """One review of progress meets an acknowledgement, and the next meets a new entry."""
+def test_a_leader_does_not_mistake_infrequent_commits_for_a_stall():
+    """One progress check sees an acknowledgement, and the next sees a new entry."""
     group = formed()
     leadership = group._processes[0].core.leadership
     group.play(["propose 0 a", "run 1"])
@@ -101,7 +101,7 @@ def test_sparse_commits_do_not_look_like_a_standstill():
 
 
 def test_a_leader_whose_entries_never_arrive_steps_down(monkeypatch):
-    """Confirmed rounds alone do not keep it in office."""
+    """Confirmed rounds alone do not keep the leader in office."""
     group, send = formed(), Group._send
 
     def without_entries(self, process, target, message):
@@ -114,8 +114,8 @@ def test_a_leader_whose_entries_never_arrive_steps_down(monkeypatch):
 
 
 @pytest.mark.parametrize("settings", ["", "mode=raft"])
-def test_a_new_leader_has_the_proofs_of_its_voters(settings, monkeypatch):
-    """Even if it was away, and every copy that accompanies a heartbeat is lost."""
+def test_a_new_leader_learns_the_proofs_of_lost_rows_from_its_voters(settings, monkeypatch):
+    """This holds even if the replica was down and all proofs sent with heartbeats are lost."""
     group, proof = formed(settings), RowProof("g", "w", "catalog-1", 7, "hash", MISSING)
     first = group.leader
     group.play([f"crash {first}", "run 3000"])
@@ -134,8 +134,7 @@ def test_a_new_leader_has_the_proofs_of_its_voters(settings, monkeypatch):
     assert group._processes[first].core.proofs.known == (proof,)
 
 
-def test_a_stale_replica_does_not_revive_an_abandoned_proof():
-    """It learns of the operator's choice instead."""
+def test_a_stale_replica_does_not_revive_a_row_proof_that_an_operator_abandoned():
     group = formed()
     cores = [each.core for each in group._processes]
     for core, state in zip(cores, (ABANDONED, MISSING), strict=False):

@@ -31,8 +31,9 @@ class Leader:
         return {peer: len(append.entries) for peer, append in self.parts.take_sent()}
 
 
-def test_the_spare_follower_gets_one_append_for_several_entries():
-    """The leader wakes for it, and an entry after a pause goes to everyone at once."""
+def test_a_follower_not_needed_for_the_majority_gets_entries_in_batches():
+    """The leader wakes up to send the batch. An entry after a pause goes to all followers at
+    once."""
     leader = Leader()
     for _ in range(3):
         assert leader.step(1) == {1: 1}
@@ -45,7 +46,7 @@ def test_the_spare_follower_gets_one_append_for_several_entries():
 
 
 def test_a_stalled_follower_delays_only_one_commit():
-    """The followers then swap roles."""
+    """The two followers then swap roles."""
     leader = Leader()
     assert leader.step(1) == {1: 1}
     assert leader.step(0, ms=9) == {2: 1}
@@ -55,8 +56,8 @@ def test_a_stalled_follower_delays_only_one_commit():
     assert leader.step(1) == {2: 1}
 
 
-def test_a_learner_replaces_no_voter():
-    """Its acknowledgements commit nothing."""
+def test_entries_for_a_voter_are_not_deferred_because_a_learner_acknowledges_first():
+    """A learner's acknowledgements commit nothing."""
     leader = Leader()
     leader.parts.peer(1).incarnation = leader.parts.tracker.progress(1).incarnation = "new"
     leader.step(1, ms=10)
@@ -65,8 +66,7 @@ def test_a_learner_replaces_no_voter():
 
 
 @pytest.mark.parametrize("waiting", ["read", "round", "transfer", "backlog"])
-def test_nothing_is_deferred_that_is_awaited(waiting):
-    """A read at that follower, a round, a leadership transfer and a backlog all end the batch."""
+def test_entries_are_not_deferred_during_a_read_round_transfer_or_backlog(waiting):
     leader = Leader()
     if waiting == "read":
         leader.parts.tracker.progress(2).wants_reads = 0.0

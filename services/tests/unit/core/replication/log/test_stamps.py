@@ -1,4 +1,4 @@
-"""The time of a group is not its leader's wall clock (PROTOCOL 3.3)."""
+"""Cluster time, which does not depend on the leader's wall clock alone (PROTOCOL 3.3)."""
 
 from __future__ import annotations
 
@@ -45,8 +45,8 @@ def leader(*clocks: int, stamp: int = 0) -> tuple[Parts, StampedTime]:
     return parts, time
 
 
-def test_a_leadership_goes_on_from_the_newest_stamp_that_is_known() -> None:
-    """Never faster than a clock that runs 1 % too fast; all wall clocks are behind."""
+def test_a_new_leader_continues_cluster_time_from_the_newest_known_stamp() -> None:
+    """All wall clocks are behind. The leader assumes that its monotonic clock may run 1% fast."""
     parts, time = leader(1_000, 1_000, 1_000, stamp=5_000)
     assert time.now() == 5_000
     for passed, expected in ((101.0, 5_100), (0.0, 5_100), (202.0, 5_300)):
@@ -58,16 +58,14 @@ def test_a_leadership_goes_on_from_the_newest_stamp_that_is_known() -> None:
     ("clocks", "expected"),
     [((7, 9, 1), 7), ((1, 7, 9), 7), ((9, 1, 1), 5)],
 )
-def test_time_is_what_the_clocks_of_a_majority_have_reached(
+def test_cluster_time_is_the_time_that_a_majority_of_clocks_has_reached(
     clocks: tuple[int, int, int], expected: int
 ) -> None:
-    """One clock that is ahead moves nothing."""
     _, time = leader(*clocks, stamp=5)
     assert time.now() == expected
 
 
-def test_a_new_group_begins_with_its_leaders_clock() -> None:
-    """It knows no other one yet."""
+def test_a_new_group_starts_cluster_time_from_its_leaders_clock() -> None:
     parts = Parts(0)
     parts.replica.clock = 7_000
     time = StampedTime(parts.replica, Words())
@@ -77,8 +75,7 @@ def test_a_new_group_begins_with_its_leaders_clock() -> None:
     assert time.now() == 7_000
 
 
-def test_the_clock_of_a_silent_or_lost_group_voterss_for_nothing() -> None:
-    """Its last word may be old, and a learner has no say."""
+def test_cluster_time_ignores_the_clocks_of_dead_peers_and_learners() -> None:
     for lost in ("dead", "incarnation"):
         parts, time = leader(1_000, 7_000, 7_000)
         assert time.now() == 7_000
@@ -139,8 +136,7 @@ class LoneCatalog:
         return decided[0].outcome if decided else None
 
 
-def test_a_clock_that_jumps_ahead_ages_no_refusal_and_stops_no_deadline() -> None:
-    """Nor does one that jumps back."""
+def test_a_wall_clock_jump_neither_expires_stored_rejections_nor_changes_deadlines() -> None:
     catalog = LoneCatalog()
     assert isinstance(catalog.take("refused", "no such item", 60_000), TakeRefused)
     for ahead_ms in (2 * DAY_MS, 0, -2 * DAY_MS):
@@ -152,8 +148,8 @@ def test_a_clock_that_jumps_ahead_ages_no_refusal_and_stops_no_deadline() -> Non
     assert isinstance(catalog.take("late", "1", 10_000), TakeFenced)
 
 
-def test_time_slews_towards_clocks_that_step_within_a_leadership() -> None:
-    """It cannot tell whether they were behind or are ahead now."""
+def test_cluster_time_adopts_a_jump_of_the_wall_clocks_gradually() -> None:
+    """The leader cannot tell whether the clocks were behind before or are ahead now."""
     parts, time = leader(1_000, 1_000, 1_000)
     assert time.now() == 1_000
     parts.replica.clock = 9_000
@@ -167,8 +163,8 @@ def test_time_slews_towards_clocks_that_step_within_a_leadership() -> None:
 
 
 @pytest.mark.parametrize("clocks", [(9_000, 1_000), (1_000, 9_000)])
-def test_a_late_voter_outvotes_a_clock_that_is_behind(clocks: tuple[int, int]) -> None:
-    """After an outage, the leader first knew only one right clock."""
+def test_a_late_voters_clock_outvotes_a_clock_that_is_behind(clocks: tuple[int, int]) -> None:
+    """After an outage, the leader at first knows only one correct clock."""
     parts = Parts(0)
     time = StampedTime(parts.replica, Words())
     parts.replica.clock = clocks[0]
@@ -179,8 +175,11 @@ def test_a_late_voter_outvotes_a_clock_that_is_behind(clocks: tuple[int, int]) -
 
 
 @pytest.mark.parametrize(("first", "expected"), [(9_000, 9_000), (1_000, 1_000)])
-def test_only_the_first_majority_of_clocks_is_believed(first: int, expected: int) -> None:
-    """The leader's clock steps to 9,000. That is a correction only if replica 1 was there."""
+def test_a_clock_jump_is_adopted_at_once_only_if_the_first_majority_had_that_time(
+    first: int, expected: int
+) -> None:
+    """The leader's clock jumps to 9,000. That is a correction only if replica 1 already had this
+    time."""
     parts = Parts(0)
     time = StampedTime(parts.replica, Words())
     parts.lead()

@@ -1,4 +1,5 @@
-"""What a leader knows of its peers, and the rounds that confirm it (PROTOCOL 1.9)."""
+"""The leader's tracking of its peers' progress, and the rounds that confirm its leadership
+(PROTOCOL 1.9)."""
 
 from __future__ import annotations
 
@@ -8,8 +9,8 @@ from emporium._core.replication.reads.rounds import Rounds
 from tests.support.in_memory.parts import Parts
 
 
-def test_a_majority_has_reached_what_the_second_of_three_has() -> None:
-    """Learners and old incarnations don't count."""
+def test_the_majority_match_index_of_three_voters_is_the_second_highest() -> None:
+    """Learners and old incarnations do not count."""
     parts = Parts(0)
     parts.tracker.progress(1).match = 5
     parts.tracker.progress(2).match = 7
@@ -20,8 +21,8 @@ def test_a_majority_has_reached_what_the_second_of_three_has() -> None:
     assert parts.tracker.reached(attrgetter("match"), own=9) == 5
 
 
-def test_a_peer_within_one_batch_can_take_the_leadership_over() -> None:
-    """It has answered this leader, and is a voter."""
+def test_only_a_voter_within_one_batch_of_the_leaders_log_can_take_over() -> None:
+    """The voter must also have acknowledged an entry of this leader."""
     parts = Parts(0, batch_entries=3)
     parts.log(1, 1, 1, 1)
     parts.replica.noop_index = 2
@@ -36,8 +37,8 @@ def test_a_peer_within_one_batch_can_take_the_leadership_over() -> None:
     assert not parts.tracker.within_batch(1)
 
 
-def test_a_round_is_confirmed_as_of_its_sending() -> None:
-    """And with it all rounds before."""
+def test_a_confirmed_round_counts_from_the_time_it_was_sent() -> None:
+    """Confirming a round also confirms all earlier rounds."""
     rounds = Rounds()
     rounds.begin(10.0)
     assert (rounds.confirmed, rounds.confirmed_sent, rounds.next) == (0, 10.0, 10.0)

@@ -47,7 +47,6 @@ def offer_of(settings: CoreSettings, incarnation: str) -> m.BootstrapOffer:
 
 
 def test_a_group_forms_when_all_replicas_are_empty_and_agree() -> None:
-    """One offer less isn't enough."""
     settings = own_settings()
     part, _ = empty_replica(settings)
     state = part.replica
@@ -59,8 +58,7 @@ def test_a_group_forms_when_all_replicas_are_empty_and_agree() -> None:
 
 
 @pytest.mark.parametrize(("name", "value"), OTHERS)
-def test_replicas_with_another_mode_or_edition_form_no_group(name: str, value: str) -> None:
-    """Their offers differ, and that is reported."""
+def test_replicas_with_different_modes_or_editions_form_no_group(name: str, value: str) -> None:
     part, outbox = empty_replica(own_settings())
     for replica in (1, 2):
         offer = offer_of(own_settings(**{name: value}), f"i{replica}")
@@ -73,7 +71,7 @@ def test_replicas_with_another_mode_or_edition_form_no_group(name: str, value: s
 def test_an_empty_replica_stays_out_of_a_group_with_another_mode_or_edition(
     name: str, value: str
 ) -> None:
-    """The event has both names."""
+    """The logged event names both values."""
     part, outbox = empty_replica(own_settings())
     entry = bootstrap_entry(own_settings(**{name: value}), VOTERS)
     assert part.on_bootstrap_entry(part.replica.peers[1], m.ShowBootstrapEntry(entry)) is None
@@ -87,7 +85,7 @@ def test_an_empty_replica_stays_out_of_a_group_with_another_mode_or_edition(
 def test_a_replica_refuses_to_start_on_a_log_with_another_mode_or_edition(
     name: str, value: str
 ) -> None:
-    """The error has both values, and offers a restore only for a mode."""
+    """The error names both values, and suggests a restore only for a mode."""
     entry = bootstrap_entry(own_settings(**{name: value}), VOTERS)
     assert json.loads(entry.command)[name] == value
     durable = Durable("i0", bootstrap=entry, entries=(entry,))
@@ -99,8 +97,7 @@ def test_a_replica_refuses_to_start_on_a_log_with_another_mode_or_edition(
     assert ("--mode" in str(raised.value)) == (name == "mode")
 
 
-def test_one_replica_of_another_edition_keeps_the_whole_group_from_forming() -> None:
-    """The three must be the same; started again with the right one, it joins."""
+def test_one_replica_of_another_edition_blocks_group_formation_until_corrected() -> None:
     group = Group()
     group.play(["quiet", "group 3 edition=toys", "start 0 1"])
     group.play(["run 10"])
@@ -113,8 +110,7 @@ def test_one_replica_of_another_edition_keeps_the_whole_group_from_forming() -> 
     assert all(" voter " in line for line in group.play(["status"]))
 
 
-def test_a_replica_with_the_data_set_of_its_group_needs_no_other_ones_state() -> None:
-    """One that was given another data set, or none, fetches it."""
+def test_a_joining_replica_fetches_the_state_only_if_it_lacks_the_groups_data_set() -> None:
     settings = replace(own_settings(), data='{"items": []}', bootstrap_bytes=1)
     shown = m.ShowBootstrapEntry(bootstrap_entry(settings, VOTERS))
     for data, expected in (
@@ -126,8 +122,8 @@ def test_a_replica_with_the_data_set_of_its_group_needs_no_other_ones_state() ->
         assert part.on_bootstrap_entry(part.replica.peers[1], shown) == expected
 
 
-def test_a_replica_that_isnt_empty_is_no_part_of_a_first_start() -> None:
-    """It is neither counted nor shown the first entry."""
+def test_a_non_empty_replica_takes_no_part_in_forming_a_group() -> None:
+    """Its offer is not counted, and it is not sent the bootstrap entry."""
     settings = own_settings()
     part, _ = empty_replica(settings)
     for replica in (1, 2):

@@ -1,4 +1,4 @@
-"""When a leader changes the voters of its group, and when it refuses (PROTOCOL 1.5, 1.6)."""
+"""When a leader changes its group's voters, and when it rejects a change (PROTOCOL 1.5, 1.6)."""
 
 from __future__ import annotations
 
@@ -72,8 +72,9 @@ def reason(answer: object) -> str:
     return answer.reason
 
 
-def test_a_learner_that_has_caught_up_replaces_the_incarnation_that_its_id_lost() -> None:
-    """Once, and not before a majority has confirmed the leader since it appeared."""
+def test_a_caught_up_learner_replaces_its_own_lost_incarnation_as_voter() -> None:
+    """This happens once, and only after a majority has confirmed the leader since the learner
+    appeared."""
     parts, part = leading()
     parts.peer(2).incarnation = "new"
     parts.tracker.forget(2)
@@ -86,8 +87,8 @@ def test_a_learner_that_has_caught_up_replaces_the_incarnation_that_its_id_lost(
     assert [parts.replica.log.entry(3).kind, parts.replica.log.last_index] == [m.REPLACE, 3]
 
 
-def test_one_change_at_a_time() -> None:
-    """The next one is refused until the first is committed, and a lost voter has to wait, too."""
+def test_a_membership_change_is_rejected_until_the_previous_change_commits() -> None:
+    """The replacement of a lost voter also waits."""
     parts, part = leading()
     assert index(ask(parts, part, 3, voter=True)) == 3
     assert parts.replica.voters.ids == (0, 1, 2, 3)
@@ -103,15 +104,15 @@ def test_one_change_at_a_time() -> None:
     assert index(ask(parts, part, 2, voter=False)) == 4
 
 
-def test_nothing_changes_before_the_no_op_is_committed() -> None:
-    """Ongaro's correction of single-server changes: a leader commits an entry of its own epoch
-    first."""
+def test_a_membership_change_is_rejected_until_the_leaders_no_op_commits() -> None:
+    """This is Ongaro's fix for single-server changes: a leader first commits an entry of its own
+    epoch."""
     parts, part = leading(opened=False)
     assert reason(ask(parts, part, 3, voter=True)) == m.NOT_LEADING
 
 
-def test_what_is_so_already_is_no_change() -> None:
-    """A request can be repeated."""
+def test_a_membership_request_that_changes_nothing_appends_no_entry() -> None:
+    """This makes requests safe to retry."""
     parts, part = leading()
     assert index(ask(parts, part, 1, voter=True)) == 0
     assert index(ask(parts, part, 3, voter=False)) == 0
@@ -119,8 +120,8 @@ def test_what_is_so_already_is_no_change() -> None:
 
 
 @pytest.mark.parametrize("lacks", ["a round", "entries", "a batch", "life", "everything"])
-def test_a_new_voter_has_caught_up_first(lacks: str) -> None:
-    """Else the next commit would wait for it."""
+def test_a_learner_that_has_not_caught_up_cannot_become_a_voter(lacks: str) -> None:
+    """Otherwise the next commit would wait for the new voter."""
     parts, part = leading()
     if lacks == "a round":
         parts.tracker.progress(3).joined_round = parts.rounds.sent + 1
@@ -135,8 +136,9 @@ def test_a_new_voter_has_caught_up_first(lacks: str) -> None:
     assert reason(ask(parts, part, 3, voter=True)) == m.NOT_READY
 
 
-def test_a_change_that_would_leave_no_majority_alive_is_refused() -> None:
-    """2 is dead: without 1 one of two would be alive. 2 itself can go."""
+def test_a_membership_change_that_leaves_no_live_majority_is_rejected() -> None:
+    """Replica 2 is dead. Without replica 1, only one of two voters would be alive. Replica 2 itself
+    can be removed."""
     parts, part = leading()
     parts.peer(2).dead = True
     assert reason(ask(parts, part, 1, voter=False)) == m.NO_MAJORITY
@@ -144,15 +146,14 @@ def test_a_change_that_would_leave_no_majority_alive_is_refused() -> None:
     assert index(ask(parts, part, 2, voter=False)) == 3
 
 
-def test_the_last_voter_stays() -> None:
-    """A group without voters could never commit anything again."""
+def test_the_last_voter_cannot_be_removed() -> None:
     parts, part = leading()
     parts.replica.voters.rebase(((0, "i0"),))
     assert reason(ask(parts, part, 0, voter=False)) == m.NO_MAJORITY
 
 
-def test_a_leader_that_removed_itself_changes_no_voters() -> None:
-    """Two disks that have a replacement prove nothing when one is that of no voter."""
+def test_a_leader_that_removed_itself_makes_no_more_membership_changes() -> None:
+    """Two disks with a replacement entry do not prove a commit if one belongs to a non-voter."""
     parts, part = leading()
     assert index(ask(parts, part, 0, voter=False)) == 3
     for commit, removed in ((2, False), (3, True)):  # it commits the entry first
@@ -167,30 +168,31 @@ def test_a_leader_that_removed_itself_changes_no_voters() -> None:
     assert parts.replica.log.last_index == 3
 
 
-def test_a_leader_that_gives_way_changes_no_voters() -> None:
-    """The next one can."""
+def test_a_leader_rejects_membership_changes_during_a_leadership_transfer() -> None:
     parts, part = leading()
     parts.replica.state = State.TRANSFERRING
     assert reason(ask(parts, part, 3, voter=True)) == m.NOT_LEADING
 
 
-def test_a_new_voter_may_lack_one_batch() -> None:
-    """There are always new entries."""
+def test_a_learner_that_lags_by_one_batch_can_become_a_voter() -> None:
+    """Under load, a learner always lacks the newest entries."""
     parts, part = leading()
     parts.log(*[1] * parts.settings.batch_entries)
     assert index(ask(parts, part, 3, voter=True)) > 0
 
 
 def test_a_voter_that_was_never_seen_counts_as_dead() -> None:
-    """The settings of this process don't name it."""
+    """This process's settings do not list the voter."""
     parts, part = leading()
     parts.replica.voters.rebase(((0, "i0"), (1, "i1"), (4, "i4")))
     assert reason(ask(parts, part, 1, voter=False)) == m.NO_MAJORITY
 
 
 @pytest.mark.parametrize(("replica", "voter", "echoing"), [(2, False, (2, 3)), (3, True, (3,))])
-def test_a_change_needs_a_majority_of_the_new_set_after_the_request(replica, voter, echoing):
-    """Replica 1 echoed earlier rounds and still seems alive, but it has just died."""
+def test_a_membership_change_needs_a_fresh_round_from_a_majority_of_the_new_voters(
+    replica, voter, echoing
+):
+    """Replica 1 acknowledged earlier rounds and still seems alive, but it has just died."""
     parts, part = leading()
     request(parts, part, replica, voter=voter)
     confirm(parts, echoing)
@@ -202,8 +204,7 @@ def test_a_change_needs_a_majority_of_the_new_set_after_the_request(replica, vot
     assert parts.replica.log.last_index == 2
 
 
-def test_an_unconfirmed_change_blocks_others_and_ends_with_the_leadership():
-    """It is never appended afterwards."""
+def test_an_unconfirmed_membership_change_blocks_others_and_fails_on_step_down():
     parts, part = leading()
     request(parts, part, 2, voter=False)
     request(parts, part, 1, voter=False)

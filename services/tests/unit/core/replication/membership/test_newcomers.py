@@ -1,4 +1,4 @@
-"""Replicas that the settings don't name."""
+"""Admission of replicas that are not listed in the settings."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from tests.support.in_memory.parts import Parts
 QUESTION = m.PreVote(1, 0, 1)
 
 
-def test_a_replica_of_the_same_group_becomes_a_peer() -> None:
-    """It counts for nothing: the log names the voters."""
+def test_an_unlisted_replica_of_the_same_group_becomes_a_non_voting_peer() -> None:
+    """Only the log determines the voters."""
     for sender in (0, LARGEST_GROUP - 1):
         parts = Parts(1)
         parts.replica.voters.rebase(((1, "i1"),))
@@ -27,8 +27,9 @@ def test_a_replica_of_the_same_group_becomes_a_peer() -> None:
 
 
 @pytest.mark.parametrize(("group", "sender"), [("other", 3), ("", LARGEST_GROUP), ("", -1)])
-def test_a_stranger_is_refused_and_reported_once(group: str, sender: int) -> None:
-    """Of another group, or with an id that no group has."""
+def test_a_sender_with_a_wrong_group_or_invalid_id_is_rejected_and_logged_once(
+    group: str, sender: int
+) -> None:
     parts = Parts(0)
     newcomers = Newcomers(parts.replica, parts.outbox)
     envelope = m.Envelope(group or parts.replica.group, sender, "i", QUESTION)
@@ -37,16 +38,16 @@ def test_a_stranger_is_refused_and_reported_once(group: str, sender: int) -> Non
     assert parts.events() == ["stranger_refused"]
 
 
-def test_a_group_that_isnt_formed_takes_nobody() -> None:
-    """Its voters are those of the settings."""
+def test_unlisted_replicas_are_rejected_before_the_group_has_formed() -> None:
+    """The initial voters come from the settings."""
     parts = Parts(0)
     parts.replica.bootstrap, parts.replica.group = None, ""
     newcomers = Newcomers(parts.replica, parts.outbox)
     assert newcomers.admit(m.Envelope("", 3, "i3", QUESTION)) is None
 
 
-def test_the_reports_of_strangers_are_bounded() -> None:
-    """Whoever reaches the port could fill the log."""
+def test_the_number_of_logged_rejections_is_bounded() -> None:
+    """Otherwise anyone who can reach the port could flood the log."""
     parts = Parts(0)
     newcomers = Newcomers(parts.replica, parts.outbox)
     for sender in range(10, 11 + REFUSALS_REPORTED):

@@ -1,4 +1,4 @@
-"""When a replacement of a voter is known to be committed, from what lies on one disk."""
+"""When a replica can tell from its own disk that a voter replacement is committed."""
 
 from __future__ import annotations
 
@@ -32,8 +32,8 @@ def restarted(size: int, voted_for: fx.VotedFor) -> Core:
     return core
 
 
-def test_two_disks_of_three_commit_a_replacement() -> None:
-    """A follower that has the entry knows that the leader has it too, also after a restart."""
+def test_a_follower_in_a_group_of_three_commits_a_stored_voter_replacement() -> None:
+    """A follower that has the entry knows that the leader has it too, even after a restart."""
     core = restarted(3, fx.VotedFor(1, 0))
     assert core.replica.commit == core.replica.applied == 3
     assert core.replica.voters.counts(2, "new", core.replica.commit)
@@ -49,8 +49,10 @@ def test_two_disks_of_three_commit_a_replacement() -> None:
         (5, fx.VotedFor(1, 0), "two of five are no majority"),
     ],
 )
-def test_nothing_is_committed_without_proof(size: int, voted_for: fx.VotedFor, why: str) -> None:
-    """Neither the old nor the new incarnation counts then."""
+def test_a_voter_replacement_is_not_committed_unless_known_to_be_on_a_majority(
+    size: int, voted_for: fx.VotedFor, why: str
+) -> None:
+    """Until it is committed, neither the old nor the new incarnation counts as a voter."""
     core = restarted(size, voted_for)
     assert core.replica.commit == 0, why
     assert not core.replica.voters.counts(2, "new", core.replica.commit)

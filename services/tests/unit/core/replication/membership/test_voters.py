@@ -1,4 +1,4 @@
-"""Voter counts, compared with a dumb version: every majority meets every other one."""
+"""Voter sets and majorities, compared with a naive model: any two majorities must intersect."""
 
 from __future__ import annotations
 
@@ -49,8 +49,7 @@ def majorities(voters: Voters, replicas: set[Voter], commit: int) -> list[set[Vo
 
 
 @pytest.mark.parametrize("size", [1, 2, 3, 4, 5, 6, 7])
-def test_any_two_majorities_meet(size: int) -> None:
-    """One voter fewer wouldn't be enough."""
+def test_any_two_majorities_intersect(size: int) -> None:
     needed = majority(size)
     chosen = [set(one) for one in itertools.combinations(range(size), needed)]
     assert all(one & other for one in chosen for other in chosen)
@@ -58,8 +57,7 @@ def test_any_two_majorities_meet(size: int) -> None:
 
 
 @pytest.mark.parametrize("size", [3, 5])
-def test_counts_as_the_dumb_version_does(size: int) -> None:
-    """Before, meanwhile and after, for two changes in a row, at every commit index."""
+def test_the_voters_match_a_naive_model_through_two_replacements(size: int) -> None:
     base = group(size)
     for first, second in itertools.product(range(size), repeat=2):
         changes = [(10, (first, "b")), (20, (second, "c"))]
@@ -76,10 +74,10 @@ def test_counts_as_the_dumb_version_does(size: int) -> None:
 
 
 @pytest.mark.parametrize("size", [3, 5])
-def test_majorities_before_meanwhile_and_after_a_replacement_meet(size: int) -> None:
-    """In a replica that remembers its votes. Majorities of before and after are never used at the
-    same time by two replicas: the later ones need the change committed, by a majority of
-    meanwhile."""
+def test_majorities_before_during_and_after_a_voter_replacement_intersect(size: int) -> None:
+    """They intersect in a replica that remembers its votes. Majorities from before and after are
+    never in use at the same time: the later ones require that an intermediate majority has
+    committed the change."""
     base = group(size)
     replicas = {*base, (0, "b")}
     before, changed = Voters(base), Voters(base)
@@ -134,10 +132,10 @@ def smallest_majorities(counting: set[Voter], size: int) -> list[set[Voter]]:
     return [set(chosen) for chosen in itertools.combinations(sorted(counting), needed)]
 
 
-def test_majorities_meet_through_every_sequence_of_changes() -> None:
-    """From each set of up to five voters, for all sequences of three changes: what counts is what
-    the simplest model says, and each majority before an entry meets each one that can be used while
-    it is pending, and those meet each one after it."""
+def test_majorities_intersect_through_every_sequence_of_three_membership_changes() -> None:
+    """The test starts from each set of up to five voters, and compares with a naive model. Every
+    majority that is usable while a change is pending must intersect every majority before and after
+    it."""
     sequences = 0
     starts = (group(size) for size in (1, 2, 3, 4, 5))
     paths: list[tuple[VoterList, dict[int, str], list[Entry]]]
@@ -170,20 +168,18 @@ def test_majorities_meet_through_every_sequence_of_changes() -> None:
     assert sequences > 2_000
 
 
-def test_nothing_is_reached_where_too_few_are_known() -> None:
-    """Not even the first entry."""
+def test_a_majority_reaches_index_zero_if_too_few_indexes_are_known() -> None:
     assert [reached_by_majority(known, 2) for known in ([], [5], [5, 7], [9, 5, 7])] == [0, 0, 5, 7]
 
 
-def test_two_additions_at_once_would_make_two_majorities() -> None:
-    """The example of PROTOCOL 1.5: 0, 3 and 4 of five, and 1 and 2 of three."""
+def test_adding_two_voters_at_once_would_allow_disjoint_majorities() -> None:
+    """This is the example of PROTOCOL 1.5: replicas 0, 3 and 4 of five, and 1 and 2 of three."""
     three, five = set(group(3)), set(group(5))
     pairs = itertools.product(smallest_majorities(three, 3), smallest_majorities(five, 5))
     assert any(not one & other for one, other in pairs)
 
 
-def test_a_truncated_addition_or_removal_is_undone() -> None:
-    """The set is that before the entry, also in size."""
+def test_truncation_undoes_the_addition_or_removal_of_a_voter() -> None:
     voters = Voters(group(3))
     voters.add(entry_of(10, (ADD, 3), {}))
     assert voters.counts(3, "n10", 0)
@@ -201,8 +197,9 @@ def test_a_truncated_addition_or_removal_is_undone() -> None:
     assert (voters.ids, voters.majority) == ((0, 1), 2)
 
 
-def test_only_the_last_change_can_be_pending() -> None:
-    """A replica that starts with both in its log and no commit index counts the first."""
+def test_only_the_last_membership_change_in_a_log_can_be_pending() -> None:
+    """A replica that starts with two changes in its log and no commit index counts the first as
+    committed."""
     voters = Voters(group(3))
     voters.add(replace(10, 2, "b"))
     voters.add(replace(20, 0, "c"))
@@ -213,8 +210,7 @@ def test_only_the_last_change_can_be_pending() -> None:
     assert not voters.changing(20)
 
 
-def test_truncation_undoes_a_change() -> None:
-    """The old incarnation counts again."""
+def test_truncation_undoes_the_replacement_of_a_voter() -> None:
     voters = Voters(group(3))
     voters.add(replace(10, 2, "b"))
     voters.truncate_from(10)
@@ -223,8 +219,8 @@ def test_truncation_undoes_a_change() -> None:
     assert voters.incarnation(2) == "a2"
 
 
-def test_the_set_at_an_index() -> None:
-    """For snapshots: the changes up to there."""
+def test_the_voter_set_at_an_index_includes_only_changes_up_to_that_index() -> None:
+    """Snapshots store this set."""
     voters = Voters(group(3))
     voters.add(replace(10, 2, "b"))
     assert voters.at(9) == group(3)
@@ -234,8 +230,7 @@ def test_the_set_at_an_index() -> None:
     assert voters.ids == (0, 1, 2)
 
 
-def test_an_id_outside_the_set_never_counts() -> None:
-    """Nor does an unknown incarnation of a voter."""
+def test_an_unknown_id_or_incarnation_never_counts_as_a_voter() -> None:
     voters = Voters(group(3))
     assert not voters.counts(7, "a7", 0)
     assert not voters.counts(1, "", 0)
@@ -243,8 +238,7 @@ def test_an_id_outside_the_set_never_counts() -> None:
     assert json.loads(replacement(1, "a", "b")) == {"replica": 1, "old": "a", "new": "b"}
 
 
-def test_a_pending_replacement_is_told_from_other_changes() -> None:
-    """Whatever was changed before it."""
+def test_a_pending_replacement_is_distinguished_from_other_membership_changes() -> None:
     added, replaced = entry_of(10, (ADD, 3), {}), replace(20, 0, "c")
     for first, second, index in ((added, replaced, 20), (replace(10, 0, "c"), removed_at(20), 0)):
         voters = Voters(group(3))

@@ -26,8 +26,8 @@ def at_leader(**settings: object) -> tuple[Parts, Reads]:
     return parts, reads(parts)
 
 
-def test_a_read_waits_for_a_round_that_is_sent_after_it() -> None:
-    """The echo of a round that is under way may be older than another leader's writes."""
+def test_a_linearizable_read_waits_for_a_round_sent_after_its_arrival() -> None:
+    """The acknowledgement of a round in flight may be older than another leader's writes."""
     parts, part = at_leader()
     parts.rounds.want()
     parts.rounds.send(0.0, 100.0)
@@ -41,8 +41,8 @@ def test_a_read_waits_for_a_round_that_is_sent_after_it() -> None:
     assert parts.outbox.take_answers() == [fx.Answer("r", fx.READY, 1)]
 
 
-def test_a_backup_asks_once_for_all_its_reads() -> None:
-    """The answer is for those that were there; a later read asks again."""
+def test_a_follower_requests_one_read_index_for_all_pending_reads() -> None:
+    """The index covers only those reads. A later read needs a new request."""
     parts = Parts(1)
     parts.follow(0)
     parts.replica.verified_epoch = 1
@@ -59,8 +59,8 @@ def test_a_backup_asks_once_for_all_its_reads() -> None:
     assert parts.take_sent() == [(0, m.AskReadIndex(1, 3))]
 
 
-def test_an_index_of_an_older_epoch_answers_no_read() -> None:
-    """Another leader may have committed more since."""
+def test_a_read_index_from_an_older_epoch_is_ignored() -> None:
+    """Another leader may have committed more entries since."""
     parts = Parts(1)
     parts.follow(0, epoch=2)
     parts.replica.verified_epoch = 2
@@ -72,9 +72,9 @@ def test_an_index_of_an_older_epoch_answers_no_read() -> None:
     assert not parts.outbox.answering
 
 
-def test_the_leader_confirms_an_index_for_a_backup() -> None:
-    """With the commit index of the question's arrival. From now on that backup gets commits at
-    once."""
+def test_a_leader_sends_a_follower_its_read_index_after_a_confirmed_round() -> None:
+    """The index is the commit index at the request's arrival. From then on, that follower gets each
+    new commit index at once."""
     parts, part = at_leader()
     part.on_ask(parts.peer(2), m.AskReadIndex(1, 7))
     parts.replica.commit = 5
@@ -85,16 +85,15 @@ def test_the_leader_confirms_an_index_for_a_backup() -> None:
     assert parts.tracker.progress(2).wants_reads == 0.0
 
 
-def test_reads_at_a_leader_end_with_its_leadership() -> None:
-    """They were not served, and can be repeated elsewhere."""
+def test_pending_reads_fail_when_the_leader_steps_down() -> None:
+    """Clients can retry the reads at another replica."""
     parts, part = at_leader()
     part.on_read(fx.Read("r", "linearizable"))
     part.leader_changed()
     assert parts.outbox.take_answers() == [fx.Answer("r", fx.NOT_LEADER)]
 
 
-def test_other_levels_look_at_the_own_state() -> None:
-    """`primary` at the leader alone."""
+def test_local_reads_are_served_at_once_and_primary_reads_only_by_the_leader() -> None:
     _, part = at_leader()
     follower = Parts(1)
     for level, where, status in (
@@ -106,8 +105,8 @@ def test_other_levels_look_at_the_own_state() -> None:
         assert where.outbox.take_answers() == [fx.Answer("r", status, 1)]
 
 
-def test_a_leader_with_a_lease_answers_at_once() -> None:
-    """A majority has confirmed it less than a lease ago, counted from when the round was sent."""
+def test_a_leader_with_a_lease_serves_reads_without_a_round() -> None:
+    """The lease counts from the time at which the confirmed round was sent."""
     parts, part = at_leader(lease_ms=200.0)
     parts.rounds.want()
     parts.rounds.send(10.0, 100.0)
@@ -123,9 +122,10 @@ def test_a_leader_with_a_lease_answers_at_once() -> None:
 
 
 @pytest.mark.parametrize("why", ["transferring", "not open", "not applied", "round"])
-def test_a_read_waits_for_a_round_where_the_lease_counts_for_nothing(why: str) -> None:
-    """The next leader doesn't wait for a lease that was given away; before the no-op the own state
-    may be old; what is committed has to be applied; and careful users trust no clock."""
+def test_a_read_waits_despite_a_lease_when_the_lease_is_unsafe_or_disabled(why: str) -> None:
+    """After a transfer, the next leader does not wait for the lease. Before the no-op, the leader's
+    state may be stale. Committed entries must be applied first. Users may also choose not to trust
+    clocks."""
     parts, part = at_leader(lease_ms=200.0, leased_reads=why != "round")
     if why == "transferring":
         parts.replica.state = State.TRANSFERRING
@@ -140,9 +140,9 @@ def test_a_read_waits_for_a_round_where_the_lease_counts_for_nothing(why: str) -
 @pytest.mark.parametrize(
     ("asked", "answer"), [(2, m.ReadIndex(2, 7, 1, 0)), (1, m.StaleEpoch(2)), (3, None)]
 )
-def test_a_leader_names_an_index_in_its_own_epoch_alone(asked: int, answer: object) -> None:
-    """A backup that has seen a newer one asks its leader; a replica that doesn't lead says
-    nothing."""
+def test_a_leader_grants_a_read_index_only_for_its_own_epoch(asked: int, answer: object) -> None:
+    """A follower in a newer epoch must ask its own leader. A replica that is not the leader sends
+    no index."""
     for leads in (True, False):
         parts, part = at_leader(lease_ms=200.0)
         parts.lead(2)
@@ -154,8 +154,8 @@ def test_a_leader_names_an_index_in_its_own_epoch_alone(asked: int, answer: obje
         assert parts.take_sent() == ([(2, expected)] if expected else [])
 
 
-def test_an_answer_to_the_process_before_this_one_fits_no_read() -> None:
-    """Numbers begin with the time."""
+def test_a_read_index_requested_before_a_restart_completes_no_new_read() -> None:
+    """Read numbers start from the current time."""
     parts = Parts(1)
     parts.follow(0)
     parts.replica.verified_epoch = 1
@@ -173,8 +173,8 @@ def test_an_answer_to_the_process_before_this_one_fits_no_read() -> None:
     assert not parts.outbox.answering
 
 
-def test_a_backup_asks_again_after_a_heartbeat() -> None:
-    """The question or its answer was lost; not for reads that have an index."""
+def test_a_follower_retries_an_unanswered_read_index_request_every_heartbeat() -> None:
+    """Reads that already have an index need no retry."""
     parts = Parts(1)
     parts.follow(0)
     parts.replica.verified_epoch = 1
@@ -196,8 +196,8 @@ def test_a_backup_asks_again_after_a_heartbeat() -> None:
         assert parts.take_sent() == [(0, m.AskReadIndex(1, 2))]
 
 
-def test_a_read_waits_until_what_was_committed_is_applied() -> None:
-    """Its round may be confirmed before that."""
+def test_a_read_waits_until_the_committed_entries_are_applied() -> None:
+    """The read's round may be confirmed earlier."""
     parts, part = at_leader()
     parts.replica.commit = 2
     part.on_read(fx.Read("r", "linearizable"))
@@ -210,8 +210,7 @@ def test_a_read_waits_until_what_was_committed_is_applied() -> None:
     assert parts.outbox.take_answers() == [fx.Answer("r", fx.READY, 2)]
 
 
-def test_a_backup_asks_a_new_leader_at_once() -> None:
-    """Whatever it has asked the one before."""
+def test_a_follower_requests_a_read_index_from_a_new_leader_at_once() -> None:
     parts = Parts(1)
     parts.follow(0)
     parts.replica.verified_epoch = 1

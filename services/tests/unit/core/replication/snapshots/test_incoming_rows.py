@@ -1,4 +1,5 @@
-"""Rows that are fetched reach the table in pieces, and a crash after any of them is harmless."""
+"""Fetched rows are written to the table in several transactions, and survive a crash between
+them."""
 
 from __future__ import annotations
 
@@ -51,8 +52,9 @@ def check(rows: Rows) -> None:
 
 
 @pytest.mark.parametrize("kind", ["memory", "file"])
-def test_a_crash_after_any_piece_is_harmless(tmp_path: Path, kind: str) -> None:
-    """The next start goes on after the last row that is there."""
+def test_a_row_transfer_resumes_without_gaps_after_a_crash_at_any_write(
+    tmp_path: Path, kind: str
+) -> None:
     memory = MemoryJournal(lambda: "a")
     for pieces in range(1_000):
         if kind == "file":

@@ -1,5 +1,5 @@
-"""The rows of a state: in memory until the table has them, and the same wherever they are
-(PROTOCOL 1.14)."""
+"""A state machine's rows, which stay in memory until they are on disk and are read the same way
+from both (PROTOCOL 1.14)."""
 
 from __future__ import annotations
 
@@ -63,8 +63,7 @@ def filled() -> tuple[Rows, list[str]]:
     return rows, ["disk 1", "disk 2", "3", "4", "5", "6"]
 
 
-def test_every_row_is_found_wherever_it_is() -> None:
-    """By number, by key, and in pages of any place and size."""
+def test_rows_in_memory_and_on_disk_are_found_by_number_key_and_page() -> None:
     rows, texts = filled()
     assert (rows.length, rows.waiting) == (6, 2)
     for number, text in enumerate(texts, 1):
@@ -80,8 +79,8 @@ def test_every_row_is_found_wherever_it_is() -> None:
             rows.text(number)
 
 
-def test_a_row_leaves_the_memory_when_the_table_has_it() -> None:
-    """Not before: a transaction may still be under way, and a test may have no table."""
+def test_a_row_leaves_memory_only_when_it_is_on_disk() -> None:
+    """A transaction may still be in progress, and a test may have no table."""
     rows, texts = filled()
     rows.persisted()
     assert rows.after(0, 6, 6) == texts
@@ -93,8 +92,9 @@ def test_a_row_leaves_the_memory_when_the_table_has_it() -> None:
     assert not rows.waiting
 
 
-def test_rows_above_the_length_are_no_part_of_the_state() -> None:
-    """They are left of a crash. A replica that fetches the state goes on after them."""
+def test_rows_on_disk_beyond_the_states_length_are_hidden() -> None:
+    """Such rows are left over from a crash. A replica that fetches the state continues after
+    them."""
     rows = Rows(Table(5), keys_of)
     assert rows.find("key 1") == []
     rows.resume(3)
@@ -108,8 +108,7 @@ def test_rows_above_the_length_are_no_part_of_the_state() -> None:
     assert (rows.length, rows.find("key 1")) == (0, [])
 
 
-def test_a_row_that_the_disk_has_lost_is_an_error() -> None:
-    """Never a shorter answer."""
+def test_reading_a_row_that_is_missing_from_disk_raises_an_error() -> None:
     table = Table(3)
     rows = Rows(table, keys_of)
     rows.resume(3)
@@ -121,8 +120,9 @@ def test_a_row_that_the_disk_has_lost_is_an_error() -> None:
             rows.after(after, 3, count)
 
 
-def test_rows_that_are_made_once_more_are_not_written_again() -> None:
-    """After a restart the table has them. It may have another group's rows, too."""
+def test_replayed_rows_are_written_only_if_they_differ_from_the_disk() -> None:
+    """After a restart the table already has these rows, but it may also have another group's
+    rows."""
     rows = Rows(Table(4), keys_of)
     rows.resume(1)
     for number, text in ((2, "disk 2"), (3, "ours"), (4, "disk 4"), (5, "disk 5")):
@@ -131,9 +131,8 @@ def test_rows_that_are_made_once_more_are_not_written_again() -> None:
     assert rows.waiting == 0
 
 
-def test_a_key_is_found_after_it_was_missed() -> None:
-    """A new key is looked for before its row is made, and once more then: the table is asked
-    once."""
+def test_a_cached_key_miss_ends_when_the_row_is_added() -> None:
+    """A new key is looked up twice before its row exists, and the table is queried only once."""
     table = Table(3)  # one more than the state has, after a crash
     rows = Rows(table, keys_of)
     rows.resume(2)

@@ -1,4 +1,4 @@
-"""What a replica that lacks the state asks for, part by part."""
+"""The receiving side of a state transfer: which parts a replica requests and accepts."""
 
 from __future__ import annotations
 
@@ -37,16 +37,15 @@ def head(parts: Parts, index: int, offset: int, data: str, total: int = 10) -> m
     return m.StatePart(group, 2, (), index, 1, f"chain {index}", (), 2, offset, total, data)
 
 
-def test_what_a_replica_has_applied_is_on_its_disk_before_it_fetches_the_rest() -> None:
-    """The rows that it gets follow them."""
+def test_a_receiver_persists_its_own_rows_before_it_fetches_the_rest() -> None:
     parts, _, _ = receiver("a", "b")
     assert [row.text for row in parts.outbox.persist().rows] == ["1 a", "2 b"]
     fetch = m.FetchState(parts.replica.group, 2, digest_of("2 b"), 0, 0)
     assert parts.take_sent() == [(0, fetch)]
 
 
-def test_a_newer_head_takes_the_place_of_one_that_is_half_here() -> None:
-    """The source was restarted, and has gone on."""
+def test_a_newer_snapshot_replaces_a_partly_received_snapshot() -> None:
+    """This happens when the source has restarted and applied more entries."""
     parts, _, part = receiver("a", "b")
     for message in (head(parts, 5, 0, "older"), head(parts, 9, 0, "newer")):
         assert part.on_part(parts.peer(0), message) is None
@@ -57,8 +56,8 @@ def test_a_newer_head_takes_the_place_of_one_that_is_half_here() -> None:
     assert fetched == ev.StateFetched(None, snapshot)
 
 
-def test_another_source_has_to_wait_for_the_silence_of_the_first() -> None:
-    """For a timeout. The source itself is asked again after two heartbeats."""
+def test_a_receiver_switches_sources_only_after_a_timeout_of_silence() -> None:
+    """The receiver retries the current source after two heartbeats."""
     parts, _, part = receiver("a", "b")
     parts.take_sent()
     for now, source, asked in (
@@ -79,8 +78,8 @@ def test_another_source_has_to_wait_for_the_silence_of_the_first() -> None:
     assert not parts.take_sent(), "parts of 2 come"
 
 
-def test_the_next_rows_are_asked_for_before_these_are_checked() -> None:
-    """Both replicas work at the same time; else each waits for the other."""
+def test_a_receiver_requests_the_next_rows_before_it_checks_the_current_page() -> None:
+    """Both replicas then work concurrently instead of waiting for each other."""
     parts, _, part = receiver("a", "b")
     parts.take_sent()
     page = replace(head(parts, 0, 0, "", total=0), rows=("3 c", "4 d"))
@@ -95,8 +94,7 @@ def test_the_next_rows_are_asked_for_before_these_are_checked() -> None:
     assert [row.text for row in parts.outbox.persist().rows] == ["3 c", "4 d"]
 
 
-def test_the_status_has_how_many_rows_are_still_to_come() -> None:
-    """As long as the source isn't silent."""
+def test_the_status_shows_the_missing_rows_until_the_source_falls_silent() -> None:
     parts, _, part = receiver("a", "b")
     assert status(parts.replica)["missing_rows"] == 0
     page = replace(head(parts, 0, 0, "", total=0), rows=("3 c", "4 d"), length=9)
@@ -106,8 +104,7 @@ def test_the_status_has_how_many_rows_are_still_to_come() -> None:
     assert status(parts.replica)["missing_rows"] == 0
 
 
-def test_after_rows_that_dont_follow_another_source_is_asked() -> None:
-    """At once."""
+def test_a_receiver_switches_sources_at_once_after_out_of_sequence_rows() -> None:
     parts, _, part = receiver("a", "b")
     spoilt = replace(head(parts, 0, 0, "", total=0), rows=("7 x",) * 99, length=5_000)
     parts.take_sent()
@@ -122,8 +119,8 @@ def test_after_rows_that_dont_follow_another_source_is_asked() -> None:
     assert status(parts.replica)["missing_rows"] == 0, "the other one has told nothing yet"
 
 
-def test_only_the_source_sends_the_state_and_only_that_of_the_own_group() -> None:
-    """Another replica's rows might end elsewhere."""
+def test_a_receiver_accepts_only_requested_parts_from_its_source_and_group() -> None:
+    """Another replica's rows might end at a different position."""
     parts, _, part = receiver("a", "b")
     whole = head(parts, 9, 0, "newerstate")
     assert part.on_part(parts.peer(2), whole) is None
@@ -137,8 +134,8 @@ def test_only_the_source_sends_the_state_and_only_that_of_the_own_group() -> Non
     assert parts.take_sent() == [(0, fetch)], "the next time it begins anew"
 
 
-def test_a_replica_that_has_joined_a_group_meanwhile_takes_no_first_state() -> None:
-    """That would begin its log anew."""
+def test_a_replica_that_has_joined_a_group_ignores_a_bootstrap_state() -> None:
+    """Installing the state would reset the replica's log."""
     parts, machine = Parts(1), Words()
     part = StateTransfer(parts.replica, parts.outbox, Applier(parts.replica, parts.outbox, machine))
     part.fetch(ev.StateMissing(0, parts.replica.bootstrap))
@@ -147,8 +144,7 @@ def test_a_replica_that_has_joined_a_group_meanwhile_takes_no_first_state() -> N
     assert part.on_part(parts.peer(0), replace(head(parts, 9, 0, "newerstate"), after=0))
 
 
-def test_a_source_that_differs_in_the_own_state_is_refused() -> None:
-    """The row where this replica goes on is another one there, and it is part of the own state."""
+def test_a_receiver_rejects_a_source_whose_rows_conflict_with_its_own_state() -> None:
     parts, _, part = receiver("a", "b")
     parts.outbox.begin()
     differs = replace(head(parts, 0, 0, "", total=0), length=0)
@@ -176,9 +172,12 @@ def asked(parts: Parts) -> list[int]:
 
 
 @pytest.mark.parametrize(("length", "expected"), [(9, [4, 0]), (3, [4, 3, 0]), (0, [4, 0])])
-def test_rows_above_the_own_state_are_no_obstacle(length: int, expected: list[int]) -> None:
-    """They are left of another group: the replica asks at once for those after its own state, or
-    first for those after the source's last one. An older program as the source names 0 rows."""
+def test_a_receiver_refetches_conflicting_leftover_rows_beyond_its_own_state(
+    length: int, expected: list[int]
+) -> None:
+    """The rows are left over from another group. The receiver at once requests the rows after its
+    own state, or first those after the source's last row. A source of an older release reports 0
+    rows."""
     parts, part = fetching_with_rows(4)
     differs = replace(head(parts, 0, 0, "", total=0), length=length)
     for after in expected[:-1]:
@@ -186,8 +185,8 @@ def test_rows_above_the_own_state_are_no_obstacle(length: int, expected: list[in
     assert asked(parts) == expected
 
 
-def test_after_a_source_that_lags_the_rows_on_the_disk_are_kept() -> None:
-    """Those that are only in memory are fetched again."""
+def test_a_receiver_keeps_its_persisted_rows_when_the_source_lags() -> None:
+    """Rows that are only in memory are fetched again."""
     parts, part = fetching_with_rows(4)
     page = replace(head(parts, 0, 0, "", total=0), after=4, rows=("5 e", "6 f", "7 g"))
     part.on_part(parts.peer(0), page)

@@ -1,4 +1,4 @@
-"""A replica fetches the state of another: an empty one, and one that was away for long."""
+"""State transfer to an empty replica, and to a replica that was down for a long time."""
 
 from __future__ import annotations
 
@@ -87,8 +87,8 @@ def first_entry(data: str) -> m.Entry:
     return bootstrap_entry(settings, {0: "a", 1: "b", 2: "c"})
 
 
-def test_the_first_entry_is_small_and_stands_for_the_data() -> None:
-    """Another data set gives another group id; a small data set is in the entry itself."""
+def test_the_bootstrap_entry_holds_a_small_data_set_but_only_the_digest_of_a_large_one() -> None:
+    """A different data set gives a different group id."""
     small, large = "{}", json.dumps({"items": ["x" * 70_000]})
     for size, beside in ((65_536, False), (65_537, True)):
         assert bool(named_digest(first_entry('"' + "x" * (size - 2) + '"'))) is beside
@@ -99,8 +99,7 @@ def test_the_first_entry_is_small_and_stands_for_the_data() -> None:
     assert json.loads(first_entry(small).command)["data"] == {}
 
 
-def test_a_group_begins_with_the_data_set_that_its_first_entry_names() -> None:
-    """Every replica has it, also after a restart, and none fetches what it has itself."""
+def test_every_replica_starts_and_restarts_with_the_data_set_without_fetching_it() -> None:
     group = formed()
     expected = [*json.loads(WORDS), "b", "c"]
     assert all(group.words(number) == expected for number in range(3))
@@ -109,8 +108,8 @@ def test_a_group_begins_with_the_data_set_that_its_first_entry_names() -> None:
     assert not any("state_fetched" in line for line in lines)
 
 
-def test_rows_on_the_disk_take_no_memory() -> None:
-    """However much was sold. Here the table is taken away, to see which rows are elsewhere."""
+def test_persisted_rows_are_not_kept_in_memory() -> None:
+    """The test removes the table to see whether the rows are still held elsewhere."""
     group = formed(snapshot_entries=4)
     group.play(["propose 0 d e f g", "run 100"])
     core = group.process(0).core
@@ -122,7 +121,8 @@ def test_rows_on_the_disk_take_no_memory() -> None:
 
 
 def test_a_replica_that_lost_its_disk_becomes_a_voter_again() -> None:
-    """With other settings than the group began with, as after a restore: it fetches the state."""
+    """The replica lacks the group's original data set, as after a restore, so it fetches the
+    state."""
     group = formed()
     group._settings["data"] = ""
     lines = group.play(["crash 2", "erase 2", "start 2", "run 1500", "propose 0 d", "run 100"])
@@ -133,8 +133,8 @@ def test_a_replica_that_lost_its_disk_becomes_a_voter_again() -> None:
     assert all(" voter " in line for line in group.status())
 
 
-def test_an_empty_replica_that_the_first_entry_names_joins_as_a_voter() -> None:
-    """It was killed before it could write the entry, and its backup is gone."""
+def test_an_empty_replica_listed_in_the_bootstrap_entry_joins_as_a_voter() -> None:
+    """The replica crashed before it could write the entry, and no longer has the data set."""
     group = WordGroup(3)
     group.play(["quiet", "start 0 1 2", "cut 0>1 2>1", "run 50"])
     group._settings["data"] = ""
@@ -144,7 +144,7 @@ def test_an_empty_replica_that_the_first_entry_names_joins_as_a_voter() -> None:
 
 
 def test_an_empty_replica_gets_the_newest_snapshot() -> None:
-    """No voter keeps the data set that the group began with."""
+    """No voter keeps the group's original data set."""
     group = formed(snapshot_entries=4, keep_entries=1)
     group._settings["data"] = ""
     group.play(["propose 0 d e f g h i", "run 200"])
@@ -158,8 +158,7 @@ def test_an_empty_replica_gets_the_newest_snapshot() -> None:
     assert all(" voter " in line for line in group.status())
 
 
-def test_parts_that_get_lost_are_asked_for_again() -> None:
-    """Requests and parts, each several times."""
+def test_a_state_transfer_retries_lost_requests_and_parts() -> None:
     group = formed()
     group._settings["data"] = ""
     group.dropped = [(m.StatePart, 3), (m.FetchState, 3)]
@@ -167,8 +166,9 @@ def test_parts_that_get_lost_are_asked_for_again() -> None:
     assert group.words(2) == group.words(0)
 
 
-def test_a_restart_goes_on_after_the_last_row() -> None:
-    """At every page. The replica is in no group until the state is complete."""
+def test_a_state_transfer_resumes_after_the_last_stored_row_on_restart() -> None:
+    """The test crashes the receiver at every page. The receiver joins no group until its state is
+    complete."""
     found = set()
     for ms in range(3, 40):
         group = formed(batch_rows=4)
@@ -188,9 +188,9 @@ def test_a_restart_goes_on_after_the_last_row() -> None:
 
 
 @pytest.mark.parametrize("count", [3, 19])
-def test_rows_that_are_left_of_another_group_are_replaced(count: int) -> None:
-    """Its state was never complete here, and then all its disks were lost. There may be fewer or
-    more than the group has."""
+def test_a_state_transfer_replaces_leftover_rows_of_another_group(count: int) -> None:
+    """The replica never received that group's whole state, and the group then lost all its disks.
+    There may be fewer or more leftover rows than the new group has."""
     group = formed()
     other = [Row(number, f"{number}", f"{number} other") for number in range(1, count + 1)]
     group.play(["crash 2", "erase 2"])
@@ -200,8 +200,7 @@ def test_rows_that_are_left_of_another_group_are_replaced(count: int) -> None:
     assert group.words(2) == group.words(0)
 
 
-def test_a_source_that_dies_is_replaced_by_another() -> None:
-    """The next replica that shows the first entry sends the state."""
+def test_a_state_transfer_switches_to_another_source_when_its_source_crashes() -> None:
     group = formed()
     group._settings["data"] = ""
     lines = group.play(["crash 2", "erase 2", "start 2", "run 7"])
@@ -211,8 +210,8 @@ def test_a_source_that_dies_is_replaced_by_another() -> None:
     assert all(" voter " in line for line in group.status())
 
 
-def test_a_source_that_lags_costs_no_row_twice() -> None:
-    """It was restarted, and doesn't know yet that its newest rows are committed."""
+def test_a_lagging_source_does_not_cause_rows_to_be_sent_twice() -> None:
+    """The source has restarted, and does not know yet that its newest rows are committed."""
     group = formed(batch_rows=4)
     group._settings["data"] = ""
     group.play(["propose 0 d e f g h i", "run 100", "crash 2", "erase 2", "start 2", "run 8"])
@@ -227,8 +226,8 @@ def test_a_source_that_lags_costs_no_row_twice() -> None:
     assert all(" voter " in line for line in group.status())
 
 
-def test_a_state_that_changes_meanwhile_arrives_whole() -> None:
-    """A head counts the rows that were sent with it or before it."""
+def test_a_state_transfer_completes_while_the_source_applies_new_entries() -> None:
+    """A snapshot counts the rows that were sent with it or before it."""
     group = formed(snapshot_entries=4, keep_entries=1)
     group._settings["data"] = ""
     group.play(["crash 2", "erase 2", "start 2", "run 6"])
@@ -237,8 +236,9 @@ def test_a_state_that_changes_meanwhile_arrives_whole() -> None:
     assert all(" voter " in line for line in group.status())
 
 
-def test_a_replica_that_was_away_fetches_only_what_it_lacks() -> None:
-    """Also after a silence: if each pause began it anew, a large state would never arrive."""
+def test_a_returning_replica_fetches_only_the_rows_that_it_lacks() -> None:
+    """This also holds after lost messages. If each pause restarted the transfer, a large state
+    would never arrive."""
     group = formed(snapshot_entries=4, keep_entries=1)
     had = len(group.words(2))
     group.play(["crash 2", "propose 0 d e f g h i j k", "run 50", "start 2", "run 12"])
@@ -249,9 +249,9 @@ def test_a_replica_that_was_away_fetches_only_what_it_lacks() -> None:
     assert group.parts.count(group.parts[0]) == 1
 
 
-def test_nothing_is_applied_while_a_newer_state_comes() -> None:
-    """A replica that was paused finds entries of that time, for which it would need longer than for
-    the whole state. When the source is silent it goes on with them."""
+def test_no_entries_are_applied_during_a_state_transfer_unless_the_source_falls_silent() -> None:
+    """A replica that was paused has old entries, which would take longer to apply than the whole
+    state takes to fetch."""
     parts = Parts(0)
     parts.log(1, 1)
     applier = Applier(parts.replica, parts.outbox, Words())
@@ -263,9 +263,9 @@ def test_nothing_is_applied_while_a_newer_state_comes() -> None:
     assert len(list(applier.apply_committed())) == 2
 
 
-def test_rows_that_are_made_while_the_source_is_silent_are_written() -> None:
-    """The source is restarted, doesn't know yet what is committed, and has fewer rows than the
-    replica has applied meanwhile. The state that it sends then counts them."""
+def test_rows_applied_while_the_source_is_silent_are_persisted() -> None:
+    """The source restarts without knowing the commit index, so it has fewer rows than the receiver
+    has applied in the meantime. The state that it sends later counts those rows."""
     group = WordGroup(3, snapshot_entries=8, keep_entries=1, batch_rows=1_000)
     group.play(["quiet", "start 0 1 2", "run 200", "propose 0 a", "run 103"])
     group.play(["pause 2", "propose 0 b", "run 3", "cut 0>2"])
@@ -316,8 +316,8 @@ def test_a_follower_does_not_wait_for_a_slow_former_leader(kept_by_new_leader) -
     assert group.words(2) == group.words(0)
 
 
-def test_a_part_that_comes_twice_is_answered_once() -> None:
-    """Each answer brings one part: two answers to each would double all further parts."""
+def test_a_duplicated_state_part_triggers_only_one_further_request() -> None:
+    """Each request brings one part, so two requests would duplicate all further parts."""
     group = formed(snapshot_entries=4, keep_entries=1)
     group.twice = (m.StatePart,)
     group.play(["crash 2", "propose 0 d e f g h i j k", "run 50", "start 2", "run 1000"])
@@ -325,8 +325,8 @@ def test_a_part_that_comes_twice_is_answered_once() -> None:
     assert len(group.parts) == len(set(group.parts))
 
 
-def test_who_asks_again_for_a_head_that_was_sent_gets_the_newest() -> None:
-    """A source keeps a head in memory only while parts of it are to be sent."""
+def test_a_source_sends_its_newest_snapshot_once_the_previous_one_is_fully_sent() -> None:
+    """A source keeps a snapshot in memory only while parts of it remain to be sent."""
     parts = Parts(0, part_bytes=1_000)
     parts.log(1)
     words = Words()
@@ -341,8 +341,9 @@ def test_who_asks_again_for_a_head_that_was_sent_gets_the_newest() -> None:
         fetch = replace(fetch, index=index, offset=part.total)
 
 
-def test_a_head_isnt_made_of_parts_of_two() -> None:
-    """The receiver asks for the rest of one that the source has replaced by a newer one."""
+def test_a_source_never_mixes_parts_of_two_snapshots() -> None:
+    """The receiver requests the rest of a snapshot that the source has replaced with a newer
+    one."""
     parts = Parts(0, part_bytes=100)
     parts.log(1)
     source = StateTransfer(
@@ -360,8 +361,10 @@ def test_a_head_isnt_made_of_parts_of_two() -> None:
 
 
 @pytest.mark.parametrize(("part_bytes", "most"), [(1_000_000, 4), (3_000, 12)])
-def test_a_part_has_as_many_rows_as_a_message_takes(part_bytes: int, most: int) -> None:
-    """By number, or by bytes; else a large state would take one round trip for each page."""
+def test_a_state_part_carries_as_many_rows_as_its_count_and_byte_limits_allow(
+    part_bytes: int, most: int
+) -> None:
+    """Otherwise a large state would take one round trip per page."""
     parts, words = Parts(0, part_bytes=part_bytes), Words()
     words.start(json.dumps(["12345"] * 2_100))
     source = StateTransfer(parts.replica, parts.outbox, Applier(parts.replica, parts.outbox, words))
@@ -378,8 +381,7 @@ def test_a_part_has_as_many_rows_as_a_message_takes(part_bytes: int, most: int) 
     assert len(sent) <= most
 
 
-def test_a_replica_without_a_state_sends_none() -> None:
-    """One that has just started, or is of another group."""
+def test_a_source_sends_nothing_without_a_state_or_to_another_group() -> None:
     parts = Parts(0)
     source = StateTransfer(
         parts.replica, parts.outbox, Applier(parts.replica, parts.outbox, Words())
@@ -391,8 +393,7 @@ def test_a_replica_without_a_state_sends_none() -> None:
         assert len(parts.take_sent()) == sends
 
 
-def test_rows_that_dont_follow_are_refused() -> None:
-    """Nothing of them is written, and the replica fetches them again."""
+def test_out_of_sequence_rows_are_rejected_and_fetched_again() -> None:
     group = formed()
     group._settings["data"] = ""
     group.spoilt = "7 x"
@@ -404,8 +405,8 @@ def test_rows_that_dont_follow_are_refused() -> None:
     assert group.words(2) == group.words(0)
 
 
-def test_replicas_that_would_write_different_first_entries_form_no_group() -> None:
-    """Two programs of one roll-out: one puts the data into the entry, one beside it."""
+def test_replicas_with_different_bootstrap_entries_form_no_group() -> None:
+    """During a rollout, one version may put the data set into the entry and another beside it."""
     group = WordGroup(3)
     group.play(["quiet", "start 0 1"])
     group._settings["bootstrap_bytes"] = 1_000_000
@@ -416,8 +417,7 @@ def test_replicas_that_would_write_different_first_entries_form_no_group() -> No
 
 @pytest.mark.parametrize("text", ["a" * 100, '"' * 100, "\U0001f4da" * 100, "\\é" * 50, ""])
 @pytest.mark.parametrize("most", [1, 2, 7, 64, 1_000])
-def test_a_part_never_exceeds_its_bytes(text: str, most: int) -> None:
-    """Whatever its characters are; joined, the parts are the text."""
+def test_text_is_split_losslessly_into_parts_within_the_byte_limit(text: str, most: int) -> None:
     parts, offset = [], 0
     while offset < len(text):
         part = part_of(text, offset, most)
