@@ -17,14 +17,14 @@ from importlib.machinery import ModuleSpec, SourceFileLoader
 from types import CodeType, ModuleType
 from typing import Any
 
-from emporium.compat.aliases import MODULES, PACKAGES
-from emporium.compat.members import alias_keywords, alias_members, with_default_edition
+from emporium.compat.aliases import MODULES, PACKAGES, SPLIT
+from emporium.compat.members import alias_keywords, alias_members, registering, with_default_edition
 from emporium.compat.packages import MovedPackage
 from emporium.compat.renames import BUILDERS, KEYWORDS, MEMBERS, NAMES
 from emporium.compat.roots import current_path, is_released, locate
 
 _PREFIX = "emporium."
-_RENAMED = {*NAMES, *MEMBERS, *KEYWORDS, *BUILDERS} - {*MODULES, *PACKAGES}
+_RENAMED = {*NAMES, *MEMBERS, *KEYWORDS, *BUILDERS} - {*MODULES, *PACKAGES, *SPLIT}
 
 
 class AliasFinder:
@@ -44,9 +44,9 @@ class AliasFinder:
             if found and isinstance(found.loader, SourceFileLoader):
                 found.loader = _RenamesLoader(name, found.loader.path)
             return found
-        if path in PACKAGES:
-            loader: Any = _EmptyPackageLoader()
-            return ModuleSpec(name, loader, is_package=True)
+        if path in PACKAGES or path in SPLIT:
+            loader: Any = _DissolvedLoader()
+            return ModuleSpec(name, loader, is_package=path in PACKAGES)
         if path not in MODULES and not is_released(path):
             return None
         first, *others = MODULES.get(path) or (current_path(path),)
@@ -59,12 +59,17 @@ class AliasFinder:
         return spec
 
 
-class _EmptyPackageLoader:
+class _DissolvedLoader:
+    """Builds a package or module whose contents are now in several others."""
+
     def create_module(self, _spec: ModuleSpec) -> None:
         return None
 
     def exec_module(self, module: ModuleType) -> None:
-        _add_fallback(module, ())
+        commands, *sources = SPLIT.get(module.__name__.removeprefix(_PREFIX), ("",))
+        if commands:
+            vars(module)["register"] = registering(commands.split())
+        _add_fallback(module, sources)
 
 
 class _RenamesLoader(SourceFileLoader):
@@ -87,7 +92,7 @@ class _AliasLoader:
     def __init__(self, target: ModuleSpec, others: Sequence[str]) -> None:
         self._name = target.name
         self._loader: Any = target.loader
-        self._others = [_PREFIX + each for each in others]
+        self._others = others
 
     def create_module(self, _spec: ModuleSpec) -> ModuleType | None:
         return None
@@ -127,7 +132,8 @@ class _MovedPackageLoader(_AliasLoader):
 
 
 def _add_fallback(module: ModuleType, sources: Sequence[str]) -> None:
-    vars(module).setdefault("__getattr__", _MovedNames(module)).sources += sources
+    fallback = vars(module).setdefault("__getattr__", _MovedNames(module))
+    fallback.sources += [_PREFIX + each for each in sources]
 
 
 class _MovedNames:

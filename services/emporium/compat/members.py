@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import pkgutil
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from operator import attrgetter
 from types import FunctionType, ModuleType
 from typing import Any
@@ -95,3 +95,14 @@ def with_default_edition(build: Callable[..., Any]) -> Callable[..., Any]:
         return pkgutil.resolve_name("emporium._roles.editions.start:build")(settings)
 
     return build_role
+
+
+def registering(names: Sequence[str]) -> Callable[[object], None]:
+    """Build the `register` function of a split module, which adds these commands to a parser."""
+
+    def register(commands: object) -> None:
+        module_of = pkgutil.resolve_name("emporium._cli.command_table:MODULE_OF")
+        for module in dict.fromkeys(module_of[name] for name in names):
+            pkgutil.resolve_name(f"emporium._cli.{module}:register")(commands)
+
+    return register

@@ -6,7 +6,7 @@ import importlib
 from types import ModuleType
 from typing import Any
 
-from emporium.compat.aliases import MODULES
+from emporium.compat.aliases import MODULES, SPLIT
 from emporium.compat.roots import is_released
 
 
@@ -49,7 +49,7 @@ class MovedPackage(ModuleType):
 
     def _is_submodule(self, name: str) -> bool:
         path = f"{self.__name__}.{name}".removeprefix("emporium.")
-        return name != "__main__" and (path in MODULES or is_released(path))
+        return name != "__main__" and (path in MODULES or path in SPLIT or is_released(path))
 
     def _shares(self, name: str) -> bool:
         """Whether an attribute is neither Python's own, nor a submodule of either package."""

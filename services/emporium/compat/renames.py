@@ -1,7 +1,7 @@
 """Maps the names that earlier releases exposed to their current names, for `importer.py`.
 
-The tables are keyed by the current module path, relative to `emporium`. A name that is now in
-another module is written `module:name`, and is imported on first use.
+The tables are keyed by module path, relative to `emporium`: the current path, if there is one. A
+name that is now in another module is written `module:name`, and is imported on first use.
 """
 
 from __future__ import annotations
@@ -57,8 +57,9 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "choose": "_lab.scenarios.runner:choose",
         "run": "_lab.scenarios.runner:run",
     },
-    "compat.split_commands.proof": {"COUNTS": "_tools.local.layout:DEFAULT_COUNTS"},
-    "compat.split_commands.shop": {"DEADLINE_S": "_cli.selection.store_client:DEADLINE_S"},
+    "cli.proof": {"COUNTS": "_tools.local.layout:DEFAULT_COUNTS"},
+    "local.commands_proof": {"COUNTS": "_tools.local.layout:DEFAULT_COUNTS"},
+    "cli.shop": {"DEADLINE_S": "_cli.selection.store_client:DEADLINE_S"},
     "compat.settings_table": {
         "ROLES": "_core.ops.config.setting_records:ROLES",
         "TABLE": "_core.ops.config.setting_records:TABLE",
