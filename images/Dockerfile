@@ -50,8 +50,8 @@ USER 10001:10001
 FROM runtime AS service
 COPY --from=packages /opt/emporium/packages /opt/emporium/packages
 
-# --- the rooms of the package: those of every role, then those of each ---
-FROM build AS rooms
+# --- the source code: the packages that all roles share, then those of each role ---
+FROM build AS shared-code
 COPY services/emporium/__init__.py /opt/emporium/services/emporium/
 COPY services/emporium/compat/ /opt/emporium/services/emporium/compat/
 COPY services/emporium/contracts/ /opt/emporium/services/emporium/contracts/
@@ -62,68 +62,68 @@ COPY services/emporium/_core/contracts/ /opt/emporium/services/emporium/_core/co
 COPY services/emporium/_core/ledger/ /opt/emporium/services/emporium/_core/ledger/
 COPY services/emporium/_core/ops/ /opt/emporium/services/emporium/_core/ops/
 
-FROM rooms AS service-rooms
+FROM shared-code AS service-code
 COPY services/emporium/_core/net/ /opt/emporium/services/emporium/_core/net/
 COPY services/emporium/_core/http/ /opt/emporium/services/emporium/_core/http/
 COPY services/emporium/_roles/editions/ /opt/emporium/services/emporium/_roles/editions/
 COPY services/emporium/_core/leases/ /opt/emporium/services/emporium/_core/leases/
 
-FROM service-rooms AS replica-rooms
+FROM service-code AS replica-code
 COPY services/emporium/_core/storage/ /opt/emporium/services/emporium/_core/storage/
 COPY services/emporium/_core/migrations/ /opt/emporium/services/emporium/_core/migrations/
 COPY services/emporium/_core/node/ /opt/emporium/services/emporium/_core/node/
 
 # chmod keeps the code readable for the image's user when the checkout has a strict umask.
-FROM service-rooms AS frontend-rooms
+FROM service-code AS frontend-code
 COPY services/emporium/_roles/frontend/ /opt/emporium/services/emporium/_roles/frontend/
 RUN PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked-hash \
       /opt/emporium/services && chmod -R a+rX /opt/emporium/services
 
-FROM service-rooms AS cache-rooms
+FROM service-code AS cache-code
 COPY services/emporium/_roles/cache/ /opt/emporium/services/emporium/_roles/cache/
 RUN PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked-hash \
       /opt/emporium/services && chmod -R a+rX /opt/emporium/services
 
-FROM replica-rooms AS catalog-rooms
+FROM replica-code AS catalog-code
 COPY services/emporium/_roles/catalog/ /opt/emporium/services/emporium/_roles/catalog/
 RUN PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked-hash \
       /opt/emporium/services && chmod -R a+rX /opt/emporium/services
 
-FROM replica-rooms AS order-rooms
+FROM replica-code AS order-code
 COPY services/emporium/_roles/order/ /opt/emporium/services/emporium/_roles/order/
 RUN PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked-hash \
       /opt/emporium/services && chmod -R a+rX /opt/emporium/services
 
 # --- the images ---
 FROM service AS frontend
-COPY --from=frontend-rooms /opt/emporium/services /opt/emporium/services
+COPY --from=frontend-code /opt/emporium/services /opt/emporium/services
 LABEL org.opencontainers.image.title="emporium-frontend" \
       org.opencontainers.image.description="Emporium frontend: HTTP API and web UI"
 EXPOSE 8000 9000 10000
 ENTRYPOINT ["python3", "-m", "emporium.http.serve", "frontend"]
 
 FROM service AS cache
-COPY --from=cache-rooms /opt/emporium/services /opt/emporium/services
+COPY --from=cache-code /opt/emporium/services /opt/emporium/services
 LABEL org.opencontainers.image.title="emporium-cache" \
       org.opencontainers.image.description="Emporium cache: lease-based item cache shared by the frontends"
 EXPOSE 8031 9031 10031
 ENTRYPOINT ["python3", "-m", "emporium.http.serve", "cache"]
 
 FROM service AS catalog
-COPY --from=catalog-rooms /opt/emporium/services /opt/emporium/services
+COPY --from=catalog-code /opt/emporium/services /opt/emporium/services
 LABEL org.opencontainers.image.title="emporium-catalog" \
       org.opencontainers.image.description="Emporium catalog replica: items, stock and the sales ledger"
 EXPOSE 8001 9001 10001
 ENTRYPOINT ["python3", "-m", "emporium.http.serve", "catalog"]
 
 FROM service AS order
-COPY --from=order-rooms /opt/emporium/services /opt/emporium/services
+COPY --from=order-code /opt/emporium/services /opt/emporium/services
 LABEL org.opencontainers.image.title="emporium-order" \
       org.opencontainers.image.description="Emporium order replica: purchases and order history"
 EXPOSE 8011 9011 10011
 ENTRYPOINT ["python3", "-m", "emporium.http.serve", "order"]
 
-# --- the client: more packages (Kubernetes' own client among them), other rooms ---
+# --- the client: more packages (Kubernetes' own client among them), other source code ---
 FROM build AS client-packages
 ARG PIP="python3 -m pip"
 ARG PIP_ARGS=""
@@ -140,7 +140,7 @@ RUN sh /tmp/install-packages.sh \
 FROM runtime AS client-runtime
 COPY --from=client-packages /opt/emporium/packages /opt/emporium/packages
 
-FROM rooms AS client-rooms
+FROM shared-code AS client-code
 COPY services/emporium/client/ /opt/emporium/services/emporium/client/
 COPY services/emporium/_lab/ /opt/emporium/services/emporium/_lab/
 # What a backup reads journals with.
@@ -157,7 +157,7 @@ RUN PYTHONHASHSEED=0 python3 -m compileall -q -j 1 --invalidation-mode unchecked
       /opt/emporium/services && chmod -R a+rX /opt/emporium/services
 
 FROM client-runtime AS client
-COPY --from=client-rooms /opt/emporium/services /opt/emporium/services
+COPY --from=client-code /opt/emporium/services /opt/emporium/services
 LABEL org.opencontainers.image.title="emporium-client" \
       org.opencontainers.image.description="Emporium jobs: Helm hooks, backups, load generation and fault scenarios"
 ENTRYPOINT ["python3", "-m", "emporium.lab.scenarios.job"]

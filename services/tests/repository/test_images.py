@@ -1,4 +1,4 @@
-"""The images hold what a role imports, and no room of the package that it doesn't need; the
+"""The images hold what a role imports, and no part of the package that it doesn't need; the
 Dockerfile gives the same image for the same commit, and another for another."""
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ def target(name: str) -> str:
 
 def copied(role: str) -> set[str]:
     """The modules that an image holds."""
-    places = re.findall(r"services/(emporium/\S*?)(?:/)?(?=\s)", target(f"{role}-rooms"))
+    places = re.findall(r"services/(emporium/\S*?)(?:/)?(?=\s)", target(f"{role}-code"))
     sources = {place for place in places if f"/services/{place}" not in place}
     found = set()
     for module in repository.package_modules():
@@ -103,18 +103,18 @@ def test_an_image_holds_what_its_role_imports(role: str) -> None:
 
 @pytest.mark.acceptance
 @pytest.mark.parametrize("role", ROLES)
-def test_an_image_holds_no_room_that_its_role_doesnt_need(role: str) -> None:
-    """Whole rooms are copied, or single files of other roles'."""
+def test_an_image_holds_no_package_that_its_role_doesnt_need(role: str) -> None:
+    """Packages are copied whole."""
     part_of = {module.name: module.part for module in repository.package_modules()}
     assert {part_of[name] for name in copied(role)} <= {part_of[name] for name in needed(role)}
 
 
 @pytest.mark.parametrize("role", ROLES)
-def test_an_image_is_made_of_its_own_rooms(role: str) -> None:
+def test_an_image_is_made_of_its_own_code(role: str) -> None:
     """And of the packages that are locked for it; the services have theirs in common."""
     packages = "client-packages" if role == "client" else "packages"
     found = re.findall(r"(?m)^COPY --from=(\S+)", target(role))
-    assert found == ["build", packages, f"{role}-rooms"]
+    assert found == ["build", packages, f"{role}-code"]
     lock = source.requirements(role).relative_to(ROOT)
     assert f"\nCOPY {lock} /tmp/requirements.txt\n" in target(packages)
 
