@@ -20,39 +20,45 @@ class MovedPackage(ModuleType):
     def __init__(self, name: str, target: ModuleType) -> None:
         """Stand in for `target` under the old path `name`."""
         super().__init__(name, target.__doc__)
-        vars(self)["_target"] = target
+        self.__wrapped__ = target
 
     def __getattr__(self, name: str) -> Any:
-        if self._is_submodule(name):
+        if _is_submodule(self, name):
             return importlib.import_module(f"{self.__name__}.{name}")
         if name == "__all__":  # for `import *`
-            names = getattr(self._target, name, vars(self._target))
-            return [each for each in names if not each.startswith("_") and self._shares(each)]
-        if not self._shares(name):
+            names = getattr(self.__wrapped__, name, vars(self.__wrapped__))
+            return [each for each in names if not each.startswith("_") and _is_shared(self, each)]
+        if not _is_shared(self, name):
             raise AttributeError(f"module {self.__name__!r} has no attribute {name!r}")
-        return getattr(self._target, name)
+        return getattr(self.__wrapped__, name)
 
     def __setattr__(self, name: str, value: object) -> None:
-        if self._shares(name):
-            setattr(self._target, name, value)
+        if _is_shared(self, name):
+            setattr(self.__wrapped__, name, value)
         else:
             super().__setattr__(name, value)
 
     def __delattr__(self, name: str) -> None:
-        if self._shares(name):
-            delattr(self._target, name)
+        if _is_shared(self, name):
+            delattr(self.__wrapped__, name)
         else:
             super().__delattr__(name)
 
     def __dir__(self) -> list[str]:
-        return [*vars(self), *filter(self._shares, vars(self._target))]
+        return [*vars(self), *(each for each in vars(self.__wrapped__) if _is_shared(self, each))]
 
-    def _is_submodule(self, name: str) -> bool:
-        path = f"{self.__name__}.{name}".removeprefix("emporium.")
-        return name != "__main__" and (path in MODULES or path in SPLIT or is_released(path))
 
-    def _shares(self, name: str) -> bool:
-        """Whether an attribute is neither Python's own, nor a submodule of either package."""
-        value = vars(self._target).get(name)
-        is_current_submodule = getattr(value, "__name__", "") == f"{self._target.__name__}.{name}"
-        return not (name.startswith("__") or is_current_submodule or self._is_submodule(name))
+# These are not methods, because a submodule such as `node._shares` would hide a method.
+
+
+def _is_submodule(package: MovedPackage, name: str) -> bool:
+    path = f"{package.__name__}.{name}".removeprefix("emporium.")
+    return name != "__main__" and (path in MODULES or path in SPLIT or is_released(path))
+
+
+def _is_shared(package: MovedPackage, name: str) -> bool:
+    """Whether an attribute is neither Python's own, nor a submodule of either package."""
+    if name.startswith("__") or _is_submodule(package, name):
+        return False
+    target = package.__wrapped__
+    return getattr(vars(target).get(name), "__name__", "") != f"{target.__name__}.{name}"

@@ -2,8 +2,7 @@
 
 import importlib
 import pickle
-import subprocess
-import sys
+import re
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -16,15 +15,8 @@ from emporium.compat.aliases import MODULES
 from emporium.compat.packages import MovedPackage
 from emporium.compat.renames import NAMES
 from emporium_tools.releases import checkout
+from tests.support.interpreter import python
 from tests.support.sampling import sampled
-
-
-def python(*arguments):
-    """The output of a fresh interpreter, which must succeed without a warning."""
-    command = [sys.executable, "-W", "error", *arguments]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
-    return done.stdout
 
 
 def test_renamed_names_resolve():
@@ -135,22 +127,29 @@ def classes_in(owner, module, prefix=""):
                 yield each
                 yield from classes_in(each, module, f"{each.__qualname__}.")
 
-for package in sys.argv[2:]:
-    for path in sorted(pathlib.Path(root, "emporium", package).rglob("*.py")):
-        name = ".".join(path.relative_to(root).with_suffix("").parts).removesuffix(".__init__")
-        module = importlib.import_module(name)
-        assert module.__file__ == str(path)
-        for each in classes_in(module, name):
-            print(each.__qualname__, pickle.dumps(each).hex())
+for path in sorted(pathlib.Path(root, "emporium").rglob("*.py")):
+    name = ".".join(path.relative_to(root).with_suffix("").parts).removesuffix(".__init__")
+    module = importlib.import_module(name)
+    assert module.__file__ == str(path)
+    for each in classes_in(module, name):
+        print(name, each.__qualname__, pickle.dumps(each).hex())
 """
 
 
+# The modules whose classes are checked. Release 0.6.0 deleted private classes in other packages.
+# Its import hook and its benchmark of the example shop have no objects that a program could hold.
+PICKLED = {
+    "583c7883": r"(?!compat\.importer|lab\.bench\._page_rush)",
+    "a25a3e3a": r"cli\.|catalog|contracts|frontend\.api",
+}
+
+
 @pytest.mark.acceptance
-@pytest.mark.parametrize("release", sampled(["583c7883", "a25a3e3a"]))
+@pytest.mark.parametrize("release", sampled(PICKLED))
 def test_released_pickles_find_their_moved_classes(release):
     """A pickle names a class by its module, even if that module is private."""
-    packages = ("cli", "catalog", "contracts", "frontend/api")
-    lines = python("-c", PICKLE_CLASSES, checkout(release) / "services", *packages).splitlines()
+    lines = python("-c", PICKLE_CLASSES, checkout(release) / "services").splitlines()
+    lines = [each for each in lines if re.match(rf"emporium\.(?:{PICKLED[release]})", each)]
     assert len(lines) > 200
-    for name, pickled in map(str.split, lines):
+    for _, name, pickled in map(str.split, lines):
         assert pickle.loads(bytes.fromhex(pickled)).__qualname__ == name  # noqa: S301
