@@ -26,8 +26,8 @@ def test_new_public_names_belong_to_the_api():
     """Any other name would have to keep working after the next release."""
     if names := compare.undeclared():
         advice = (
-            "These names are new in public modules. A new module's name starts with an underscore,"
-            " and so does a name that no other module uses. A new parameter needs a default. If"
+            "These names are new in public modules. Put new code below a root, such as _core, or"
+            " begin its name with an underscore. A new parameter needs a default. If"
             " a name is meant for users, declare it in services/tests/surface/api.txt and"
             " docs/reference/compatibility.md, and run `make surface`:"
         )

@@ -163,6 +163,12 @@ def test_a_moved_class_may_gain_members_but_not_lose_them(sample, old):
     assert sample.lost() == entries("sample.old: Cart(total)")
 
 
+def test_a_moved_function_gets_no_required_parameter(sample):
+    alias = "import sys\nfrom sample import _moved\nsys.modules[__name__] = _moved"
+    sample.write(old=alias, _moved=OLD.replace("add(item)", "add(item, n)") + "def new(a): ...")
+    assert sample.undeclared() == entries("sample.old: add(n)")
+
+
 def test_new_members_of_the_api_are_recorded(sample):
     """Under the exported name, including inherited members and optional parameters."""
     old = OLD.replace("def close(self)", "async def drain(self, s): ...\n    def close(self)")

@@ -50,7 +50,15 @@ def undeclared(package, known, declared):
         is_exported = any(name == other and each is value for other, each in exported)
         return name != PROGRAM and (is_exported or f"{module}.{name}" in shared)
 
-    found = python_names.definitions(package)
+    # A released function that has moved to a private module can break its callers too.
+    moved = (
+        (entry, kind)
+        for path, module in modules.items()
+        if module and module.__name__ != path and getattr(module, "__file__", None)
+        for entry, kind in python_names.of_file(Path(module.__file__), path)
+        if kind == "required"
+    )
+    found = [*python_names.definitions(package), *moved]
     return roots({entry for entry, kind in found if not is_allowed(entry, kind)})
 
 
