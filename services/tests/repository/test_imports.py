@@ -21,6 +21,16 @@ ENTRY_POINTS = re.compile(
     r"|emporium\._core\.http\.serve"  # started under its documented path, as are the jobs
     rf"|emporium\._roles\.editions\.[a-z0-9_]+\.routes_({'|'.join(ROLES)})"
 )
+# These programs also run against earlier releases, or test the released paths.
+USE_RELEASED_PATHS = {
+    "charts/emporium/files/archive_token.py",
+    "services/emporium/_tools/admin/backup/in_pod.py",
+    "services/tests/fixtures/record_layouts.py",
+    "services/tests/integration/programs/first_release.py",
+    "services/tests/support/processes/route_transcript.py",
+    "services/tests/surface/probe.py",
+    "services/tests/unit/core/http/test_dispatcher.py",
+}
 
 
 def test_no_module_imports_itself_by_a_detour() -> None:
@@ -69,6 +79,21 @@ def test_no_file_is_dead() -> None:
         ),
         "Nobody imports or starts these files; use or remove them:",
     )
+
+
+@pytest.mark.acceptance
+def test_our_code_imports_only_current_paths():
+    current = {module.name for module in package_modules()}
+    found = set()
+    for module in modules():
+        for node in ast.walk(module.tree):
+            if isinstance(node, ast.ImportFrom):
+                names = [node.module or ""]
+            else:
+                names = [each.name for each in node.names] if isinstance(node, ast.Import) else []
+            if any(name.split(".")[0] == "emporium" and name not in current for name in names):
+                found.add(shown(module.path))
+    assert found == USE_RELEASED_PATHS
 
 
 def starts_programs(name: str, suffix: str) -> bool:
