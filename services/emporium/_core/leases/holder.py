@@ -327,13 +327,13 @@ class LeaseHolder:
         if group == self._group and epoch >= self._epoch:
             # Skip duplicate keys: a batch of orders lists an item once for each order.
             for key in dict.fromkeys(message.keys):
-                self._make_old(key, message.index)
+                self._invalidate_key(key, message.index)
         else:
             self.drop(message.keys)
         self.counters.invalidated += len(message.keys)
         return [(replica, Invalidated(self.name, message.session, message.index))]
 
-    def _make_old(self, key: str, index: int) -> None:
+    def _invalidate_key(self, key: str, index: int) -> None:
         """Drop the key's cache entry if it is older than `index`, and raise the key's minimum."""
         copy = self._copies.get(key)
         if copy is not None and copy.index < index:

@@ -185,7 +185,7 @@ class CatalogService:
         self._under_way: dict[str, int] = {}  # units in undecided orders, by item
         self._used_lines = 0
         # The highest attempt number received, by order group and replica.
-        self._newest_take: dict[tuple[str, int], int] = {}
+        self._newest_attempt: dict[tuple[str, int], int] = {}
         self._restock = restock
         self._restocker = Restocker(restock, state, self._pending) if restock else None
         self._expirer = Expirer(state, self._pending)
@@ -244,7 +244,7 @@ class CatalogService:
         prefetch_safely(self.state.prefetch, asked)
         for message in pushed.messages:
             if isinstance(message, PushedWrite):
-                self._requested_take(context, pushed, message)
+                self._start_attempt(context, pushed, message)
             elif isinstance(message, FollowLedger) and context.leading:
                 self._feed.follow(context, (pushed.role, pushed.replica), message)
         self._push_clock = 0
@@ -316,17 +316,17 @@ class CatalogService:
 
     # --- orders, changes, registrations ---
 
-    def _take(self, context: Context, attempt: _Attempt) -> HeldReply | None:
+    def _serve_purchase(self, context: Context, attempt: _Attempt) -> HeldReply | None:
         """Commit a plain purchase. A retry gets the stored outcome without a linearizable read.
         That response cannot be stale, because it does not include the order's current state."""
         take: TakeStock = attempt.message.take
         if problem := limits.purchase_problem(take, self._sides):
             return HeldReply(problem)
-        return self._known(context, take) or self._place(
+        return self._known(context, take) or self._queue_new_order(
             context, attempt, Take(take, self._stamp(context)), as_cart(take), take.side
         )
 
-    def _order(self, context: Context, attempt: _Attempt) -> HeldReply | None:
+    def _serve_cart_or_settlement(self, context: Context, attempt: _Attempt) -> HeldReply | None:
         """Commit a cart, confirmation or cancellation. A request that would change nothing is
         served as a linearizable read."""
         submitted: shop.SubmitOrder = attempt.message
@@ -340,23 +340,23 @@ class CatalogService:
         if context.leading and self._unchanged(request):
             self._pending.run(context, self._read_order(context, attempt), attempt.deadline)
             return None
-        return self._submit(context, attempt)
+        return self._queue_cart_or_settlement(context, attempt)
 
     def _read_order(self, context: Context, attempt: _Attempt) -> Background:
         """Confirm the leadership with a linearizable read, and then serve an attempt that seemed to
         need no log entry."""
         answer: Answer = yield ReadState(LINEARIZABLE)
         if answer.status == fx.READY:
-            self._serve(context, attempt, self._repeat_or_submit)
+            self._serve(context, attempt, self._repeat_or_queue)
         else:
             self._decide(context, attempt, unread(context, answer))
 
-    def _repeat_or_submit(self, context: Context, attempt: _Attempt) -> HeldReply | None:
+    def _repeat_or_queue(self, context: Context, attempt: _Attempt) -> HeldReply | None:
         if outcome := self._unchanged(attempt.message.request):
             return HeldReply(outcome, self._repeat_index(context))
-        return self._submit(context, attempt)
+        return self._queue_cart_or_settlement(context, attempt)
 
-    def _submit(self, context: Context, attempt: _Attempt) -> HeldReply | None:
+    def _queue_cart_or_settlement(self, context: Context, attempt: _Attempt) -> HeldReply | None:
         """Queue a cart, confirmation or cancellation for the log. Returns a reply only if the
         attempt fails at once."""
         submitted: shop.SubmitOrder = attempt.message
@@ -365,7 +365,7 @@ class CatalogService:
             return not_leader(context)
         command = shop.OrderCommand(submitted, self._stamp(context))
         if isinstance(request, shop.PlaceOrder):
-            return self._place(context, attempt, command, request, BUY)
+            return self._queue_new_order(context, attempt, command, request, BUY)
         items = self.state.ordering.items_of(request.number)
         # Cache entries are invalidated during replication only if the changed items are known in
         # advance (`sure`). They are not known for a cancellation or an expiry, which can also
@@ -387,7 +387,7 @@ class CatalogService:
             self._settled[fact.order.state] += 1
         self._send_outcome(context, attempt, answer, fact)
 
-    def _place(
+    def _queue_new_order(
         self,
         context: Context,
         attempt: _Attempt,
@@ -620,18 +620,18 @@ class CatalogService:
 
     # --- attempts that order replicas push ---
 
-    def _requested_take(self, context: Context, pushed: Pushed, request: PushedWrite) -> None:
+    def _start_attempt(self, context: Context, pushed: Pushed, request: PushedWrite) -> None:
         """Start an attempt, unless the network has duplicated it.
 
         A duplicate repeats an attempt number, whereas a real retry has a higher number. If both
         duplicates were served, one could be rejected as overloaded while the other sells, and the
         client would get a definite failure for a sale."""
-        take = request.take if isinstance(request, RequestTake) else request
-        sender = (take.order_group, pushed.replica)
-        if request.number <= self._newest_take.get(sender, 0):
+        submitted = request.take if isinstance(request, RequestTake) else request
+        sender = (submitted.order_group, pushed.replica)
+        if request.number <= self._newest_attempt.get(sender, 0):
             return
-        self._newest_take[sender] = request.number
-        remaining_ms = min(take.deadline_stamp - self._stamp(context), TAKE_LIFE_MS)
+        self._newest_attempt[sender] = request.number
+        remaining_ms = min(submitted.deadline_stamp - self._stamp(context), TAKE_LIFE_MS)
         # An attempt past its deadline is committed too. `apply` then rejects it with `TakeFenced`,
         # which tells its sender the current log time.
         deadline = context.now + max(remaining_ms, LEAST_WAIT_MS)
@@ -639,7 +639,11 @@ class CatalogService:
         if self._pending.full or self._batcher.open >= self._max_batched:
             self._decide(context, attempt, HeldReply(Overloaded()))
         else:
-            self._serve(context, attempt, self._order if take is request else self._take)
+            self._serve(
+                context,
+                attempt,
+                self._serve_cart_or_settlement if submitted is request else self._serve_purchase,
+            )
 
     def _serve(
         self,

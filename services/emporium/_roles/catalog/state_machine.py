@@ -388,7 +388,7 @@ class CatalogState:
         self._advance(take.stamp)
         if done := self.known(request) or self._fenced(request):
             return Outcome(done)
-        outcome = self._place(index, request, as_cart(request), request.side)
+        outcome = self._accept_or_reject(index, request, as_cart(request), request.side)
         if isinstance(outcome.fact, shop.Rejection):
             return Outcome(as_refusal(outcome.fact))
         return outcome
@@ -402,9 +402,9 @@ class CatalogState:
             return self.ordering.settle(index, self.cluster_time, request)
         if known := self.known(request):
             return Outcome(known)
-        return self._place(index, request, request, BUY)
+        return self._accept_or_reject(index, request, request, BUY)
 
-    def _place(
+    def _accept_or_reject(
         self, index: int, request: TakeStock | shop.PlaceOrder, cart: shop.PlaceOrder, side: str
     ) -> Outcome:
         """Accept or reject an order whose idempotency key is unused. `cart` is the request itself

@@ -100,25 +100,31 @@ class OrderService(Prefetching):
             pause_ms=RECORD_PAUSE_MS if sold else 0.0,
         )
         self._orders = KnownOrders(state, self._recorder.sequencer, sold=sold)
-        self._follower = LedgerFollower(
+        self._ledger_follower = LedgerFollower(
             state,
             self._pending,
             self.watch,
             self._recorder,
             # No callback when the catalog accepts this leader: `Submissions.tick` polls for that.
             lambda _context: None,
-            self._sales_observed,
+            self._rows_observed,
             with_text=True,
         )
         # The first and last log index that this replica missed while it was down; initially none.
         self._missed_entries = (1, 0)
         self._forwarding = Forwarding()
         self._lookups = OrderLookups(
-            *(self._orders, self.watch, self._follower, self._forwarding, self._sales_observed),
+            *(
+                self._orders,
+                self.watch,
+                self._ledger_follower,
+                self._forwarding,
+                self._rows_observed,
+            ),
             with_text=True,
         )
         self._submissions: Submissions = Submissions(
-            *(self._pending, self._orders, self.watch, self._follower),
+            *(self._pending, self._orders, self.watch, self._ledger_follower),
             next_number=self._next_number,
             leader_changed=self._look_again,
             committing=self._committing,
@@ -126,10 +132,10 @@ class OrderService(Prefetching):
         )
         reads = StateReads(state, self._lookups, self._recorder)
         self._handlers: dict[type, Handler] = {
-            Purchase: self._submit,
-            shop.PlaceOrder: self._submit,
-            shop.SettleOrder: self._submit,
-            shop.KeyedConfirmation: self._submit,
+            Purchase: self._serve_write,
+            shop.PlaceOrder: self._serve_write,
+            shop.SettleOrder: self._serve_write,
+            shop.KeyedConfirmation: self._serve_write,
             shop.ListOrders: reads.list_orders,
             shop.ReadFeed: reads.read_current,
             reports.ReadHistory: reads.read_current,
@@ -169,9 +175,9 @@ class OrderService(Prefetching):
         for message in pushed.messages if self._leadership is not None else ():
             if not isinstance(message, TakeDecided):
                 if isinstance(message, (LedgerRows, LedgerPart)):
-                    self._follower.observe(context, message)
+                    self._ledger_follower.observe(context, message)
             elif isinstance(message.outcome, StockTaken):
-                self._sales_observed(context, *rows_in(message.outcome))
+                self._rows_observed(context, *rows_in(message.outcome))
             else:
                 self._submissions.decided(context, message)
 
@@ -195,7 +201,7 @@ class OrderService(Prefetching):
         self._submissions.tick(context)
         if self._leadership is not None:
             self._recorder.tick(context)
-            self._follower.tick(context)
+            self._ledger_follower.tick(context)
 
     def reported(self, context: Context, report: Event) -> None:
         """Log that this replica is catching up on entries that it missed while it was down."""
@@ -219,11 +225,11 @@ class OrderService(Prefetching):
             "answers_when_sold": self._orders.sold,
             "missed_orders": orders.orders_at(orders.visible(last))
             - orders.orders_at(orders.visible(first - 1)),
-            "ledger_mismatch": bool(self._follower.mismatch),
-            "copying_ledger": self._follower.copying,
+            "ledger_mismatch": bool(self._ledger_follower.mismatch),
+            "copying_ledger": self._ledger_follower.copying,
             "clock_offset_seconds": 0.0,  # only the catalog keeps cluster time
             "unlinked": self.watch.leader >= 0
-            and not (self._follower.registered or self._follower.copying),
+            and not (self._ledger_follower.registered or self._ledger_follower.copying),
         }
 
     def wake_at(self) -> float:
@@ -231,7 +237,7 @@ class OrderService(Prefetching):
         due = min(self._pending.wake_at(), self._submissions.wake_at())
         if self._leadership is None:
             return due
-        return min(due, self._recorder.wake_at(), self._follower.wake_at())
+        return min(due, self._recorder.wake_at(), self._ledger_follower.wake_at())
 
     # --- leaderships ---
 
@@ -242,12 +248,12 @@ class OrderService(Prefetching):
         if leadership == self._leadership:
             return
         self._recorder.stop()
-        self._follower.stop()
+        self._ledger_follower.stop()
         self._leadership = leadership
         if leadership is not None:
             self._epoch = context.epoch
             self._recorder.start()
-            self._follower.start(context)
+            self._ledger_follower.start(context)
         self._end_what_cannot_succeed(context)
 
     def _end_what_cannot_succeed(self, context: Context) -> None:
@@ -256,7 +262,7 @@ class OrderService(Prefetching):
 
     def _look_again(self, context: Context) -> None:
         """Resend all requests in flight to the catalog's new leader at once."""
-        self._follower.look_again(context)
+        self._ledger_follower.look_again(context)
         self._submissions.retry_all(context)
 
     # --- writes ---
@@ -269,7 +275,7 @@ class OrderService(Prefetching):
             keys = [each.request_id for each in asked if type(each) is Purchase]
             prefetch_safely(self.state.rows.prefetch, keys)
 
-    def _submit(self, context: Context, request: Request) -> Steps:
+    def _serve_write(self, context: Context, request: Request) -> Steps:
         """Serve a purchase, cart, confirmation or cancellation."""
         write: Purchase | shop.PlaceOrder | shop.SettleOrder = request.payload
         if isinstance(write, Purchase):
@@ -327,7 +333,7 @@ class OrderService(Prefetching):
 
     # --- the ledger ---
 
-    def _sales_observed(self, context: Context, *rows: ReceivedRow) -> None:
+    def _rows_observed(self, context: Context, *rows: ReceivedRow) -> None:
         """Check and buffer ledger rows from the catalog, and complete the purchases that wait for
         them."""
         if self._leadership is None:
@@ -342,10 +348,10 @@ class OrderService(Prefetching):
         self._submissions.rows_seen(context, sales[:count])
         self._recorder.flush(context)
         if (conflict := sequencer.take_conflict()) is not None:
-            self._follower.contradicted(context, conflict)
+            self._ledger_follower.contradicted(context, conflict)
             self._end_what_cannot_succeed(context)
         elif sales and sales[0].number > sequencer.reach:
-            self._follower.fetch_missing(context)
+            self._ledger_follower.fetch_missing(context)
 
     def _consistent_with_orders(self, sales: Sequence[LedgerRecord]) -> int:
         """Count the rows at the start of `sales` that conflict with no recorded row, either by row
@@ -371,7 +377,9 @@ class OrderService(Prefetching):
 
     def _checkpoints(self, context: Context, _request: Request) -> HeldReply:
         digests = self.state.checkpoints.digests(context.applied)
-        return HeldReply(CheckpointReport(context.group, digests, bool(self._follower.mismatch)))
+        return HeldReply(
+            CheckpointReport(context.group, digests, bool(self._ledger_follower.mismatch))
+        )
 
     def _audit(self, context: Context, request: Request) -> HeldReply:
         return HeldReply(audit_queries.respond(self.state, context.applied, request.payload))

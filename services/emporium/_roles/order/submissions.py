@@ -119,7 +119,12 @@ class Submissions:
         committing: Callable[[int], bool] = lambda _row: False,
         cluster_time: Callable[[float], int] = lambda _now: 0,
     ) -> None:
-        self._pending, self._orders, self._watch, self._follower = pending, orders, watch, follower
+        self._pending, self._orders, self._watch, self._ledger_follower = (
+            pending,
+            orders,
+            watch,
+            follower,
+        )
         self._next_number, self._leader_changed = next_number, leader_changed
         self._committing, self._cluster_time = committing, cluster_time
         self._open: dict[_Submission, None] = {}
@@ -219,7 +224,9 @@ class Submissions:
     def tick(self, context: Context) -> None:
         """Resume the requests that can continue: this leader is now registered, their ledger row
         has arrived, or their retry is due."""
-        if self._unregistered and (self._follower.registered or self._follower.mismatch):
+        if self._unregistered and (
+            self._ledger_follower.registered or self._ledger_follower.mismatch
+        ):
             unsent, self._unregistered = self._unregistered, {}
             for submission in unsent:
                 self._resume(context, submission)
@@ -244,7 +251,7 @@ class Submissions:
             return self._orders.newest < submission.row and self._await_row(context, submission)
         if not self._alive(context, submission):
             return False
-        if self._follower.registered:
+        if self._ledger_follower.registered:
             self._attempt(context, submission)
         else:
             self._unregistered[submission] = None
@@ -306,19 +313,19 @@ class Submissions:
             return RETRY_MS
         self._watch.observe_stamp(outcome.stamp)
         if outcome.reason == GROUP:
-            self._follower.register_again()
+            self._ledger_follower.register_again()
         return RETRY_MS if outcome.reason == DEADLINE and submission.numbers[1:] else 0.0
 
     def _alive(self, context: Context, submission: _Submission) -> bool:
         leads = context.leading and context.epoch == submission.epoch
-        return leads and context.now < submission.deadline and not self._follower.mismatch
+        return leads and context.now < submission.deadline and not self._ledger_follower.mismatch
 
     def _failure(self, context: Context, submission: _Submission) -> object:
         if submission.numbers or submission.uncertain or submission.outcome:
             return OutcomeUnknown(submission.request.request_id)
         if not context.leading:
             return NotLeader(context.leader, context.epoch)
-        return Unavailable(self._follower.mismatch or "the catalog cannot be reached")
+        return Unavailable(self._ledger_follower.mismatch or "the catalog cannot be reached")
 
     def _retry(self, submission: _Submission, when: float) -> None:
         submission.wait_ms = RESUBMIT_MS + submission.lines

@@ -245,7 +245,7 @@ LATE_PLANTS = (
         "the minimum index of an evicted key is forgotten",
         "4.4",
         LeaseHolder,
-        "_make_old",
+        "_invalidate_key",
         _minimum_indexes_forgotten,
         38,
         "few minimum indexes",

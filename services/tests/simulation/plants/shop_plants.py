@@ -341,7 +341,11 @@ SHOP_PLANTS = (
                 *(_keeps_used_units, "the used units differ", 1),
             ),
             (
-                *("a rejected replacement cancels the order", "6.9", (CatalogState, "_place")),
+                *(
+                    "a rejected replacement cancels the order",
+                    "6.9",
+                    (CatalogState, "_accept_or_reject"),
+                ),
                 *(_cancels_although_rejected, "no request could have caused it", 1),
             ),
             (

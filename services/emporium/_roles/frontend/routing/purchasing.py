@@ -106,13 +106,15 @@ class Writer:
         service. Raises the same errors as `purchase`."""
         async with self._gate as waited_ms:
             left_ms = self._timeout_ms - waited_ms
-            return await self._submit(role, payload, request_id, left_ms, in_turn=in_turn)
+            return await self._send_with_retries(
+                role, payload, request_id, left_ms, in_turn=in_turn
+            )
 
     purchase = blocking(purchase_async)
     place = blocking(place_async)
     submit = blocking(submit_async)
 
-    async def _submit(
+    async def _send_with_retries(
         self,
         role: str,
         payload: object,

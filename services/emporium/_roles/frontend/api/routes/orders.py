@@ -143,7 +143,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
         del body  # free it early, because thousands of requests may be waiting below
         web.allow_purchase(limits, purchase.request_id)
         await next_pass()
-        order, repeated, headers = await _place(dependencies, purchase, started)
+        order, repeated, headers = await _send_order(dependencies, purchase, started)
         public_keys.note_outcome(limits, order, repeated=repeated)
         if replaces and not repeated and isinstance(purchase, PlaceOrder):
             audit.note("ok", customer_changed=await _customer_changed(orders.reader, purchase))
@@ -223,11 +223,11 @@ def place(
     """Place an order from a request thread. Returns the order's `/v1` representation, whether it
     already existed, and the response headers. Raises the errors of `Writer.purchase` and
     `recorded`."""
-    order, repeated, headers = run_blocking(_place(dependencies, purchase, started))
+    order, repeated, headers = run_blocking(_send_order(dependencies, purchase, started))
     return shown(order), repeated, headers
 
 
-async def _place(
+async def _send_order(
     dependencies: FrontendDependencies, purchase: Purchase | PlaceOrder, started: float
 ) -> tuple[Sale, bool, dict[str, str]]:
     order: Sale
