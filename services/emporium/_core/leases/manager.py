@@ -227,8 +227,8 @@ class LeaseManager:
         still leads. Without that check, a partitioned leader could keep a stale cache alive."""
         replica = self.replica
         if not self._may_grant():
-            primary = replica.leader_id if replica.leader_id != replica.id else -1
-            self._send(renew.holder, m.NotGranted(primary, replica.epoch))
+            leader = replica.leader_id if replica.leader_id != replica.id else -1
+            self._send(renew.holder, m.NotGranted(leader, replica.epoch))
             return
         if self._slow.suspended(renew.holder, replica.now):
             return

@@ -166,19 +166,20 @@ class OrderBook:
         """The records that placed the orders with these ascending numbers. Orders that are close
         together are fetched in one read."""
         ledger, texts, counts = self._ledger, list[str](), list[int]()
-        room = 8 * PAGE_BYTES  # after reading this much, stop reading the rows between the orders
+        # After reading this much, stop reading the rows between the orders.
+        remaining_bytes = 8 * PAGE_BYTES
         for position, number in enumerate(numbers):
             at = bisect_left(counts, number)
             if at == len(counts):
                 last = number
-                for each in numbers[position + 1 :] if room > 0 else ():
+                for each in numbers[position + 1 :] if remaining_bytes > 0 else ():
                     if each - last > _SKIPPED_ORDERS or each - number >= PAGE_ROWS:
                         break
                     last = each
                 first = self._locate(number)
                 end = first if last == number else self._locate(last)
                 texts, at = ledger.rows.after(first - 1, end, 4 * PAGE_ROWS, PAGE_BYTES), 0
-                room -= sum(map(len, texts))
+                remaining_bytes -= sum(map(len, texts))
                 counts = [orders_in(text, row) for row, text in enumerate(texts, first)]
             yield decode_row(texts[at])
 

@@ -289,9 +289,9 @@ class Ledger:
         """The record whose unique key is `request_id`, or None. That is a client's idempotency key,
         or a key built by `event_keys`."""
         for text in self._rows.find(request_id):
-            sale = decode_row(text)
-            if sale.request_id == request_id:
-                return sale
+            record = decode_row(text)
+            if record.request_id == request_id:
+                return record
         return None
 
     def after(self, number: int, last: int, limit: int) -> tuple[LedgerRecord, ...]:

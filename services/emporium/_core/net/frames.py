@@ -228,8 +228,8 @@ def _check_version(body: bytes, own: Versions) -> None:
         case ["Challenge", int(newest), int(oldest), *_]:
             choose_version(own, Versions(newest, oldest))
         case ["Introduction", int(version), *_] if not own.oldest <= version <= own.newest:
-            told = str(version)[:20]
-            raise FrameError(f"unsupported message version {told}; this process supports {own}")
+            shown = str(version)[:20]
+            raise FrameError(f"unsupported message version {shown}; this process supports {own}")
 
 
 def choose_version(own: Versions, offered: Versions) -> int:

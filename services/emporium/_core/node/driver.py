@@ -183,7 +183,7 @@ class Driver:
         self._queue: deque[Any] = deque()
         self._unhurried: deque[Any] = deque()  # events that can wait for the next step
         self._large = LargeEvents()
-        self._looks: deque[queue.SimpleQueue[dict[str, Any]]] = deque()  # status requests
+        self._status_requests: deque[queue.SimpleQueue[dict[str, Any]]] = deque()
         self._stepping = threading.Lock()
         self._transport: Transport | None = None
         self._publisher: VitalsPublisher | None = None
@@ -292,14 +292,14 @@ class Driver:
         thread hand-off, but a hung disk can then block the caller beyond the timeout."""
         if self._stopping.is_set():
             return {}
-        look: queue.SimpleQueue[dict[str, Any]] = queue.SimpleQueue()
-        self._looks.append(look)
+        reply: queue.SimpleQueue[dict[str, Any]] = queue.SimpleQueue()
+        self._status_requests.append(reply)
         if may_block:
             self._work_here(steps=0)
         else:
             self._wake()
         try:
-            return look.get(timeout=timeout_s)
+            return reply.get(timeout=timeout_s)
         except queue.Empty:
             return {}
 
@@ -332,7 +332,7 @@ class Driver:
             self._sleeps_until = math.inf
             self._sleeps_until = due = self._due
             wait_ms = due - self._clock.now_ms()
-            if wait_ms <= 0 or self._pending() or self._looks or self._stopping.is_set():
+            if wait_ms <= 0 or self._pending() or self._status_requests or self._stopping.is_set():
                 break
             with contextlib.suppress(queue.Empty):
                 self._alarm.get(timeout=wait_ms / 1000)
@@ -350,7 +350,7 @@ class Driver:
                 self._work(steps)
             finally:
                 self._stepping.release()
-            if self._pending() or self._looks or self._due < self._sleeps_until:
+            if self._pending() or self._status_requests or self._due < self._sleeps_until:
                 self._wake()
 
     def _work(self, steps: int) -> None:
@@ -360,8 +360,8 @@ class Driver:
         if transport is None or self._stopping.is_set():
             return
         try:
-            if self._looks:
-                self._answer_looks()
+            if self._status_requests:
+                self._answer_status_requests()
             for _ in range(steps):
                 self._run_once(transport)
                 if not self._pending():
@@ -381,9 +381,10 @@ class Driver:
             _log.exception("internal error in the replica")
             self._end(f"{type(error).__name__}: {error}", FatalError.exit_code)
 
-    def _answer_looks(self) -> None:
-        for _ in range(len(self._looks)):  # requests that arrive later must not delay the step
-            self._looks.popleft().put(self._node.status())
+    def _answer_status_requests(self) -> None:
+        # Requests that arrive later must not delay the step.
+        for _ in range(len(self._status_requests)):
+            self._status_requests.popleft().put(self._node.status())
 
     def _end(self, sentence: str, exit_code: int) -> None:
         self._stopping.set()
@@ -489,8 +490,8 @@ class Driver:
                 if effects.heartbeat.leading:
                     self._leading.set()
                 transport.broadcast(effects.heartbeat)
-        for fact in effects.activity:
-            self._on_activity(fact)
+        for activity in effects.activity:
+            self._on_activity(activity)
         if effects.calls:
             with gathered():  # the purchases that a follower forwards share one frame
                 for call in effects.calls:

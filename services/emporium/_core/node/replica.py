@@ -344,7 +344,7 @@ class ReplicaHandle:
                 with self._changing:
                     if running is self._running:  # no fault hook has stopped it meanwhile
                         self.starting = "looking for a replica to copy rows from"
-                        self._restart(anew=True)
+                        self._restart(discard_journal=True)
                 return
             self._clock.sleep_ms(LOOK_FOR_ROWS_MS)
 
@@ -358,9 +358,9 @@ class ReplicaHandle:
             self._restart()
         self.copy_what_it_lacks()
 
-    def _restart(self, *, anew: bool = False) -> None:
+    def _restart(self, *, discard_journal: bool = False) -> None:
         self.starting = self.starting or STARTING
-        self._shutdown(anew=anew)
+        self._shutdown(discard_journal=discard_journal)
         self._start()
         # `http.serve` has exempted the startup objects from garbage collection. Undo that to free
         # the old replica's state, then exempt the new state.
@@ -374,7 +374,7 @@ class ReplicaHandle:
         with self._changing:
             self._shutdown()
 
-    def _shutdown(self, *, anew: bool = False) -> None:
+    def _shutdown(self, *, discard_journal: bool = False) -> None:
         halted, self._halted = self._halted, None
         if halted is not None:
             halted.close()
@@ -387,7 +387,7 @@ class ReplicaHandle:
         running.transport.close()
         # Only a learner may discard its journal. Check that again with the final status, because
         # the replica may have become a voter before its driver stopped.
-        if anew and lacks_many(last):
+        if discard_journal and lacks_many(last):
             running.folder.forget()
         running.folder.close()
         for waiter in tuple(self._waiters):

@@ -134,7 +134,7 @@ class Shares:
 
     # --- large writes ---
 
-    def in_turn(self, context: Context, lines: int, steps: Callable[[], Steps]) -> Steps:
+    def run_large_write(self, context: Context, lines: int, steps: Callable[[], Steps]) -> Steps:
         """Wait for a turn, and then run a large write's handler, `steps`. `lines` is the write's
         number of order lines or items, which exceeds `SMALL_LINES`. If the queue is full or the
         wait too long, reject the write as overloaded. While small orders arrive, the write is

@@ -195,8 +195,8 @@ class TracedNode:
                         carried = CarriedTrace(take.request_id, self._contexts[take.request_id])
                         messages.insert(messages.index(message), carried)
                     case LedgerRows() | LedgerPart() if self._requests:
-                        for sale in filter(places_order, (sale for sale, _ in rows_in(message))):
-                            _end(self._requests, sale.request_id, order=order_count(sale))
+                        for row in filter(places_order, (row for row, _ in rows_in(message))):
+                            _end(self._requests, row.request_id, order=order_count(row))
                     case TakeDecided(request_id=request_id, outcome=outcome):
                         self._answered(request_id, outcome)
         for reply in effects.replies:
@@ -246,6 +246,6 @@ def _request_ids_of(command: object) -> Iterable[str]:
         case OrderCommand(submitted=submitted):
             return (submitted.request.request_id,)
         case RecordRows() | RecordSales():
-            return [sale.request_id for sale, _ in rows_in(command)]
+            return [row.request_id for row, _ in rows_in(command)]
         case _:
             return ()

@@ -21,9 +21,9 @@ def ask_json(
     content: Mapping[str, object] | None = None,
 ) -> tuple[int, dict[str, Any]]:
     """Return the response's status and JSON object, or {} for other JSON. Raises NotServing."""
-    line = http.client.HTTPConnection(address.host, address.port, timeout=timeout_s)
-    with closing(line):
+    connection = http.client.HTTPConnection(address.host, address.port, timeout=timeout_s)
+    with closing(connection):
         try:
-            return exchange_json(line, method, path, token, content)
+            return exchange_json(connection, method, path, token, content)
         except (OSError, http.client.HTTPException, ValueError) as error:
             raise NotServing(f"The request to {address} failed: {error}") from None

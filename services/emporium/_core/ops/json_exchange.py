@@ -10,20 +10,20 @@ from typing import Any
 
 
 def exchange_json(
-    line: http.client.HTTPConnection,
+    connection: http.client.HTTPConnection,
     method: str,
     path: str,
     token: str,
     content: Mapping[str, object] | None = None,
 ) -> tuple[int, dict[str, Any]]:
-    """Send a JSON request on the connection `line`, and return the response's status and JSON
-    object. Raises OSError, HTTPException and ValueError."""
+    """Send a JSON request on `connection`, and return the response's status and JSON object.
+    Raises OSError, HTTPException and ValueError."""
     body = None if content is None else json.dumps(dict(content))
     headers = {"Authorization": f"Bearer {token}"}
     if body is not None:
         headers["Content-Type"] = "application/json"
-    line.request(method, path, body, headers)
-    answer = line.getresponse()
+    connection.request(method, path, body, headers)
+    answer = connection.getresponse()
     found = json.loads(answer.read())
     return answer.status, found if isinstance(found, dict) else {}
 
@@ -32,9 +32,11 @@ def get_body(
     host: str, port: int, path: str, timeout_s: float, token: str = ""
 ) -> tuple[int, bytes]:
     """Send a GET request, and return the status and body, or (0, b"") if there is no response."""
-    line = http.client.HTTPConnection(host, port, timeout=timeout_s)
-    with closing(line), suppress(OSError, http.client.HTTPException):
-        line.request("GET", path, headers={"Authorization": f"Bearer {token}"} if token else {})
-        answer = line.getresponse()
+    connection = http.client.HTTPConnection(host, port, timeout=timeout_s)
+    with closing(connection), suppress(OSError, http.client.HTTPException):
+        connection.request(
+            "GET", path, headers={"Authorization": f"Bearer {token}"} if token else {}
+        )
+        answer = connection.getresponse()
         return answer.status, answer.read()
     return 0, b""

@@ -219,8 +219,8 @@ class SqliteRows(BulkLookups):
     def find(self, key: str) -> Sequence[tuple[int, str]]:
         """The (number, text) of each row that is indexed under this key's hash."""
         found = []
-        for number, wanted, whole in self._read(_FIND, {"hash": key_hash(key)}):
-            if not whole:
+        for number, wanted, intact in self._read(_FIND, {"hash": key_hash(key)}):
+            if not intact:
                 raise self._failed(Corrupt("checksum mismatch in the row index"))
             if wanted and (text := self.text(number)) is not None:
                 found.append((number, text))

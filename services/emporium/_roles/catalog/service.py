@@ -381,11 +381,11 @@ class CatalogService:
         return None
 
     def _settlement_done(
-        self, attempt: _Attempt, context: Context, answer: Answer, fact: object
+        self, attempt: _Attempt, context: Context, answer: Answer, result: object
     ) -> None:
-        if isinstance(fact, shop.OrderResult) and not fact.repeated:
-            self._settled[fact.order.state] += 1
-        self._send_outcome(context, attempt, answer, fact)
+        if isinstance(result, shop.OrderResult) and not result.repeated:
+            self._settled[result.order.state] += 1
+        self._send_outcome(context, attempt, answer, result)
 
     def _queue_new_order(
         self,
@@ -434,7 +434,7 @@ class CatalogService:
         used_lines: int,
         context: Context,
         answer: Answer,
-        fact: object,
+        result: object,
     ) -> None:
         self._used_lines -= used_lines
         for item, quantity in quantities.items():
@@ -442,8 +442,8 @@ class CatalogService:
                 self._under_way[item] = remaining
         # A successful plain purchase needs no reply, because the order leader finds it in the
         # ledger stream.
-        if not isinstance(fact, StockTaken):
-            self._send_outcome(context, attempt, answer, fact)
+        if not isinstance(result, StockTaken):
+            self._send_outcome(context, attempt, answer, result)
 
     def _unchanged(self, request: shop.PlaceOrder | shop.SettleOrder) -> object | None:
         """Return the response to a request that would change nothing, and otherwise None."""
@@ -465,7 +465,7 @@ class CatalogService:
             return HeldReply(problem)
         if len(write.items) > SMALL_LINES and context.leading:
             steps = partial(self._commit_items, context, write)
-            return self._shares.in_turn(context, len(write.items), steps)
+            return self._shares.run_large_write(context, len(write.items), steps)
         return self._commit_items(context, write)
 
     def _commit_items(self, context: Context, write: ItemWrite) -> Steps:
@@ -484,8 +484,8 @@ class CatalogService:
         again whenever this leader's limits differ from the committed limits."""
         state = self.state
         logged = state.overflow.limits
-        has_room = len(state.refusals) + self._batcher.open <= self._limits.max_kept
-        if logged is None and has_room and not self._early:
+        has_space = len(state.refusals) + self._batcher.open <= self._limits.max_kept
+        if logged is None and has_space and not self._early:
             return False
         return (
             logged != self._limits and not self._limiting and state.level >= self._limits.min_level
@@ -664,9 +664,9 @@ class CatalogService:
             self._decide(context, attempt, reply)
 
     def _send_outcome(
-        self, context: Context, attempt: _Attempt, answer: Answer, fact: object
+        self, context: Context, attempt: _Attempt, answer: Answer, result: object
     ) -> None:
-        own = Answer(None, answer.status, answer.index, fact)
+        own = Answer(None, answer.status, answer.index, result)
         self._decide(context, attempt, self._reply(context, own, attempt.request_id))
 
     def _decide(self, context: Context, attempt: _Attempt, reply: HeldReply) -> None:

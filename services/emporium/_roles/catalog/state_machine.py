@@ -307,8 +307,8 @@ class CatalogState:
         found = self.outcomes.find(request.request_id)
         if found is None:
             return None
-        used_for, fact = found
-        return fact if used_for == fingerprint_of(request) else TakeConflict()
+        used_for, result = found
+        return result if used_for == fingerprint_of(request) else TakeConflict()
 
     def _stored_rejection(self, table: Refusals, cart: shop.PlaceOrder) -> shop.Rejection:
         place = table.used_place(cart.request_id)
@@ -422,7 +422,7 @@ class CatalogState:
             return self.ordering.place(index, time, cart, digest, side, append, basket)
         if self._earlier.table_full:
             return Outcome(Overloaded(0))
-        if self.overflow.table_with_room(early=is_early(rejection)) is None:
+        if self.overflow.table_with_space(early=is_early(rejection)) is None:
             return Outcome(Overloaded())
         self._record_rejection(request, stored := ranked(rejection, cart))
         # The stored rejection identifies the item, but not the cart's line. If several lines have
@@ -436,7 +436,7 @@ class CatalogState:
         entry = (request.request_id, self.stamp, fingerprint_of(request), rejection)
         if not self.has_events:
             self._earlier.add_rejection(*entry)
-        elif (table := self.overflow.table_with_room(early=is_early(rejection))) is not None:
+        elif (table := self.overflow.table_with_space(early=is_early(rejection))) is not None:
             used = getattr(rejection, "item", "")
             table.add_rejection(*entry, self.inventory[used].place if used else None)
 
@@ -530,9 +530,9 @@ class CatalogState:
         items = self.inventory.below(restock.below)
         updates = []
         for item in items:
-            pieces = restock.level - item.stock - item.held
-            self.inventory.change(item, None, pieces)
-            updates.append(ItemUpdated(item.item, None, pieces))
+            units = restock.level - item.stock - item.held
+            self.inventory.change(item, None, units)
+            updates.append(ItemUpdated(item.item, None, units))
         self._capacity.adjust(items)
         if self.has_events:
             self._item_writes.record_changes(index, self.cluster_time, items)

@@ -54,13 +54,13 @@ class KnownOrders:
 
     def find(self, request_id: str) -> LedgerRecord | None:
         """Return the ledger row with this idempotency key, or None if it is unknown."""
-        sale = self._state.orders.find(request_id)
-        if sale is not None or not self.sold:
-            return sale
-        sale = self._sequencer.find(request_id)
+        row = self._state.orders.find(request_id)
+        if row is not None or not self.sold:
+            return row
+        row = self._sequencer.find(request_id)
         # A former leader may still buffer a row although the new leader has recorded a different
         # row with that number. Trust the buffer only above the recorded rows.
-        return sale if sale is not None and sale.number > self._state.watermark else None
+        return row if row is not None and row.number > self._state.watermark else None
 
     @property
     def count(self) -> int:

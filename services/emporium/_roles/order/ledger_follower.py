@@ -203,12 +203,12 @@ class LedgerFollower:
             case _:  # no response, an unknown outcome or an overloaded catalog: retry later
                 self._register_at = context.now + RETRY_MS
 
-    def _fenced(self, context: Context, fact: TakeFenced) -> None:
+    def _fenced(self, context: Context, fenced: TakeFenced) -> None:
         """Handle a registration that the catalog has rejected because of its group or epoch."""
-        self._watch.observe_stamp(fact.stamp)
+        self._watch.observe_stamp(fenced.stamp)
         # The catalog knows a later epoch of this group. Either this leader was deposed without
         # noticing, or the group's disks were rolled back. Neither is a ledger mismatch.
-        if fact.reason == EPOCH:
+        if fenced.reason == EPOCH:
             if isinstance(context, GroupMember):  # the next election raises the group's epoch
                 context.step_down("the catalog knows a later epoch of this group")
             self._register_at = context.now + MISMATCH_RETRY_MS
@@ -257,7 +257,7 @@ class LedgerFollower:
         if isinstance(part, LedgerRows):  # count bytes in the same way as the sender
             self._received_bytes += sum([len(text) for _, text in new])
         else:
-            self._received_bytes += sum([payload_bytes(sale) for sale, _ in new])
+            self._received_bytes += sum([payload_bytes(record) for record, _ in new])
         self._sales_observed(context, *rows)
         if missing:
             self.fetch_missing(context)

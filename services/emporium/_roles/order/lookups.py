@@ -200,16 +200,16 @@ class OrderLookups:
         problem = text_problem("request_id", query.request_id)
         if problem is not None:
             return HeldReply(problem)
-        sale = self._orders.find(query.request_id)
-        return self._find(context, request) if sale is None else _recorded(sale)
+        row = self._orders.find(query.request_id)
+        return self._find(context, request) if row is None else _recorded(row)
 
     def _find(self, context: Context, request: Request) -> Steps:
         request_id = request.payload.request_id
         answer: Answer = yield ReadState(LINEARIZABLE)
         if answer.status != READY:
             return unread(context, answer)
-        sale, outcome = self._orders.find(request_id), None
-        if sale is None and self._watch.leader >= 0:
+        row, outcome = self._orders.find(request_id), None
+        if row is None and self._watch.leader >= 0:
             outcome = yield CallReplica("catalog", self._watch.leader, FindOutcome(request_id))
         match outcome:
             case TakeRefused(reason=reason):
@@ -220,24 +220,24 @@ class OrderLookups:
                 return (yield from self._order_of(context, rows_in(outcome)[0], request.deadline))
         # If the catalog did not respond, fail instead of reporting the key as unknown. The order
         # may exist there, and a client may already have seen it.
-        return _recorded(sale) if sale else HeldReply(Unavailable("the catalog can't be asked now"))
+        return _recorded(row) if row else HeldReply(Unavailable("the catalog can't be asked now"))
 
     def _order_of(self, context: Context, row: ReceivedRow, deadline: float) -> Steps:
         """Reply with the order in a ledger row from the catalog, once this replica has all earlier
         rows and has verified the row's chain hash."""
-        orders, registration, sale = self._orders, self._registration, row[0]
+        orders, registration, record = self._orders, self._registration, row[0]
         self._sale_observed(context, row)
         yield from self.wait(
-            context, lambda: orders.newest >= sale.number or bool(registration.mismatch), deadline
+            context, lambda: orders.newest >= record.number or bool(registration.mismatch), deadline
         )
-        order = orders.find(sale.request_id)
+        order = orders.find(record.request_id)
         if order is None:
             reason = registration.mismatch or "the sale has not been recorded as an order"
             return HeldReply(Unavailable(reason))
         return _recorded(order)
 
 
-def _recorded(sale: LedgerRecord) -> HeldReply:
-    if not places_order(sale):  # the key belongs to a batch of item changes, not to an order
+def _recorded(row: LedgerRecord) -> HeldReply:
+    if not places_order(row):  # the key belongs to a batch of item changes, not to an order
         return HeldReply(PurchaseFound(UNKNOWN, 0, ""))
-    return HeldReply(PurchaseFound(RECORDED, order_count(sale), ""))
+    return HeldReply(PurchaseFound(RECORDED, order_count(row), ""))

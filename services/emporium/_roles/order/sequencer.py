@@ -1,6 +1,6 @@
 """A reorder buffer for ledger rows, which arrive out of sequence from the catalog.
 
-Rows come both in responses and in the ledger stream. The code calls every row a `sale`.
+Rows come both in responses and in the ledger stream. In public names, a `sale` is any row.
 
 Rows up to `recorded` are in the state machine, rows up to `proposed` have been proposed to the
 order group's log, and rows up to `reach` have arrived without a gap. Rows above a gap wait in the
@@ -55,13 +55,13 @@ class SaleSequencer:
 
     def extend(self, rows: Iterable[ReceivedRow]) -> None:
         """Buffer the rows that are new, and verify their hash chain up to the first gap."""
-        for sale, text in rows:
-            known = self._buffer.get(self._numbers.get(sale.request_id, sale.number))
-            if known is None and sale.number > self.reach:
-                self._buffer[sale.number], self.texts[sale.number] = sale, text
-                self._numbers[sale.request_id] = sale.number
-            elif known is not None and known != sale:
-                self.reject(sale)
+        for row, text in rows:
+            known = self._buffer.get(self._numbers.get(row.request_id, row.number))
+            if known is None and row.number > self.reach:
+                self._buffer[row.number], self.texts[row.number] = row, text
+                self._numbers[row.request_id] = row.number
+            elif known is not None and known != row:
+                self.reject(row)
         if len(self._buffer) > BUFFER_LIMIT:
             # The lowest numbers are needed first, and the catalog sends the others again.
             self._drop(sorted(self._buffer)[BUFFER_LIMIT:])
@@ -108,21 +108,21 @@ class SaleSequencer:
         """
         level = level if events else min(level, EVENTS_LEVEL - 1)
         last = min(self.reach, self.recorded + IN_FLIGHT_LIMIT, self.proposed + limit)
-        sales, size = [], 0
+        rows, size = [], 0
         while self.proposed < last and size < BATCH_BYTES:
-            sale = self._buffer[self.proposed + 1]
-            if level < levels.NEWEST and required_level(sale) > level:
+            row = self._buffer[self.proposed + 1]
+            if level < levels.NEWEST and required_level(row) > level:
                 break
-            sales.append(sale)
-            size += len(self.texts[sale.number])
+            rows.append(row)
+            size += len(self.texts[row.number])
             self.proposed += 1
-        if sales and continues(sales[-1]):
+        if rows and continues(rows[-1]):
             if self.proposed < self.reach:
                 self.proposed += 1
-                return [*sales, self._buffer[self.proposed]]
+                return [*rows, self._buffer[self.proposed]]
             self.proposed -= 1
-            sales.pop()
-        return sales
+            rows.pop()
+        return rows
 
     def record(self, number: int, chain: str) -> None:
         """Drop the rows up to `number` from the buffer, because the state machine has recorded
@@ -147,27 +147,27 @@ class SaleSequencer:
         return self.reach - self.recorded < BUFFER_LIMIT // 2
 
     def _extend_reach(self) -> None:
-        while sale := self._buffer.get(self.reach + 1):
-            if not self._fits(sale):
-                self._drop([sale.number])
-                self.reject(sale)
+        while row := self._buffer.get(self.reach + 1):
+            if not self._fits(row):
+                self._drop([row.number])
+                self.reject(row)
                 return
-            if isinstance(sale, Sale):
+            if isinstance(row, Sale):
                 # Raise on an unknown trade direction before the row is acknowledged or proposed.
-                check_side(sale.number, sale.side)
-            elif type(sale.change) is ClockShifted:
-                self.clock_shifts.insert(0, (sale.number, sale.change.shift))
-            self.reach, self.reach_chain = sale.number, sale.chain
+                check_side(row.number, row.side)
+            elif type(row.change) is ClockShifted:
+                self.clock_shifts.insert(0, (row.number, row.change.shift))
+            self.reach, self.reach_chain = row.number, row.chain
 
     def _drop(self, numbers: Iterable[int]) -> None:
         for number in numbers:
-            if sale := self._buffer.pop(number, None):
+            if row := self._buffer.pop(number, None):
                 del self.texts[number]
-                self._numbers.pop(sale.request_id, None)
+                self._numbers.pop(row.request_id, None)
 
-    def _fits(self, sale: LedgerRecord) -> bool:
+    def _fits(self, row: LedgerRecord) -> bool:
         """Whether the row continues the hash chain at `reach`. Any hash is accepted for the
         ledger's first row, because no previous hash is known."""
         if not self.reach_chain:
-            return bool(sale.chain)
-        return sale.chain == chain_of(self.reach_chain, self.texts[sale.number])
+            return bool(row.chain)
+        return row.chain == chain_of(self.reach_chain, self.texts[row.number])

@@ -95,7 +95,7 @@ class OrderService(Prefetching):
             state,
             self._pending,
             # No callback per recorded row: `answered` resumes all requests of a log entry at once.
-            lambda _context, _sale, _index: None,
+            lambda _context, _row, _index: None,
             self._interrupted,
             pause_ms=RECORD_PAUSE_MS if sold else 0.0,
         )
@@ -126,7 +126,7 @@ class OrderService(Prefetching):
         self._submissions: Submissions = Submissions(
             *(self._pending, self._orders, self.watch, self._ledger_follower),
             next_number=self._next_number,
-            leader_changed=self._look_again,
+            leader_changed=self._resend_to_new_leader,
             committing=self._committing,
             cluster_time=self._catalog_time.reached,
         )
@@ -187,7 +187,7 @@ class OrderService(Prefetching):
         is_newer = self.watch.observe(seen.heartbeat, context.now)
         self._catalog_time.observe(seen.heartbeat, context.now)
         if is_newer:
-            self._look_again(context)
+            self._resend_to_new_leader(context)
 
     def tick(self, context: Context) -> None:
         """Handle deadlines and retries. Only a leader follows and records the ledger."""
@@ -260,7 +260,7 @@ class OrderService(Prefetching):
         self._submissions.retry_all(context)
         self._submissions.tick(context)
 
-    def _look_again(self, context: Context) -> None:
+    def _resend_to_new_leader(self, context: Context) -> None:
         """Resend all requests in flight to the catalog's new leader at once."""
         self._ledger_follower.look_again(context)
         self._submissions.retry_all(context)
@@ -289,7 +289,7 @@ class OrderService(Prefetching):
             reply = yield from self._forwarding.forward(context, write, request.deadline)
         if reply is None and (lines := self._lines(write)) > SMALL_LINES:
             steps = partial(self._submissions.submit, context, write, request.deadline, lines)
-            reply = yield from self._in_turn(context, write.request_id, lines, steps)
+            reply = yield from self._queue_large_write(context, write.request_id, lines, steps)
         elif reply is None:
             self._shares.selling(context)
             reply = yield from self._submissions.submit(context, write, request.deadline)
@@ -298,7 +298,9 @@ class OrderService(Prefetching):
             context.log_activity(order)  # only the replica that the client asked logs the order
         return reply
 
-    def _in_turn(self, context: Context, key: str, lines: int, steps: Callable[[], Steps]) -> Steps:
+    def _queue_large_write(
+        self, context: Context, key: str, lines: int, steps: Callable[[], Steps]
+    ) -> Steps:
         """Queue a write with many order lines, so that it does not starve small orders.
 
         `Overloaded` tells the client that nothing was written. That could be untrue if another
@@ -307,7 +309,7 @@ class OrderService(Prefetching):
         """
         self._large_keys[key] += 1
         try:
-            reply = yield from self._shares.in_turn(context, lines, steps)
+            reply = yield from self._shares.run_large_write(context, lines, steps)
         finally:
             self._large_keys -= Counter([key])
         if isinstance(reply.payload, Overloaded) and key in self._large_keys:
@@ -340,35 +342,35 @@ class OrderService(Prefetching):
             return
         self._pending.changed = True
         sequencer = self._recorder.sequencer
-        sales = [sale for sale, _ in rows]
-        count = self._consistent_with_orders(sales)
+        records = [record for record, _ in rows]
+        count = self._consistent_with_orders(records)
         sequencer.extend(rows[:count])
-        if count < len(sales):
-            sequencer.reject(sales[count])
-        self._submissions.rows_seen(context, sales[:count])
+        if count < len(records):
+            sequencer.reject(records[count])
+        self._submissions.rows_seen(context, records[:count])
         self._recorder.flush(context)
         if (conflict := sequencer.take_conflict()) is not None:
             self._ledger_follower.contradicted(context, conflict)
             self._end_what_cannot_succeed(context)
-        elif sales and sales[0].number > sequencer.reach:
+        elif records and records[0].number > sequencer.reach:
             self._ledger_follower.fetch_missing(context)
 
-    def _consistent_with_orders(self, sales: Sequence[LedgerRecord]) -> int:
-        """Count the rows at the start of `sales` that conflict with no recorded row, either by row
+    def _consistent_with_orders(self, rows: Sequence[LedgerRecord]) -> int:
+        """Count the rows at the start of `rows` that conflict with no recorded row, either by row
         number or by idempotency key."""
         orders, recorded = self.state.orders, self.state.watermark
-        self.state.rows.prefetch([sale.request_id for sale in sales])
-        for count, sale in enumerate(sales):
-            is_new = sale.number > recorded
-            if orders.find(sale.request_id) if is_new else orders.sale(sale.number) != sale:
+        self.state.rows.prefetch([row.request_id for row in rows])
+        for count, row in enumerate(rows):
+            is_new = row.number > recorded
+            if orders.find(row.request_id) if is_new else orders.sale(row.number) != row:
                 return count
-        return len(sales)
+        return len(rows)
 
-    def _interrupted(self, context: Context, sale: LedgerRecord) -> None:
+    def _interrupted(self, context: Context, row: LedgerRecord) -> None:
         # The recorder calls this for each proposed row whose commit was unknown when the leadership
         # ended. `retry_all` fails all requests that wait for such rows, so call it only for the
         # last row.
-        if sale.number == self._recorder.sequencer.proposed:
+        if row.number == self._recorder.sequencer.proposed:
             self._submissions.retry_all(context)
 
     def _committing(self, row: int) -> bool:

@@ -125,12 +125,12 @@ class OrderState:
                 return Outcome(Unavailable(reason))
         return Outcome(SalesRecorded(self.watermark))
 
-    def _check_known(self, sales: Sequence[LedgerRecord]) -> None:
-        for sale in sales:
-            if isinstance(sale, Sale):
-                check_side(sale.number, sale.side)
-            elif self.level < required_level(sale):
-                raise unsupported.unknown(f"record at feature level {self.level}:", sale)
+    def _check_known(self, rows: Sequence[LedgerRecord]) -> None:
+        for row in rows:
+            if isinstance(row, Sale):
+                check_side(row.number, row.side)
+            elif self.level < required_level(row):
+                raise unsupported.unknown(f"record at feature level {self.level}:", row)
 
     def head(self) -> str:
         """Return the snapshot: the state without its orders, as deterministic JSON text."""
@@ -185,7 +185,7 @@ class OrderState:
 
     def _record(self, index: int, rows: Sequence[ReceivedRow]) -> None:
         self.orders.extend(index, rows)
-        self.count_records([sale for sale, _ in rows])
+        self.count_records([record for record, _ in rows])
 
     def count_records(self, sales: Sequence[LedgerRecord]) -> None:
         """Add ledger rows to the per-item totals, and advance `stamp` to the newest row's time."""

@@ -13,20 +13,20 @@ from typing import Final, Generic, TypeVar
 
 T = TypeVar("T")
 
-ROOM: Final = 64
+COST_BUDGET: Final = 64
 """A lane yields to the loop once the costs of the requests that it has started add up to this
 value. A small request costs 1."""
 REST_MS: Final = 0.1
-"""How long a lane pauses for each unit of cost by which it has exceeded `ROOM`."""
+"""How long a lane pauses for each unit of cost by which it has exceeded `COST_BUDGET`."""
 
 
 class Lane(Generic[T]):
-    """Starts the requests of one kind in arrival order, and yields after a total cost of `ROOM`."""
+    """Starts the requests of one kind in arrival order, and yields after spending `COST_BUDGET`."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, start: Callable[[T, int], int]) -> None:
         """`start` gets a request and its expected cost, and returns the actual cost."""
         self._loop, self._start = loop, start
-        self._room = ROOM
+        self._remaining = COST_BUDGET
         self._waiting: deque[tuple[T, int]] = deque()
 
     @property
@@ -36,20 +36,20 @@ class Lane(Generic[T]):
 
     def add(self, request: T, cost: int) -> None:
         """Start a request now, or in a later iteration."""
-        if self._room <= 0:
+        if self._remaining <= 0:
             self._waiting.append((request, cost))
             return
-        self._room -= self._start(request, cost)
-        if self._room <= 0:
+        self._remaining -= self._start(request, cost)
+        if self._remaining <= 0:
             self._rest()
 
     def _rest(self) -> None:
-        if self._room:
-            self._loop.call_later(-self._room * REST_MS / 1000, self._go_on)
+        if self._remaining:
+            self._loop.call_later(-self._remaining * REST_MS / 1000, self._go_on)
         else:
             self._loop.call_soon(self._go_on)
 
     def _go_on(self) -> None:
-        self._room = ROOM
-        while self._waiting and self._room > 0:
+        self._remaining = COST_BUDGET
+        while self._waiting and self._remaining > 0:
             self.add(*self._waiting.popleft())

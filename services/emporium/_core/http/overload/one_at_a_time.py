@@ -25,7 +25,7 @@ class OneAtATime:
         self._rest_until = 0.0
 
     @contextmanager
-    def turn(self, *, selling: int) -> Iterator[None]:
+    def slot(self, *, selling: int) -> Iterator[None]:
         """Run the block exclusively. Raises Overloaded.
 
         `selling` is the Unix time in ms at which an order was last accepted or rejected. If that is

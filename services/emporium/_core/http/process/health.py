@@ -99,8 +99,8 @@ def page(path: str, health: Health, metrics: Metrics) -> Page:
 def _refusal(status: HTTPStatus, detail: str) -> Page:
     """Build an error response (RFC 9457). It is always marked `definite`, meaning that the request
     had no effect, because the health port is read-only."""
-    told = (status, documents.slug_of(status), status.phrase, detail)
-    body = documents.encode(documents.problem_document(*told, definite=True))
+    fields = (status, documents.slug_of(status), status.phrase, detail)
+    body = documents.encode(documents.problem_document(*fields, definite=True))
     return Page(status, "application/problem+json", body)
 
 
@@ -145,8 +145,11 @@ class _Handler(BaseHTTPRequestHandler):
 
     def _write(self, answer: Page, *headers: tuple[str, str]) -> None:
         self.send_response(answer.status)
-        told = [("Content-Type", answer.content_type), ("Content-Length", str(len(answer.body)))]
-        for name, value in (*told, ("Cache-Control", "no-store"), *headers):
+        content_headers = [
+            ("Content-Type", answer.content_type),
+            ("Content-Length", str(len(answer.body))),
+        ]
+        for name, value in (*content_headers, ("Cache-Control", "no-store"), *headers):
             self.send_header(name, value)
         self.end_headers()
         if self.command != "HEAD":

@@ -330,9 +330,9 @@ class ClientConnection(asyncio.Protocol):
         if method == b"CONNECT":
             raise RequestRefused(400, "CONNECT is not supported")
         lines = [b"%b: %b\r\n" % each for each in self._headers or () if each[0] != b"upgrade"]
-        head = b"%b %b HTTP/%b\r\n%b\r\n" % (method, self.url, version, b"".join(lines))
+        header_block = b"%b %b HTTP/%b\r\n%b\r\n" % (method, self.url, version, b"".join(lines))
         self._parser, self._upgrade, self.url, self._headers = self._new_parser(), False, b"", []
-        self._feed(head)
+        self._feed(header_block)
 
     def on_url(self, url: bytes) -> None:
         """Append a fragment of the request target."""

@@ -42,8 +42,8 @@ def problem_parts(
     """Build the status, headers and body of an error response. The body is a problem document (RFC
     9457), unless `form` converts it to an edition's format."""
     slug = _SLUGS.get(status, "malformed-request")
-    told = (status, slug, status.phrase, detail[:LONGEST_DETAIL] or status.phrase)
-    document = documents.problem_document(*told, definite=definite)
+    fields = (status, slug, status.phrase, detail[:LONGEST_DETAIL] or status.phrase)
+    document = documents.problem_document(*fields, definite=definite)
     code, value = (status, document) if form is None else form(document)
     kind = "application/problem+json" if value is document else "application/json"
     headers = [("Content-Type", kind), ("X-Request-Id", secrets.token_hex(8))]

@@ -121,10 +121,10 @@ def response(
             lines.append("Transfer-Encoding: chunked")
     else:
         lines.append(f"Content-Length: {len(body)}")
-    head = "\r\n".join(lines).encode("latin-1")
-    if len(head) - len(head.translate(None, _CONTROLS)) != 2 * len(lines) - 2:
+    header_block = "\r\n".join(lines).encode("latin-1")
+    if len(header_block) - len(header_block.translate(None, _CONTROLS)) != 2 * len(lines) - 2:
         raise ValueError("a response header contains a control character")
-    return b"%b\r\n\r\n%b" % (head, body)
+    return b"%b\r\n\r\n%b" % (header_block, body)
 
 
 def is_chunked(request: WSGIEnvironment) -> bool:

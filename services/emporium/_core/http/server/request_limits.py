@@ -55,7 +55,7 @@ class RequestLimits:
     def reset(self) -> None:
         """Prepare for the next request."""
         self.received = 0
-        self._head = 0  # the estimated memory of the request line and headers, once complete
+        self._header_memory = 0  # an estimate for the request line and headers, once complete
         self.start = b""  # the beginning of the request, for error responses
         # The maximum body size in bytes. It depends on the route, and is None until the headers are
         # complete.
@@ -78,7 +78,7 @@ class RequestLimits:
         if self._limit is None:
             return 2 * self.received + _HEADER_OVERHEAD * self._lines
         body = self._body - self._remaining
-        return self._head + body + _PARSED_BYTES * min(body, SMALL_BODY_BYTES)
+        return self._header_memory + body + _PARSED_BYTES * min(body, SMALL_BODY_BYTES)
 
     def next_piece(self, data: bytearray) -> bytes:
         """Remove the next fragment from `data`, check it against the limits, and return it for the
@@ -111,7 +111,7 @@ class RequestLimits:
         self._limit = self._usual_limit
         if (method, path) in batch_bodies.ROUTES:
             self._limit = batch_bodies.limit(self._usual_limit)
-        self._head, self.received = self.received + _HEADER_OVERHEAD * len(headers), 1
+        self._header_memory, self.received = self.received + _HEADER_OVERHEAD * len(headers), 1
         seen = set()
         for name, value in headers:
             if name not in _CHECKED_HEADERS:

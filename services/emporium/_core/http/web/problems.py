@@ -43,9 +43,9 @@ def reply_to(error: Exception) -> Reply:
 def problem_reply(error: errors.EmporiumError) -> Reply:
     """Build the response to an `EmporiumError`, with `Retry-After` or `WWW-Authenticate` where they
     apply."""
-    told = (error.status, error.slug, error.title, error.detail)
+    fields = (error.status, error.slug, error.title, error.detail)
     definite = error.definite or _read_only()
-    reply = _reply(documents.problem_document(*told, definite=definite) | error.members())
+    reply = _reply(documents.problem_document(*fields, definite=definite) | error.members())
     if retry_after_ms := getattr(error, "retry_after_ms", 0):
         reply.headers.append(("Retry-After", documents.retry_after(retry_after_ms)))
     if isinstance(error, errors.Unauthorized):
@@ -55,9 +55,9 @@ def problem_reply(error: errors.EmporiumError) -> Reply:
 
 def _http_problem(error: HTTPException) -> Reply:
     status = error.code or HTTPStatus.INTERNAL_SERVER_ERROR
-    told = (status, documents.slug_of(status), error.name, error.description or error.name)
+    fields = (status, documents.slug_of(status), error.name, error.description or error.name)
     definite = status < HTTPStatus.INTERNAL_SERVER_ERROR or _read_only()
-    reply = _reply(documents.problem_document(*told, definite=definite))
+    reply = _reply(documents.problem_document(*fields, definite=definite))
     if isinstance(error, MethodNotAllowed) and error.valid_methods:
         reply.headers.append(("Allow", ", ".join(sorted(error.valid_methods))))
     return reply

@@ -160,7 +160,7 @@ class RateLimit(logging.Filter):
         self._tell = tell
         self._lock = threading.Lock()
         self._windows: dict[tuple[str, int, str], _Window] = {}
-        self._looked = 0.0
+        self._checked_at = 0.0
 
     def filter(self, record: logging.LogRecord) -> bool:
         """Whether to write the line. Summaries of expired windows are written first.
@@ -187,9 +187,9 @@ class RateLimit(logging.Filter):
             return True
 
     def _over(self, now: float) -> list[tuple[tuple[str, int, str], _Window]]:
-        if abs(now - self._looked) < 1:
+        if abs(now - self._checked_at) < 1:
             return []
-        self._looked = now
+        self._checked_at = now
         over = [(k, w) for k, w in self._windows.items() if abs(now - w.began) > WINDOW_S]
         for kind, _ in over:
             del self._windows[kind]

@@ -77,7 +77,7 @@ class Applier:
 
     def begin_step(self) -> None:
         """Reset the limit on how much this step may apply (`APPLY_CHARACTERS`)."""
-        self._room = APPLY_CHARACTERS
+        self._remaining = APPLY_CHARACTERS
         self._postponed = False  # whether this step has postponed the snapshot
 
     # --- entries ---
@@ -102,10 +102,10 @@ class Applier:
         if self._queue.full:
             return
         limit = replica.applied + min(self.behind, most)
-        while replica.applied < limit and rows.length < most_rows and self._room > 0:
+        while replica.applied < limit and rows.length < most_rows and self._remaining > 0:
             entry, outcome = replica.log.entry(replica.applied + 1), None
             replica.applied = entry.index
-            facts: tuple[object, ...] = ()
+            activity: tuple[object, ...] = ()
             if entry.kind == m.COMMAND:
                 before = rows.appended_characters
                 try:
@@ -113,20 +113,20 @@ class Applier:
                 except Exception as error:
                     self.failure = error
                     raise
-                facts = outcome.activity
+                activity = outcome.activity
                 size = max(len(entry.command), rows.appended_characters - before)
                 self._characters += size
-                self._room -= size
+                self._remaining -= size
                 # Applying `SetLevel` may scan the whole ledger. Make a snapshot due, so that a
                 # restart does not have to replay this entry.
                 if type(outcome.fact) is m.SetLevel:
                     self._characters += SNAPSHOT_CHARACTERS
             elif entry.kind == m.BOOTSTRAP:
-                facts = self._start(data_within(entry))
+                activity = self._start(data_within(entry))
             self._update_level()
             # Entries that are replayed after a restart are not written to the activity log again.
             if entry.index > replica.replayed:
-                self.outbox.effects.activity.extend(facts)
+                self.outbox.effects.activity.extend(activity)
             if entry.index > self._marked:
                 self.outbox.effects.committed = (entry.index, entry.chain)
             yield entry, outcome
@@ -178,7 +178,7 @@ class Applier:
     def _start_batch(self, *, urgent: bool) -> bool:
         """Start a batch if it is due. Return whether there is enough data for a batch."""
         queue = self._queue
-        if urgent or (self._head_due() and not self.replica.gets_state):
+        if urgent or (self._snapshot_due() and not self.replica.gets_state):
             if urgent or not self._postpone():
                 self._take_snapshot()
             return True
@@ -210,18 +210,18 @@ class Applier:
         whether the snapshot must wait for a later step."""
         if self._changed and not self._postponed and self._staging_steps < MAX_STAGING_STEPS:
             self._staging_steps += 1
-            self._postponed = self._room < -APPLY_CHARACTERS or self._stage(self._changed)
+            self._postponed = self._remaining < -APPLY_CHARACTERS or self._stage(self._changed)
         return self._postponed
 
     def _stage(self, changed: Callable[[Container[str]], Iterator[Section]]) -> bool:
         """Encode changed sections ahead of the snapshot. Return whether that used up this step's
         budget."""
-        stored, room = self._stored(), STAGE_CHARACTERS
+        stored, remaining = self._stored(), STAGE_CHARACTERS
         for name, text in changed(stored):
             if name not in stored:
                 self._staged[name] = text
-            room -= len(text) + _SECTION_CHARACTERS
-            if room < 0:
+            remaining -= len(text) + _SECTION_CHARACTERS
+            if remaining < 0:
                 return True
         return False
 
@@ -229,16 +229,16 @@ class Applier:
         """Return the names of the snapshot sections that are on disk or already encoded."""
         return {*self._staged, *(self.replica.snapshot.sections if self.replica.snapshot else ())}
 
-    def _head_due(self) -> bool:
+    def _snapshot_due(self) -> bool:
         """Whether a snapshot is due, because a restart would replay many entries or rows.
 
         Rows are counted separately because an entry of the order group has up to 128 rows.
         """
-        replica, settings, head = self.replica, self.replica.settings, self.replica.snapshot
+        replica, settings, snapshot = self.replica, self.replica.settings, self.replica.snapshot
         # A large snapshot is written less often, so that its cost per entry stays constant.
-        size = len(head.head) // 256 if head else 0
-        entries = replica.applied - (head.index if head else 0)
-        rows = self.machine.rows.length - (head.rows if head else 0)
+        size = len(snapshot.head) // 256 if snapshot else 0
+        entries = replica.applied - (snapshot.index if snapshot else 0)
+        rows = self.machine.rows.length - (snapshot.rows if snapshot else 0)
         return (
             entries >= max(settings.snapshot_entries, size)
             or rows >= max(settings.snapshot_rows, size)
@@ -351,8 +351,8 @@ class Applier:
         """Load the journal's snapshot, and return the voters at its index."""
         self._resume(snapshot)
         replica = self.replica
-        # Drop the snapshot's text, which includes all sections. `_head_due` would take its length
-        # as the cost of the next snapshot, although only changed sections are rewritten.
+        # Drop the snapshot's text, which includes all sections. `_snapshot_due` would take its
+        # length as the cost of the next snapshot, although only changed sections are rewritten.
         replica.snapshot = replace(snapshot, head="")
         replica.commit = replica.applied = snapshot.index
         # The journal may keep entries from before the snapshot, so that lagging peers can catch up.

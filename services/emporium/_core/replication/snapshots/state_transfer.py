@@ -34,7 +34,7 @@ from emporium._core.replication.snapshots.incoming_rows import IncomingRows
 from emporium._core.replication.state import PeerState, ReplicaState
 from emporium._core.replication.states import State
 
-_NO_HEAD = (0, "", 0)
+_NO_SNAPSHOT = (0, "", 0)
 _MOST_ROWS = 1_024  # per message; a busy CPU needs 25 ms to check this many
 # The size limit of one message's rows. It also bounds the receiver's work: if the rows are cart
 # orders, this much text adds up to 10,000 lookup keys to the row table's index.
@@ -54,12 +54,12 @@ class StateTransfer:
         self._covered_rows = 0
         self._rows: IncomingRows
         self.waiting: m.StatePart | None = None  # a page whose rows are checked in the next step
-        self._head: tuple[int, str, int]  # (index, chain, total) of the arriving snapshot
+        self._snapshot_id: tuple[int, str, int]  # (index, chain, total) of the arriving snapshot
         self._parts: list[str]
         self._arrived: int  # characters of snapshot text received
         self._state: m.Snapshot | None  # the complete snapshot, whose rows may still be unwritten
         self.writing = False  # a batch is being written; nothing is requested meanwhile
-        self._heads: dict[int, m.Snapshot] = {}  # snapshots being sent, by receiver
+        self._outgoing_snapshots: dict[int, m.Snapshot] = {}  # snapshots being sent, by receiver
 
     # --- the receiver ---
 
@@ -96,10 +96,10 @@ class StateTransfer:
         rows, batch_rows = self.applier.machine.rows, self.replica.settings.batch_rows
         self.applier.drain()
         self._rows = IncomingRows(rows, number, batch_rows)
-        self._begin_head(_NO_HEAD)
+        self._begin_snapshot(_NO_SNAPSHOT)
 
-    def _begin_head(self, head: tuple[int, str, int]) -> None:
-        self._head, self._parts, self._arrived, self._state = head, [], 0, None
+    def _begin_snapshot(self, snapshot_id: tuple[int, str, int]) -> None:
+        self._snapshot_id, self._parts, self._arrived, self._state = snapshot_id, [], 0, None
 
     def _ask(self) -> None:
         group, last, text = self.replica.group, self._rows.last, self._rows.text
@@ -107,7 +107,7 @@ class StateTransfer:
             group = self._bootstrap.chain
         if self.waiting is not None:
             last, text = last + len(self.waiting.rows), self.waiting.rows[-1]
-        ask = m.FetchState(group, last, digest_of(text), self._head[0], self._arrived)
+        ask = m.FetchState(group, last, digest_of(text), self._snapshot_id[0], self._arrived)
         self.outbox.send(self._source, ask)
 
     def _stop(self) -> None:
@@ -139,7 +139,7 @@ class StateTransfer:
         if part.rows and not self._take_rows(part):
             return None
         if part.index:
-            self._take_head(part)
+            self._collect_snapshot(part)
         if self._state is None and self._rows.room > 0:
             self._ask()
             return None
@@ -172,13 +172,13 @@ class StateTransfer:
             self._ask()
             return None
         fetched = ev.StateFetched(self._bootstrap, self._state)
-        self._begin_head(_NO_HEAD)
+        self._begin_snapshot(_NO_SNAPSHOT)
         self._stop()
         return fetched
 
     def _goes_on(self, part: m.StatePart) -> bool:
         """Whether the part continues the arriving snapshot text, or starts another snapshot."""
-        same = (part.index, part.chain, part.total) == self._head
+        same = (part.index, part.chain, part.total) == self._snapshot_id
         return part.offset == (self._arrived if same else 0)
 
     def _differs(self, length: int) -> None:
@@ -215,16 +215,16 @@ class StateTransfer:
             return False
         return True
 
-    def _take_head(self, part: m.StatePart) -> None:
+    def _collect_snapshot(self, part: m.StatePart) -> None:
         """Collect a part of the snapshot text, and assemble the snapshot after the last part."""
-        if (part.index, part.chain, part.total) != self._head:
-            self._begin_head((part.index, part.chain, part.total))
+        if (part.index, part.chain, part.total) != self._snapshot_id:
+            self._begin_snapshot((part.index, part.chain, part.total))
         self._parts.append(part.data)
         self._arrived += len(part.data)
         if self._arrived >= part.total:
-            head, rows = "".join(self._parts), part.length
+            text, rows = "".join(self._parts), part.length
             self._state = m.Snapshot(
-                part.index, part.entry_epoch, part.chain, part.voters, head, rows
+                part.index, part.entry_epoch, part.chain, part.voters, text, rows
             )
 
     # --- the source ---
@@ -235,7 +235,7 @@ class StateTransfer:
         if fetch.group != replica.group or not replica.applied:
             return None
         rows = self.applier.machine.rows
-        snapshot = self._heads.pop(peer.id, None) if fetch.index else None
+        snapshot = self._outgoing_snapshots.pop(peer.id, None) if fetch.index else None
         texts: tuple[str, ...] = ()
         if snapshot is None or snapshot.index != fetch.index:
             if digest_of(rows.known_text(fetch.after)) != fetch.digest:
@@ -248,7 +248,7 @@ class StateTransfer:
             offset = fetch.offset
         part = self._part(fetch, snapshot, texts, offset)
         if snapshot is not None and offset + len(part.data) < part.total:
-            self._heads[peer.id] = snapshot
+            self._outgoing_snapshots[peer.id] = snapshot
         self.outbox.send(peer.id, part)
         return None
 

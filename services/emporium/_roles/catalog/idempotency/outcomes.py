@@ -62,8 +62,8 @@ class Outcomes:
         found = self._rows.get(request_id)
         if found is None:
             return None
-        _, _, fingerprint, fact = json.loads(found[1])
-        return tuple(fingerprint), wire.from_plain(fact)
+        _, _, fingerprint, result = json.loads(found[1])
+        return tuple(fingerprint), wire.from_plain(result)
 
     def add(self, request_id: str, stamp: int, fingerprint: Fingerprint, fact: object) -> None:
         """Add an outcome. Log time never decreases, so the first row is always the oldest."""
@@ -99,14 +99,14 @@ def _check(row: list[Any]) -> None:
     match row:
         case [str(), int(), ["change", _, _, _] | ["items", str()], plain]:
             try:
-                fact = wire.from_plain(plain)
+                result = wire.from_plain(plain)
             except wire.WireError as error:
                 raise wire.Unsupported(f"outcome of {row[0]!r}: {error}") from None
-            if not isinstance(fact, ItemChanged | ItemMissing | TakeRefused | Rejection):
+            if not isinstance(result, ItemChanged | ItemMissing | TakeRefused | Rejection):
                 raise unsupported.unknown("outcome", plain)
-            reasons = ALL_REASONS if isinstance(fact, Rejection) else REASONS
-            if isinstance(fact, TakeRefused | Rejection) and fact.reason not in reasons:
-                raise unsupported.unknown("rejection reason", fact.reason)
+            reasons = ALL_REASONS if isinstance(result, Rejection) else REASONS
+            if isinstance(result, TakeRefused | Rejection) and result.reason not in reasons:
+                raise unsupported.unknown("rejection reason", result.reason)
         case _:
             unsupported.check_fields("an outcome", row, 4)
             raise unsupported.unknown("outcome", row[2:])

@@ -43,7 +43,7 @@ class Overflow:
             spared = min(self.limits.max_kept, self.limits.max_brief - 1)
             self.brief.age(stamp, self.limits.brief_ms, spared)
 
-    def table_with_room(self, *, early: bool = False) -> Refusals | None:
+    def table_with_space(self, *, early: bool = False) -> Refusals | None:
         """Return the table that should store the next rejection, or None if there is no space. Once
         `limits` are set, the rejection of an order that came before its sale window (`early`) goes
         straight to the second table, so that customers who poll for the start do not fill the first

@@ -461,13 +461,13 @@ def _page_of(items: Iterable[Item], limit: int) -> tuple[list[Item], str]:
     """Take items until the page has `limit` of them or reaches `LIST_BYTES`. Returns the page and
     the next page's cursor, which is empty if no item is left."""
     found: list[Item] = []
-    room = LIST_BYTES
+    remaining_bytes = LIST_BYTES
     for item in items:
         texts = item.item + item.title + item.topic
         if item.attributes is not NO_ITEM_ATTRIBUTES:
             texts += dump(item.attributes)
-        room -= _BYTES_AROUND + 2 * len(texts.encode("utf-8", "surrogatepass"))
-        if found and (room < 0 or len(found) == limit):
+        remaining_bytes -= _BYTES_AROUND + 2 * len(texts.encode("utf-8", "surrogatepass"))
+        if found and (remaining_bytes < 0 or len(found) == limit):
             return found, found[-1].item
         found.append(item)
     return found, ""

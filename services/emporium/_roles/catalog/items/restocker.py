@@ -45,9 +45,9 @@ class Restocker:
             return
         if context.now < self.due < math.inf:
             return
-        looks = self.due < math.inf  # a new leader waits for one interval
+        should_check = self.due < math.inf  # a new leader waits for one interval
         self.due = context.now + self._plan.interval_ms
-        if looks and self._state.inventory.below(self._plan.below):
+        if should_check and self._state.inventory.below(self._plan.below):
             self._pending.run(context, self._restock(context), self.due)
 
     def _restock(self, context: Context) -> Background:

@@ -77,9 +77,9 @@ class OrderBatcher:
         earlier releases."""
         waiters: list[CorrelationId] = []
 
-        def resume(context: Context, answer: fx.Answer, fact: object) -> None:
+        def resume(context: Context, answer: fx.Answer, result: object) -> None:
             for waiter in waiters:  # empty after the caller's deadline
-                own = fx.Answer(waiter, answer.status, answer.index, fact)
+                own = fx.Answer(waiter, answer.status, answer.index, result)
                 self._pending.resume(context, waiter, own)
 
         self.add(QueuedOrder(command, lines, items, math.inf, resume))
@@ -92,11 +92,11 @@ class OrderBatcher:
             self._time_out(context)
         while self._waiting and (self._due() or not context.leading):
             batch = [self._waiting.popleft()]
-            room = MAX_BATCH_LINES - batch[0].lines
-            while self._waiting and self._waiting[0].lines <= room:
-                room -= self._waiting[0].lines
+            remaining_lines = MAX_BATCH_LINES - batch[0].lines
+            while self._waiting and self._waiting[0].lines <= remaining_lines:
+                remaining_lines -= self._waiting[0].lines
                 batch.append(self._waiting.popleft())
-            self._lines -= MAX_BATCH_LINES - room
+            self._lines -= MAX_BATCH_LINES - remaining_lines
             if context.leading:
                 self._pending.run(context, self._commit(context, batch), math.inf)
             else:

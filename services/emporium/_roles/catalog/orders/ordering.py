@@ -142,10 +142,10 @@ class Ordering:
             change = extended(change, stored)
         updates += self._allocate(change)
         row = (append or self._ledger.add_event)(index, stamp, change, cart.request_id, fingerprint)
-        fact = _result(order_of(row), row, repeated=False) if fingerprint else StockTaken(row)
+        result = _result(order_of(row), row, repeated=False) if fingerprint else StockTaken(row)
         if old:
             items += [inventory[name] for name in old.returned if name not in basket.needed]
-        return Outcome(fact, cache_keys(items), updates)
+        return Outcome(result, cache_keys(items), updates)
 
     def current(self, placed: LedgerRecord) -> OrderResult:
         """Return the current state of the order that the ledger row `placed` created, as the
@@ -220,12 +220,12 @@ class Ordering:
         `lines` is nonzero, it limits both the holds and their order lines, instead of
         `MAX_EXPIRED_HOLDS` and `MAX_EXPIRED_LINES`. Small holds then also share one ledger row."""
         due: list[LedgerRecord] = []
-        room = lines or MAX_EXPIRED_LINES
+        remaining_lines = lines or MAX_EXPIRED_LINES
         numbers = self._holds.due(stamp - self._ledger.shifts.current, lines or MAX_EXPIRED_HOLDS)
         for placed in self.book.placements_of(numbers):
             due.append(placed)
-            room -= len(order_change_of(placed).lines)
-            if room <= 0:
+            remaining_lines -= len(order_change_of(placed).lines)
+            if remaining_lines <= 0:
                 break
         updates: list[ItemUpdated] = []
         together = []

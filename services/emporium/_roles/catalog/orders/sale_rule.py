@@ -290,8 +290,8 @@ def _short(
     """Return a rejection if the needed units violate the stock or the customer's limit."""
     quantity, old = basket.needed[item.item], basket.old
     if side == SELL:
-        room = MOST_STOCK - item.stock - item.held if item.attributes.capacity is None else 0
-        return Rejection(STOCK_LIMIT, position) if quantity > room else None
+        space = MOST_STOCK - item.stock - item.held if item.attributes.capacity is None else 0
+        return Rejection(STOCK_LIMIT, position) if quantity > space else None
     if limit := item.limit_per_customer:
         added = quantity - (old.freed(item) if old and old.order.customer == basket.customer else 0)
         is_checked = added > 0 or (old and not old.keeps_claim(item))

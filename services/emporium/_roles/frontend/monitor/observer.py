@@ -239,10 +239,10 @@ class ClusterObserver:
         """Start a history once the cluster is up, and discard the changes seen during startup."""
         leaders = self.cluster.leaders()
         healthy = {role: self.cluster.healthy(role) for role in leaders}
-        whole = all(leaders.values()) and all(
+        complete = all(leaders.values()) and all(
             len(healthy[role]) == len(self.cluster.addresses(role)) for role in leaders
         )
-        if age_ms < HEARING_MS or (age_ms < BEGINNING_MS and not whole):
+        if age_ms < HEARING_MS or (age_ms < BEGINNING_MS and not complete):
             return
         self._backlog.clear()
         known = [
@@ -287,12 +287,12 @@ class ClusterObserver:
         """Return the changes of the cluster history with numbers above `after`. If `after` is 0,
         the result also has the state before the first change, and the sales statistics."""
         with self._lock:
-            whole = after == 0
+            complete = after == 0
             return HistoryPart(
                 self.history.began,
-                self.history.known() if whole else (),
+                self.history.known() if complete else (),
                 self.history.after(after),
-                tuple(self.sales.seconds) if whole else (),
+                tuple(self.sales.seconds) if complete else (),
             )
 
     def gaps(self) -> tuple[Gap, ...]:

@@ -37,7 +37,7 @@ class SupervisorClient:
         """`token` is the operator token. `observe` is called with process events such as kills and
         pauses, and `on_steps` with the steps of a running scenario."""
         self.clients = 0  # the number of simulated clients
-        self.ticker = Ticker("supervisor", self._look)
+        self.ticker = Ticker("supervisor", self._poll)
         self._address, self._token = address, token
         self._faults, self._observe = faults, observe
         self._on_steps, self._last_step = on_steps, 0
@@ -57,7 +57,7 @@ class SupervisorClient:
         if status != ACCEPTED:
             raise FaultRefused(str(answer.get("reason", "the supervisor rejected the request")))
 
-    def _look(self) -> float:
+    def _poll(self) -> float:
         try:
             path = f"/state?after={self._number}"
             status, state = ask_json(self._address, "GET", path, self._token, WAIT_S)

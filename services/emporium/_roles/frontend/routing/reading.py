@@ -154,7 +154,7 @@ class Reader:
             read.again = lambda: run_blocking(again())
         if key and level in (LINEARIZABLE, LEADER_FIRST) and self._copies.keeps:
             read.key = key
-            session = await self._from_copy(key, question, read)
+            session = await self._from_cache(key, question, read)
             if read.hit:
                 return read
         started, view = self._cluster.now_ms(), self._cluster.last_change
@@ -173,7 +173,7 @@ class Reader:
             self._copies.fill(key, read.answer, session)
         return read
 
-    async def _from_copy(self, key: str, question: _Lookup, read: ReadResult) -> str:
+    async def _from_cache(self, key: str, question: _Lookup, read: ReadResult) -> str:
         """Look up the cache, and put a hit into `read`. After a miss, returns the lease session
         that `Copies.fill` needs, or "" if the cache must not be filled."""
         started = self._cluster.now_ms() if self._copies.tier else 0.0

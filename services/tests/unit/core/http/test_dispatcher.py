@@ -2,7 +2,7 @@
 
 from uvicorn import Config
 
-from emporium._core.http.overload.lanes import ROOM
+from emporium._core.http.overload.lanes import COST_BUDGET
 from emporium._core.http.server.dispatcher import LARGE_BODY_BYTES, PROMPT_REJECTIONS
 from emporium._core.http.web.loop_routes import LOOP_ROUTES
 from emporium._core.http.web.replies import Reply
@@ -34,16 +34,16 @@ class Routes:
 def test_an_order_overtakes_a_backlog_of_reads_and_large_bodies():
     """All of them are served."""
     with Server(Routes()) as server:
-        for request in [GET] * 10 * ROOM + [post(b"x" * 4 * LARGE_BODY_BYTES)] * 5:
+        for request in [GET] * 10 * COST_BUDGET + [post(b"x" * 4 * LARGE_BODY_BYTES)] * 5:
             server.connect(request)
         server.connect(post(b"order"))
-        server.until(lambda: len(server.app.served) == 10 * ROOM + 6)
-        assert server.app.served.index(b"order") < 3 * ROOM
+        server.until(lambda: len(server.app.served) == 10 * COST_BUDGET + 6)
+        assert server.app.served.index(b"order") < 3 * COST_BUDGET
 
 
 def test_writes_start_in_the_order_of_their_arrival():
     """Also across iterations of the loop."""
-    bodies = [b"%d" % number for number in range(3 * ROOM)]
+    bodies = [b"%d" % number for number in range(3 * COST_BUDGET)]
     with Server(Routes()) as server:
         for body in bodies:
             server.connect(post(body))
@@ -54,11 +54,11 @@ def test_writes_start_in_the_order_of_their_arrival():
 def test_a_request_that_has_waited_too_long_for_its_lane_is_not_started():
     """Its rejection is definite."""
     with Server(Routes()) as server:
-        *_, last = [server.connect(post()) for _ in range(ROOM + 1)]
+        *_, last = [server.connect(post()) for _ in range(COST_BUDGET + 1)]
         server.clock.advance(60_001)
         (response,) = last.responses()
         assert (response.status, response.json["definite"]) == (503, True)
-        assert len(server.app.served) == ROOM
+        assert len(server.app.served) == COST_BUDGET
 
 
 def test_clients_that_ignore_retry_after_cannot_spin():

@@ -47,7 +47,7 @@ def test_a_search_that_a_replica_rejects_is_not_repeated():
 def test_audits_run_one_at_a_time():
     """Outside the worker, a second one cannot be queued."""
     audits = OneAtATime(1_000)
-    with audits.turn(selling=0), pytest.raises(errors.Overloaded), audits.turn(selling=0):
+    with audits.slot(selling=0), pytest.raises(errors.Overloaded), audits.slot(selling=0):
         pass
-    with audits.turn(selling=0):
+    with audits.slot(selling=0):
         pass

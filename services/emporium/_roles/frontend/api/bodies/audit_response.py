@@ -35,7 +35,7 @@ class AuditResponses:
         """Respond with the audit result and up to `limit` items that follow the item `after`. A
         `limit` of 0 means all items. Raises BadRequest, NotServing and Overloaded."""
         auditor = self._dependencies.checks.auditor
-        with self._requests.turn(selling=self._dependencies.observer.meter.decided_at):
+        with self._requests.slot(selling=self._dependencies.observer.meter.decided_at):
             page_items = MAX_PAGE_ITEMS if auditor.uses_summaries else 0
             items, audit = _split(auditor.audit(after, limit or page_items))
         if limit or not audit.next:
@@ -46,7 +46,7 @@ class AuditResponses:
     def _rest(self, audit: Audit) -> Iterator[bytes]:
         auditor = self._dependencies.checks.auditor
         while audit.next:
-            with self._later_pages.turn(selling=self._dependencies.observer.meter.decided_at):
+            with self._later_pages.slot(selling=self._dependencies.observer.meter.decided_at):
                 items, audit = _split(auditor.audit(audit.next, MAX_PAGE_ITEMS, continued=audit))
             if items:
                 yield b"," + items

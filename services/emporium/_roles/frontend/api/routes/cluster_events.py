@@ -79,5 +79,5 @@ def _change_events(change: HistoryChange) -> bytes:
 
 
 def _event(name: str, data: dict[str, object], number: int = 0) -> bytes:
-    head = f"id: {number}\n" if number else ""
-    return f"{head}event: {name}\ndata: ".encode() + documents.encode(data) + b"\n"
+    id_line = f"id: {number}\n" if number else ""
+    return f"{id_line}event: {name}\ndata: ".encode() + documents.encode(data) + b"\n"

@@ -96,9 +96,9 @@ class ResponseCache:
         if known is None or environ["REQUEST_METHOD"] != "GET":
             return None
         environ[ROUTE], started = known.route, SYSTEM.now_ms()
-        copy = self._get(known.key) if self._get and known.key else None
-        if isinstance(copy, CachedAnswer):
-            read = ReadResult(copy, known.key, hit=True)
+        cache_entry = self._get(known.key) if self._get and known.key else None
+        if isinstance(cache_entry, CachedAnswer):
+            read = ReadResult(cache_entry, known.key, hit=True)
         else:
             read = await known.again_async() if known.again_async else known.again()
         if read.answer is None or read.answer.next:

@@ -162,12 +162,12 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
             return found
 
         async with single_permit(reader.list_gate):
-            first, whole = ({}, False) if named else await _first_items(reader)
+            first, complete = ({}, False) if named else await _first_items(reader)
             names = named.split(",") if named else list(first)
             current = await _current_sales(reader) if select else None
-            leading = current.items if current and not whole else ()
+            leading = current.items if current and not complete else ()
             report = None
-            if not named and not whole:
+            if not named and not complete:
                 # The response also has figures for `report.notable`: the best sellers, and the item
                 # whose sale starts next.
                 report = await report_on([*first, *leading])
@@ -178,7 +178,7 @@ def blueprint(dependencies: FrontendDependencies) -> Blueprint:
             # `read_figures` adds used items, which the first report may not cover.
             if report is None or views.keys() - report.items.keys():
                 report = await report_on(views)
-        sales = _document(report, views.values(), occupied, all_items=whole)
+        sales = _document(report, views.values(), occupied, all_items=complete)
         if current:
             sales.open_items = current.open_items
         return json_reply(sales, 200, NO_STORE)
