@@ -114,13 +114,11 @@ class OrderService(Prefetching):
         self._missed_entries = (1, 0)
         self._forwarding = Forwarding()
         self._lookups = OrderLookups(
-            *(
-                self._orders,
-                self.watch,
-                self._ledger_follower,
-                self._forwarding,
-                self._rows_observed,
-            ),
+            self._orders,
+            self.watch,
+            self._ledger_follower,
+            self._forwarding,
+            self._rows_observed,
             with_text=True,
         )
         self._submissions: Submissions = Submissions(

@@ -119,12 +119,8 @@ class Submissions:
         committing: Callable[[int], bool] = lambda _row: False,
         cluster_time: Callable[[float], int] = lambda _now: 0,
     ) -> None:
-        self._pending, self._orders, self._watch, self._ledger_follower = (
-            pending,
-            orders,
-            watch,
-            follower,
-        )
+        self._pending, self._orders, self._watch = pending, orders, watch
+        self._ledger_follower = follower
         self._next_number, self._leader_changed = next_number, leader_changed
         self._committing, self._cluster_time = committing, cluster_time
         self._open: dict[_Submission, None] = {}
