@@ -9,7 +9,7 @@ from emporium._cli.shared.console import Console
 from emporium._cli.shared.options import Commands
 from emporium._core.ops.version import VERSION
 
-_HEAD = f"""\
+_HEADER = f"""\
 .TH EMPORIUM 1 "" "Emporium {VERSION}" "User commands"
 .SH NAME
 emporium \\- a replicated inventory and order service
@@ -39,7 +39,7 @@ def _print(console: Console, commands: Commands) -> int:
 def page(parsers: dict[str, argparse.ArgumentParser]) -> str:
     """Return the manual page in man(7) format, with each command's help verbatim."""
     parts = [f".SS {name}\n.nf\n{_plain(one.format_help())}.fi" for name, one in parsers.items()]
-    return "\n".join([_HEAD, *parts])
+    return "\n".join([_HEADER, *parts])
 
 
 def _plain(text: str) -> str:

@@ -193,10 +193,10 @@ def _settings(
 
 def _notes(cache_mode: str, settings: dict[str, str], items: int) -> list[str]:
     """Warn if the cache is large enough that it never evicts an entry."""
-    copies = int(settings.get("CACHE_ITEMS", 0))
-    if cache_mode == "off" or not 0 < items <= copies:
+    capacity = int(settings.get("CACHE_ITEMS", 0))
+    if cache_mode == "off" or not 0 < items <= capacity:
         return []
-    return [f"The cache never evicts: its capacity is {copies} and there are {items} items."]
+    return [f"The cache never evicts: its capacity is {capacity} and there are {items} items."]
 
 
 def _items(

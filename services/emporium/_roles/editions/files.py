@@ -77,12 +77,12 @@ def items_as_lines(items: Iterable[InitialItem], decimals: int = 2) -> str:
     used if possible. A CSV table is written instead if an item has an attribute, such as a limit
     per customer, or text that must be escaped so that spreadsheets do not run it as a formula."""
     items = tuple(items)
-    later = in_use(items)
-    if not later and all(each.on_sale and not each.limit_per_customer for each in items):
+    extended = in_use(items)
+    if not extended and all(each.on_sale and not each.limit_per_customer for each in items):
         lines = "".join([f"{init_line(item, decimals)}\n" for item in items])
         if not has_formula(lines):
             return lines
-    columns = [each for each in ITEM_ATTRIBUTES if each.level < EXTENDED_LEVEL] + later
+    columns = [each for each in ITEM_ATTRIBUTES if each.level < EXTENDED_LEVEL] + extended
     header = ("id", "title", "topic", "price", "stock", *(each.name for each in columns))
     rows = (
         (

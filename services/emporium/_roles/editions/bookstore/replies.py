@@ -13,6 +13,6 @@ UNKNOWN: Final = "Unknown"
 
 def unknown(request_id: str) -> Reply:
     """The 503 response for a purchase whose outcome is unknown."""
-    later = documents.retry_after()
-    headers = {KEY_HEADER: request_id, "Retry-After": later, "Cache-Control": "no-store"}
+    retry_after = documents.retry_after()
+    headers = {KEY_HEADER: request_id, "Retry-After": retry_after, "Cache-Control": "no-store"}
     return json_reply({"result": UNKNOWN, "request_id": request_id}, 503, headers)

@@ -95,8 +95,8 @@ def with_lines(document: Any, sale: Sale) -> Any:
 
 
 def _stock_order(sale: Sale) -> object:
-    told = {"number": sale.number, "name": sale.item, "type": sale.side, "quantity": sale.quantity}
-    return {"data": told}
+    order = {"number": sale.number, "name": sale.item, "type": sale.side, "quantity": sale.quantity}
+    return {"data": order}
 
 
 def _missing(word: str, status: int = 0) -> dict[str, Reply]:

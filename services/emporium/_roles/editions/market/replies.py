@@ -22,9 +22,9 @@ from emporium._roles.editions.market.dialects import ORDER, Dialect, with_lines
 HTML: Final = ("Content-Type", "text/html; charset=utf-8")
 
 
-def reply(told: dialects.Reply, headers: Mapping[str, str] | None = None) -> Reply:
+def reply(dialect_reply: dialects.Reply, headers: Mapping[str, str] | None = None) -> Reply:
     """Convert a dialect's status and value to an uncacheable JSON response."""
-    status, value = told
+    status, value = dialect_reply
     return json_reply(value, status, {"Cache-Control": "no-store", **(headers or {})})
 
 

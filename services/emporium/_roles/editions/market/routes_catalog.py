@@ -64,10 +64,10 @@ def blueprint(dependencies: ReplicaDependencies, forms: Dialect) -> Blueprint:
         item, quantity = requests.item_name(given, forms.body_field), requests.quantity_of(given)
         key = request_ids.of_change(query, dependencies.limits)
         change = ChangeItem(item, None, sign * quantity, key)
-        told, _ = dependencies.replica.ask(change, dependencies.timeout_ms, key)
-        match told:
+        result, _ = dependencies.replica.ask(change, dependencies.timeout_ms, key)
+        match result:
             case ItemChanged() | ItemMissing():
-                audit.note("ok" if isinstance(told, ItemChanged) else "rejected")
+                audit.note("ok" if isinstance(result, ItemChanged) else "rejected")
                 try:
                     return get_item(item, {KEY_HEADER: key})
                 except errors.ServiceError as error:

@@ -33,7 +33,7 @@ def blueprint(dependencies: FrontendDependencies, forms: Dialect) -> Blueprint:
     _add_items(routes, dependencies, forms)
     _add_purchases(routes, dependencies, forms)
     _add_orders(routes, dependencies, forms)
-    _add_copies(routes, dependencies, forms)
+    _add_invalidation(routes, dependencies, forms)
 
     @routes.get("/leader")
     def show_leader() -> Response:
@@ -102,7 +102,9 @@ def _add_orders(routes: Blueprint, dependencies: FrontendDependencies, forms: Di
         return replies.order_found(forms, dependencies.limits, answer, shown)
 
 
-def _add_copies(routes: Blueprint, dependencies: FrontendDependencies, forms: Dialect) -> None:
+def _add_invalidation(
+    routes: Blueprint, dependencies: FrontendDependencies, forms: Dialect
+) -> None:
     """Add the cache invalidation routes: the stock bazaar's `/rm`, and the toy stores'
     `/invalidate`."""
 

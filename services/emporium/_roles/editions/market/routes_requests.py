@@ -27,7 +27,7 @@ MESSAGES: Final = (
 )
 """The HTTP routes that the course designs use between replicas."""
 LONGEST_NUMBER: Final = 18  # digits to parse; more than any order number has
-_WHOLE_NUMBER: Final = re.compile(r"-?[0-9]+")
+_INTEGER: Final = re.compile(r"-?[0-9]+")
 
 
 # --- requests ---
@@ -88,7 +88,7 @@ def order_number(given: Mapping[str, Any]) -> int:
     field, value = one_of(given, NUMBERS)
     if not value:
         raise errors.BadRequest(field, f"{field} is required")
-    if not _WHOLE_NUMBER.fullmatch(value):
+    if not _INTEGER.fullmatch(value):
         raise errors.BadRequest(field, f"{field} must be an integer")
     return min(int(value[:LONGEST_NUMBER]), LAST_NUMBER)
 

@@ -90,7 +90,7 @@ def could_be_one_number(left: str, right: str, places: int) -> bool:
     if not left or not (right[:1].isdigit() or right.startswith("-")):
         return False
     found = readings(f"{left},{right}")
-    return any(_is_whole(value.scaleb(places)) for value in found.values())
+    return any(_is_integer(value.scaleb(places)) for value in found.values())
 
 
 def check_one_currency(prices: Iterable[FileCell]) -> None:
@@ -128,7 +128,7 @@ def price_of(
     cents = _only(cell, values).scaleb(decimals)
     if rounds:
         cents = (cents + _FLOAT_NOISE).to_integral_value(ROUND_HALF_UP)
-    if not _is_whole(cents) or not 0 <= cents <= LARGEST_CENTS:
+    if not _is_integer(cents) or not 0 <= cents <= LARGEST_CENTS:
         unit = None if readings(cell.text) else _UNIT.fullmatch(cell.text)
         raise CellError(
             cell,
@@ -142,7 +142,7 @@ def stock_of(cell: FileCell, mark: str) -> int:
     """Parse a number of units. `mark` is the file's decimal mark, if known. Raises CellError."""
     if _PLAIN_STOCK.fullmatch(cell.text):
         return int(cell.text)
-    stock = _only(cell, set(filter(_is_whole, _candidates(cell, mark))))
+    stock = _only(cell, set(filter(_is_integer, _candidates(cell, mark))))
     if not 0 <= stock <= MOST_STOCK or AROUND.search(cell.text):
         raise CellError(cell, f"{cell.text[:40]!r} must be an integer from 0 to {MOST_STOCK}")
     return round(stock)
@@ -166,5 +166,5 @@ def _only(cell: FileCell, values: set[Decimal]) -> Decimal:
     return next(iter(values), Decimal(-1))
 
 
-def _is_whole(value: Decimal) -> bool:
+def _is_integer(value: Decimal) -> bool:
     return abs(value - round(value)) < _FLOAT_NOISE

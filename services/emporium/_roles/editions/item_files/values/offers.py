@@ -121,8 +121,8 @@ class Offers:
         if is_parent:
             draft = self.with_rules_of(product, draft)
         stock = draft.stock
-        says_so = not stock.text.isdigit() and word_of(stock.text) in _NO_STOCK
-        if cell := stock if says_so else self._status.find("sold out", row, row):
+        is_sold_out_text = not stock.text.isdigit() and word_of(stock.text) in _NO_STOCK
+        if cell := stock if is_sold_out_text else self._status.find("sold out", row, row):
             if sheet.options.stock or is_nonzero(stock.text):
                 cause = f"sold out according to {cell.column}, so the stock is 0"
                 sheet.report.warnings[cause].append(row.line)
