@@ -442,14 +442,14 @@ def read_run_file(path: Path) -> dict[str, Any] | None:
         return None
     content = store_files.convert_run_file(content)
     entries = content.get("processes")
-    whole = isinstance(content.get("plan"), dict) and isinstance(entries, dict)
+    valid = isinstance(content.get("plan"), dict) and isinstance(entries, dict)
     command = content.get("command")
-    whole = whole and isinstance(command, list) and all(isinstance(word, str) for word in command)
+    valid = valid and isinstance(command, list) and all(isinstance(word, str) for word in command)
     killed = content.get("killed")
-    whole = whole and isinstance(killed, list) and all(isinstance(name, str) for name in killed)
+    valid = valid and isinstance(killed, list) and all(isinstance(name, str) for name in killed)
     supervisor = content.get("supervisor")
     keys = [*(entries.values() if isinstance(entries, dict) else ()), *filter(None, [supervisor])]
-    if not whole or not all(_is_key(each) for each in keys):
+    if not valid or not all(_is_key(each) for each in keys):
         raise LocalError(f"{path} is corrupt: missing or invalid fields", REMOVE_HINT)
     return None if _is_copied(content, path) else content
 

@@ -35,7 +35,7 @@ from emporium._core.replication.snapshots.proofs import RowProof
 from emporium._tools.admin.archive.bases import Maintenance, Retention
 from emporium._tools.admin.archive.choice import Survey
 from emporium._tools.admin.archive.gap import Gap, gap_in_history
-from emporium._tools.admin.archive.layout import VERSION, BadObject, Header, History, Origin, Say
+from emporium._tools.admin.archive.layout import VERSION, BadObject, Header, History, Origin, Report
 from emporium._tools.admin.archive.markers import End, find_end, follow_end, mark
 from emporium._tools.admin.archive.proofs import proofs_before
 from emporium._tools.admin.archive.source import (
@@ -67,11 +67,14 @@ class _LevelTooLow(LocalError):
 
 
 class Archiver:
-    """Archives the store in `source`. `say` is called with a message whenever the archive's
+    """Archives the store in `source`. `notify` is called with a message whenever the archive's
     condition changes. One thread may call `maintain` while another calls `sync`."""
 
-    def __init__(self, source: Source, objects: Objects, retention: Retention, say: Say) -> None:
-        self._source, self._objects, self._retention, self._say = source, objects, retention, say
+    def __init__(
+        self, source: Source, objects: Objects, retention: Retention, notify: Report
+    ) -> None:
+        self._source, self._objects, self._retention = source, objects, retention
+        self._notify = notify
         self.history: History | None = None
         self.was_in_use = False  # whether this store has archived to the target before
         self.checks = 0  # number of successful maintenance runs
@@ -124,7 +127,7 @@ class Archiver:
         self._succeeded_at = time.monotonic()
         if self.history and self.history != self._announced:
             self._announced = self.history
-            self._say(f"up to date in {self._objects.url}, history {self.history.name}")
+            self._notify(f"up to date in {self._objects.url}, history {self.history.name}")
         return True
 
     def copy(self) -> bool:
@@ -144,7 +147,7 @@ class Archiver:
         try:
             return self._append(self.history, page)
         except OtherHistory as error:
-            self._say(f"{error}; that history is left as it is")
+            self._notify(f"{error}; that history is left as it is")
             self.history = self._switch(page, self.history.branch + 1)
             self._proofs = proofs_before(self.history)
             self._send_proofs()  # before the new branch is written, which may be slow or fail
@@ -218,7 +221,7 @@ class Archiver:
         replaced = mark(history, header, end._replace(latest=None) if self._is_stopping else end)
         if end.doubt and self._tip:
             self._failures += 1
-            self._say(f"{end.doubt}; it was written again")
+            self._notify(f"{end.doubt}; it was written again")
         try:
             self._objects.delete(replaced)
         except StorageError:
@@ -238,7 +241,7 @@ class Archiver:
             return
         if self._maintenance is None or self._maintenance.history != history:
             self._maintenance = Maintenance(
-                self._source, history, self._retention, self._say, self._damaged
+                self._source, history, self._retention, self._notify, self._damaged
             )
         if self._problems[_TARGET]:
             with self._doing(_TARGET):
@@ -389,9 +392,9 @@ class Archiver:
         if problem != self._problems[duty]:
             self._problems[duty] = problem
             if problem:
-                self._say("; ".join(filter(None, [problem, details])))
+                self._notify("; ".join(filter(None, [problem, details])))
             elif duty != _UPLOAD:
-                self._say(f"the problem with its {duty} is resolved")
+                self._notify(f"the problem with its {duty} is resolved")
 
 
 def _is_current(tip: Header, page: RowPage) -> bool:

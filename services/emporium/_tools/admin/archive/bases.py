@@ -25,8 +25,8 @@ from emporium._tools.admin.archive.layout import (
     Header,
     History,
     MissingObject,
+    Report,
     Run,
-    Say,
     encode,
     number_of,
 )
@@ -56,10 +56,15 @@ class Maintenance:
     message for each missing or corrupt object."""
 
     def __init__(
-        self, source: Source, history: History, retention: Retention, say: Say, damaged: Say
+        self,
+        source: Source,
+        history: History,
+        retention: Retention,
+        notify: Report,
+        damaged: Report,
     ) -> None:
         self._source, self.history, self._retention = source, history, retention
-        self._say, self._damaged = say, damaged
+        self._notify, self._damaged = notify, damaged
         self._read: dict[str, _Read] = {}  # by the key prefix of each run
         self._base = self._read_since = 0
         # When the last successful check began, in log time, which a clock reset does not move.
@@ -89,7 +94,7 @@ class Maintenance:
             if not run.latest() and (end := run.tip()):
                 run.objects.put(run.key(), encode(end, ()))
             if base not in complete:
-                self._say(f"base backup of {base:,} rows is complete")
+                self._notify(f"base backup of {base:,} rows is complete")
         if row := (yield from self._complete(history.ledger, tip, row, tip.last, self._damaged)):
             read_after(self._source, history, number_of(row), decode_row(row).chain)
         self.verified = now
@@ -98,7 +103,7 @@ class Maintenance:
             self._prune(max(old), tips)
 
     def _complete(
-        self, run: Run, tip: Header, previous: str, last: int, damaged: Say
+        self, run: Run, tip: Header, previous: str, last: int, damaged: Report
     ) -> Generator[None, None, str]:
         """Verify the rows after the row `previous` up to row number `last`, and rewrite missing or
         corrupt objects. Returns the text of the last verified row."""
@@ -166,4 +171,4 @@ class Maintenance:
             for run in older:
                 run.delete()
             ledger.objects.delete(map(ledger.key, superseded()))
-            self._say(f"deleted the objects that the base backup of {rows:,} rows supersedes")
+            self._notify(f"deleted the objects that the base backup of {rows:,} rows supersedes")

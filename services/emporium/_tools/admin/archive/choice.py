@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from emporium._core.contracts.rules.attribute_kinds import time_text
 from emporium._core.ops.config.archive_target import is_url
 from emporium._core.ops.terminal import plural
-from emporium._tools.admin.archive.layout import Header, History, Say
+from emporium._tools.admin.archive.layout import Header, History, Report
 from emporium._tools.admin.archive.markers import find_end
 from emporium._tools.admin.backup.object_store import Objects
 from emporium._tools.local.errors import LocalError
@@ -57,7 +57,7 @@ class Survey:
             "pass the target of `emporium up --archive`, and name any history with --history",
         )
 
-    def choose(self, name: str, until: int, warn: Say) -> str:
+    def choose(self, name: str, until: int, warn: Report) -> str:
         """Return the name of the history to restore: `name` if it is given, or else the store's
         history at the time `until` (0: at the end of the archive). Warns of each other history that
         is newer or has other rows. Raises NoChoice, and other kinds of LocalError."""
@@ -104,16 +104,16 @@ class Survey:
 
     def describe(self, name: str) -> str:
         """A one-line description that helps the operator to choose between histories."""
-        facts = []
+        details = []
         if tip := self.tips.get(name):
-            facts += [plural(tip.orders, "order"), f"began at {time_text(tip.origin.time)}"]
+            details += [plural(tip.orders, "order"), f"began at {time_text(tip.origin.time)}"]
             if tip.stamp:
-                facts.append(f"last change at {time_text(tip.stamp)}")
+                details.append(f"last change at {time_text(tip.stamp)}")
             if tip.is_partial:
-                facts.append(f"incomplete with {tip.last:,} of at least {tip.origin.rows:,} rows")
+                details.append(f"incomplete with {tip.last:,} of at least {tip.origin.rows:,} rows")
             else:
-                facts.append(f"complete until {time_text(tip.complete_until)}")
-        return f"{name}: {', '.join(filter(None, [*facts, self.doubts.get(name)]))}"
+                details.append(f"complete until {time_text(tip.complete_until)}")
+        return f"{name}: {', '.join(filter(None, [*details, self.doubts.get(name)]))}"
 
     def _current(self, until: int) -> tuple[str, str]:
         """Return the history that the store most likely had at the time `until`, and any reason to

@@ -31,29 +31,29 @@ class HttpsConnections:
         response's status and JSON body. Raises NotServing."""
         address = public.shifted(self._offset)
         try:
-            if line := self._idle.pop(address, None):
+            if connection := self._idle.pop(address, None):
                 # The server may have closed the idle connection; if so, open a new one below.
                 with contextlib.suppress(ConnectionError, ssl.SSLError):
-                    return self._exchange(address, line, path, token)
+                    return self._exchange(address, connection, path, token)
             context = self._ca.refresh()
-            line = HTTPSConnection(str(address), timeout=self._timeout_s, context=context)
+            connection = HTTPSConnection(str(address), timeout=self._timeout_s, context=context)
             with handshake():
-                line.connect()
-            return self._exchange(address, line, path, token)
+                connection.connect()
+            return self._exchange(address, connection, path, token)
         except (OSError, HTTPException, ValueError) as error:
             raise NotServing(f"The request to {address} failed: {error}") from None
 
     def _exchange(
-        self, address: Address, line: HTTPSConnection, path: str, token: str
+        self, address: Address, connection: HTTPSConnection, path: str, token: str
     ) -> tuple[int, dict[str, Any]]:
         with contextlib.ExitStack() as closing:
-            closing.callback(line.close)
-            response = exchange_json(line, "GET", path, token)
-            if line.sock and self._idle.setdefault(address, line) is line:
+            closing.callback(connection.close)
+            response = exchange_json(connection, "GET", path, token)
+            if connection.sock and self._idle.setdefault(address, connection) is connection:
                 closing.pop_all()
             return response
 
 
 def _close(idle: dict[Address, HTTPSConnection]) -> None:
-    for line in list(idle.values()):
-        line.close()
+    for connection in list(idle.values()):
+        connection.close()

@@ -40,7 +40,7 @@ _OBJECT: Final = re.compile(r"([0-9]{12})\.jsonl\.gz")
 _MARKER: Final = re.compile(r"[0-9]{12}-[0-9]{14}\.jsonl\.gz")
 _HISTORY: Final = re.compile(r"[0-9a-f]{16}-[0-9]+")
 
-Say = Callable[[str], object]
+Report = Callable[[str], object]
 
 
 class BadObject(LocalError):

@@ -12,7 +12,7 @@ from emporium._core.storage.row_table import Progress, RowsOfFile
 from emporium._tools.admin.archive import program
 from emporium._tools.admin.archive.bases import Retention
 from emporium._tools.admin.archive.gap import Gap, gap_in_history, gap_in_table
-from emporium._tools.admin.archive.layout import History, Say
+from emporium._tools.admin.archive.layout import History, Report
 from emporium._tools.admin.archive.markers import find_end
 from emporium._tools.admin.archive.proofs import place_proofs, read_ends
 from emporium._tools.admin.archive.source import CatalogLeader
@@ -29,7 +29,7 @@ from emporium._tools.local.launcher import KILL_WAIT_S, Launcher
 
 
 @contextlib.contextmanager
-def archiving(launcher: Launcher, like: str, say: Say) -> Iterator[None]:
+def archiving(launcher: Launcher, like: str, report: Report) -> Iterator[None]:
     """Run the archiver during a `with` block, if the store has an archive target.
 
     The frontends are stopped before the archiver, so that the archive gets their last orders.
@@ -52,11 +52,11 @@ def archiving(launcher: Launcher, like: str, say: Say) -> Iterator[None]:
         token = launcher.folder.token() or token  # the data directory may have been deleted
         return token
 
-    def report(line: str) -> None:
-        say(f"Archive: {line}")
+    def report_with_prefix(line: str) -> None:
+        report(f"Archive: {line}")
 
     def ended(line: str) -> None:
-        for write in (folder.archive_result_file.write_text, say):
+        for write in (folder.archive_result_file.write_text, report):
             with contextlib.suppress(OSError):
                 write(line)
 
@@ -66,7 +66,9 @@ def archiving(launcher: Launcher, like: str, say: Say) -> Iterator[None]:
         {"like": like, "settings": portable_settings(launcher.folder)},
     )
     retention = Retention(int(days), int(hours))
-    with program.archiving(source, target, retention, folder.archive_state_file, report, ended):
+    with program.archiving(
+        source, target, retention, folder.archive_state_file, report_with_prefix, ended
+    ):
         yield
         frontends = [key for name, key in launcher.keys().items() if name.startswith("frontend")]
         for key in frontends:
@@ -74,7 +76,7 @@ def archiving(launcher: Launcher, like: str, say: Say) -> Iterator[None]:
         processes.wait_gone(frontends, KILL_WAIT_S)
 
 
-def place_end(target: str, folder: StoreFolder, warn: Say) -> None:
+def place_end(target: str, folder: StoreFolder, warn: Report) -> None:
     """Write the number and hash of the last archived row to a stopped store's catalog replicas, so
     that they can detect that they lack it."""
     place_proofs(target, _catalogs(folder), warn)
@@ -85,7 +87,7 @@ def _catalogs(folder: StoreFolder) -> list[Path]:
 
 
 def find_missing(
-    target: str, folder: StoreFolder, say: Say, warn: Say, progress: Progress
+    target: str, folder: StoreFolder, report: Report, warn: Report, progress: Progress
 ) -> Comparison | None:
     """Compare a stopped store with its archive, and return the result if the store lacks committed
     changes. Nothing is written, because the store may belong to another user. Raises LocalError."""
@@ -93,7 +95,7 @@ def find_missing(
     if members.launcher or is_copy_without(folder, target):
         return None
     if not (ends := read_ends(target, _catalogs(folder), warn)):
-        say(f"No history of this store was read from {target}.")
+        report(f"No history of this store was read from {target}.")
         return None
     logs = read_groups(folder, members.names, progress, every_row=False)
     try:
@@ -105,10 +107,10 @@ def find_missing(
 
 
 def expect_current_data(
-    target: str, folder: StoreFolder, say: Say, warn: Say, progress: Progress
+    target: str, folder: StoreFolder, report: Report, warn: Report, progress: Progress
 ) -> None:
     """Raise LocalError if a stopped store lacks changes that its archive has."""
-    if found := find_missing(target, folder, say, warn, progress):
+    if found := find_missing(target, folder, report, warn, progress):
         problem = f"{folder.root}: {found.problems[NONE_MISSING]}"
         raise LocalError("\n  ".join([problem, *_gaps(target, found)]), found.advice)
 

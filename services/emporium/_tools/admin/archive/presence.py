@@ -9,7 +9,7 @@ from typing import Final
 from emporium._core.ops.config.archive_target import is_url
 from emporium._tools.admin.archive.archiver import IDLE_MARK_MS
 from emporium._tools.admin.archive.choice import Survey
-from emporium._tools.admin.archive.layout import Say
+from emporium._tools.admin.archive.layout import Report
 from emporium._tools.admin.backup.object_store import Objects
 from emporium._tools.local.errors import LocalError
 
@@ -19,13 +19,13 @@ _WATCH_S: Final = 2 * IDLE_MARK_MS // 1000
 _POLL_S: Final = 5
 
 
-def has_lost_store(objects: Objects, say: Say) -> bool:
+def has_lost_store(objects: Objects, report: Report) -> bool:
     """Whether the archive may hold a store that should be restored. False only if it is certain
     that no store has archived an order or item change there. Raises LocalError if the archive is
     unreachable, or if a store still writes to it."""
     survey = Survey(objects)
     if survey.tips:
-        say(f"Watching {objects.url} for {_WATCH_S} s, in case its store is still running.")
+        report(f"Watching {objects.url} for {_WATCH_S} s, in case its store is still running.")
         _expect_no_writer(survey)
     elif not (survey.doubts or is_url(objects.url)) and objects.get(MOUNTED) is None:
         raise LocalError(

@@ -20,7 +20,7 @@ from emporium._core.ops.config.token_files import token_to_send
 from emporium._core.ops.files import replace_file
 from emporium._tools.admin.archive.archiver import MAINTENANCE_S, Archiver
 from emporium._tools.admin.archive.bases import Retention
-from emporium._tools.admin.archive.layout import Say
+from emporium._tools.admin.archive.layout import Report
 from emporium._tools.admin.archive.source import CatalogLeader, Source
 from emporium._tools.admin.backup.object_store import open_target
 from emporium._tools.admin.ca_option import ADJACENT, add_ca_file, ca_file_of
@@ -40,15 +40,20 @@ archiver pods, which are failing too."""
 
 @contextlib.contextmanager
 def archiving(
-    source: Source, target: str, retention: Retention, state_file: Path | None, say: Say, ended: Say
+    source: Source,
+    target: str,
+    retention: Retention,
+    state_file: Path | None,
+    report: Report,
+    ended: Report,
 ) -> Iterator[None]:
     """Archive in the background during the `with` block, and once more at its end. `ended` is then
     called with a message that says whether the archive is complete. Raises LocalError."""
     started, stopping, verified = threading.Event(), threading.Event(), threading.Event()
 
-    def tell(line: str) -> None:
+    def try_report(line: str) -> None:
         with contextlib.suppress(OSError):  # a full or closed output must not stop the archive
-            say(line)
+            report(line)
 
     def follow() -> None:
         while not stopping.is_set():
@@ -65,7 +70,7 @@ def archiving(
             verified.set()
 
     with open_target(target) as objects:
-        archiver, state = Archiver(source, objects, retention, tell), _StateFile(state_file)
+        archiver, state = Archiver(source, objects, retention, try_report), _StateFile(state_file)
         archiver.was_in_use = state.target == objects.url
         follower = threading.Thread(target=follow, name="archive", daemon=True)
         checker = threading.Thread(target=_maintain, args=(archiver, stopping), daemon=True)
@@ -172,7 +177,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         )
 
 
-def run(given: argparse.Namespace, say: Say) -> int:
+def run(given: argparse.Namespace, report: Report) -> int:
     """Archive until a stop signal. Raises LocalError."""
     path = given.token_file or given.archive_token_file or ""
     try:
@@ -195,7 +200,7 @@ def run(given: argparse.Namespace, say: Say) -> int:
         contextlib.suppress(KeyboardInterrupt),
         stop_signals_interrupt(),
         archiving(
-            source, given.target, retention, state, lambda line: say(f"Archive: {line}"), say
+            source, given.target, retention, state, lambda line: report(f"Archive: {line}"), report
         ),
     ):
         while True:

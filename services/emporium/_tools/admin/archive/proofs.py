@@ -27,7 +27,7 @@ from emporium._core.storage.data_folder import locked
 from emporium._core.storage.proofs_file import write_proofs
 from emporium._core.storage.sqlite_access import connect_read_only
 from emporium._tools.admin.archive.choice import Survey
-from emporium._tools.admin.archive.layout import History, Say
+from emporium._tools.admin.archive.layout import History, Report
 from emporium._tools.admin.archive.markers import find_end
 from emporium._tools.admin.backup.object_store import Objects, open_target
 from emporium._tools.admin.inspect.missing_rows import Ends, proofs_in
@@ -44,7 +44,7 @@ def proofs_before(own: History) -> list[RowProof]:
     return _with_source(own.objects, _proofs(earlier))
 
 
-def place_proofs(target: str, directories: Sequence[Path], warn: Say) -> None:
+def place_proofs(target: str, directories: Sequence[Path], warn: Report) -> None:
     """Write a proof of the last archived row to the directories of stopped catalog replicas, so
     that their leader checks its ledger for that row before the first write. A failure is only a
     warning, because it must not prevent sales."""
@@ -56,7 +56,7 @@ def place_proofs(target: str, directories: Sequence[Path], warn: Say) -> None:
             warn(f"Warning: {path} was not compared with the archive: {error}")
 
 
-def read_ends(target: str, directories: Sequence[Path], warn: Say) -> Ends:
+def read_ends(target: str, directories: Sequence[Path], warn: Report) -> Ends:
     """Read the last row of each archived branch of these catalog replicas' groups. A replica whose
     group has no history is omitted. A failure is only a warning."""
     groups = {path: outline(path, connect_read_only).group for path in directories}

@@ -27,7 +27,7 @@ from emporium._core.storage.row_table import RowsOfFile
 from emporium._roles.catalog.state_machine import CatalogState
 from emporium._roles.order.state_machine import OrderState
 from emporium._tools.admin.archive.choice import Survey
-from emporium._tools.admin.archive.layout import BadObject, Header, History, Say
+from emporium._tools.admin.archive.layout import BadObject, Header, History, Report
 from emporium._tools.admin.archive.undone import undone_changes
 from emporium._tools.admin.backup.object_store import Objects
 from emporium._tools.admin.backup.store_backup import (
@@ -105,7 +105,7 @@ def _time(text: str) -> int:
 def read_archive(
     objects: Objects,
     scratch: Path,
-    warn: Say,
+    warn: Report,
     progress: Progress,
     *,
     until: int = 0,
@@ -126,7 +126,7 @@ def read_archive(
 
 
 def read_history(
-    survey: Survey, name: str, scratch: Path, warn: Say, progress: Progress, until: int
+    survey: Survey, name: str, scratch: Path, warn: Report, progress: Progress, until: int
 ) -> Restored:
     """Like `read_archive`, for the history `name`, which must be in `survey.tips`. Raises
     LocalError."""
@@ -217,7 +217,7 @@ def _pages(
     pages: Iterator[list[str]],
     tip: Header,
     until: int,
-    warn: Say,
+    warn: Report,
     progress: Progress,
     undone: list[str],
     later: IO[str],
@@ -277,7 +277,7 @@ def _drained(file: IO[str]) -> Iterator[list[str]]:
     file.truncate()
 
 
-def _all_pages(history: History, tip: Header, doubt: str, warn: Say) -> Iterator[list[str]]:
+def _all_pages(history: History, tip: Header, doubt: str, warn: Report) -> Iterator[list[str]]:
     """Yield all rows of a history in pages, from the newest base backup and the ledger after it.
     The rows of a bad object are taken from another base backup or from the ledger, if possible.
     Raises BadObject."""

@@ -135,8 +135,8 @@ def next_object(
         chain, characters = decode_row(rows[-1]).chain, characters + sum(map(len, page.rows))
         if tip.last + len(rows) == last:
             break
-        if characters >= OBJECT_CHARACTERS and (whole := _in_whole_entries(rows)):
-            del rows[whole:]
+        if characters >= OBJECT_CHARACTERS and (count := _rows_in_complete_entries(rows)):
+            del rows[count:]
             break
     end = decode_row(rows[-1])
     tip = replace(tip, last=end.number, chain=end.chain, orders=order_count(end), stamp=end.stamp)
@@ -144,7 +144,7 @@ def next_object(
     return header, [with_index(row, 0) for row in rows]
 
 
-def _in_whole_entries(rows: Sequence[str]) -> int:
+def _rows_in_complete_entries(rows: Sequence[str]) -> int:
     """Count the `rows`, without those of the last Raft log entry, which may have more rows on the
     next page.
 

@@ -50,8 +50,8 @@ def verify_archive(
         result, *flaws = _replay(survey, name, until * (name == chosen), progress)
         found = History(objects, name)
         bad = _bad_objects(found, progress, scan=every_object or bool(flaws) or not result.passed)
-        told = "".join(each.detail for each in (result, *flaws))
-        flaws += [_wrong(name, text) for text in islice(bad, MAX_NAMED) if text not in told]
+        reported = "".join(each.detail for each in (result, *flaws))
+        flaws += [_wrong(name, text) for text in islice(bad, MAX_NAMED) if text not in reported]
         findings += [result, *flaws[:MAX_NAMED]]
         if result.passed:
             restorable.add(name)

@@ -230,7 +230,7 @@ class Pods:
                     stdout=out or subprocess.PIPE,
                     stderr=subprocess.PIPE,
                 ) as process:
-                    output, told = wait_for_end(
+                    output, stderr = wait_for_end(
                         process,
                         source or out,
                         lambda size: self.progress(f"{about}: {size / 1e6:,.0f} MB"),
@@ -245,7 +245,7 @@ class Pods:
             ) from None
         if process.returncode:
             call = " ".join(words[:3])
-            raise LocalError(f"kubectl {call}: {messages.reason(told) or 'no output'}")
+            raise LocalError(f"kubectl {call}: {messages.reason(stderr) or 'no output'}")
         return (output or b"").decode()
 
 
@@ -313,8 +313,8 @@ def _unpack(stream: IO[bytes], folder: Path) -> None:
                 raise OSError(f"unexpected file {member.name!r} in the archive")
             (folder / parent).mkdir(exist_ok=True)
             with (folder / member.name).open("xb") as file:
-                while piece := content.read(1 << 20):
-                    file.write(piece)
+                while chunk := content.read(1 << 20):
+                    file.write(chunk)
 
 
 def waiting_pod(statefulset: dict[str, Any], number: int) -> dict[str, Any]:

@@ -198,7 +198,7 @@ def _protect(
         return
     hint = "nothing was changed; choose another file name, or delete the file first"
     try:
-        version = _head(path)["version"]
+        version = _read_header(path)["version"]
     except LocalError:
         raise LocalError(f"{path} exists and is not a readable Emporium backup", hint) from None
     with contextlib.suppress(JournalError, Unsupported, *MALFORMED):
@@ -354,7 +354,7 @@ def write_store_backup(path: Path, backup: StoreBackup, progress: Progress) -> N
 
 
 def _file_lines(backup: StoreBackup, progress: Progress) -> Iterator[str]:
-    head = {
+    header = {
         "format": FORMAT,
         "version": max(backup.order.version, backup.catalog.version),
         "edition": backup.edition,
@@ -365,35 +365,35 @@ def _file_lines(backup: StoreBackup, progress: Progress) -> Iterator[str]:
         **decimals_record(backup.price_decimals),
         "settings": backup.settings,
     }
-    yield json.dumps(head) + "\n"
+    yield json.dumps(header) + "\n"
     for role in ROLES:
         yield from backup.lines(role, progress)
 
 
 def read_store_backup(path: Path, progress: Progress) -> StoreBackup:
     """Read and verify a backup, every line of it. Raises LocalError."""
-    head = _head(path)
+    header = _read_header(path)
     progress(f"reading {path}")
     try:
-        replicas = {role: head["replicas"][role] for role in GROUPS}
-        if head["version"] in backups.VERSIONS:
+        replicas = {role: header["replicas"][role] for role in GROUPS}
+        if header["version"] in backups.VERSIONS:
             found = backups.read_parts(path)
             parts = {role: found[role][0] for role in ROLES}
             texts: RowTexts = lambda role: found[role][1]  # noqa: E731 - assigned in each branch
         else:
             parts, texts = _read_parts(path), lambda role: _texts_of(path, role)
-        preset = {name: str(head[name]) for name in PRESET if name in head}
+        preset = {name: str(header[name]) for name in PRESET if name in header}
         backup = StoreBackup(
-            checked_edition(path, head["edition"], preset),
-            _date(head["made"]),
+            checked_edition(path, header["edition"], preset),
+            _date(header["made"]),
             replicas,
             parts["order"],
             parts["catalog"],
-            checked_modes(dict(head.get("modes", {}))),
+            checked_modes(dict(header.get("modes", {}))),
             texts,
             preset,
-            dict(head.get("settings", {})),
-            price_decimals=decimals_in(head),
+            dict(header.get("settings", {})),
+            price_decimals=decimals_in(header),
         )
         if any(type(count) is not int or count not in GROUP_SIZES for count in replicas.values()):
             raise LocalError(
@@ -492,7 +492,7 @@ def _date(text: object) -> str:
     return text
 
 
-def _head(path: Path) -> dict[str, Any]:
+def _read_header(path: Path) -> dict[str, Any]:
     """Read a backup's header, which is the JSON object in its first line. In version 2, the whole
     file is one JSON object. Raises LocalError with an explanation if the file is not a supported
     backup."""

@@ -70,8 +70,8 @@ class Delivery:
                 causes[line] = unknown.cause(name, item.title, advice)
             elif has_capacity(before):
                 causes[line] = f"{name} has a capacity; see `emporium restock {name} {units}`"
-            elif units > (room := min(QUANTITY_LIMIT, MOST_STOCK - before.stock - before.held)):
-                causes[line] = f"{name} can get at most {room:,} units, not {units:,}"
+            elif units > (space := min(QUANTITY_LIMIT, MOST_STOCK - before.stock - before.held)):
+                causes[line] = f"{name} can get at most {space:,} units, not {units:,}"
             elif "stock" not in source.given:
                 plan.warnings["the row has no quantity"].append(line)
             elif name in writes:

@@ -50,16 +50,16 @@ class History:
     chain: str
 
     @staticmethod
-    def of(log: ReplicaLog, state: ReplayedState, *, whole: bool = False) -> History:
-        """Find the committed part of `state`. Pass `whole` for the log that the next leader would
-        adopt: all its entries then count, because that leader would commit them. Raises
+    def of(log: ReplicaLog, state: ReplayedState, *, all_entries: bool = False) -> History:
+        """Find the committed part of `state`. Pass `all_entries` for the log that the next leader
+        would adopt: all its entries then count, because that leader would commit them. Raises
         DamagedState."""
         ledger, commit, rows = state.sales, state.index, state.sales.length
         with reading(log.name):
             # All rows of an order replica are committed, because the catalog sends it only
             # committed rows. A catalog replica writes a row to its table only after applying the
             # entry, so the last stored row proves that its entry is committed.
-            if not whole and not isinstance(state.machine, OrderState):
+            if not all_entries and not isinstance(state.machine, OrderState):
                 commit, stored = _commit_index(log), min(log.table.last, rows)
                 if stored and log.table.text(stored) == ledger.rows.text(stored):
                     commit = max(commit, ledger.index_of(stored))

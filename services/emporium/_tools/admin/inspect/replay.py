@@ -310,9 +310,9 @@ def choose_log(role: str, logs: list[ReplicaLog]) -> ReplicaLog:
         if usable:
             voters = voters_at_end(max(usable, key=lambda log: log.last_position))
             size = len(voters)
-            whole = logs_of_voters(usable, voters)
-            if len(whole) >= majority(size):
-                return max(whole, key=lambda log: log.last_position)
+            voter_logs = logs_of_voters(usable, voters)
+            if len(voter_logs) >= majority(size):
+                return max(voter_logs, key=lambda log: log.last_position)
     require_access(logs)
     raise LocalError(
         f"no majority of the {size} {role} journals is intact and from the same group",

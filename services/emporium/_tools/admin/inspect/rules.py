@@ -32,8 +32,8 @@ def broken_rules(catalog: CatalogState | str, *, count_orders: bool = False) -> 
     read only with `count_orders`, to recount the units that orders occupy. A long list ends with
     the number of further problems."""
     if isinstance(catalog, str):
-        head, catalog = catalog, CatalogState()
-        catalog.load_without_sales(load_object(head))
+        snapshot, catalog = catalog, CatalogState()
+        catalog.load_without_sales(load_object(snapshot))
     problems = chain(_problems(catalog.inventory), miscounted(catalog) if count_orders else ())
     shown = list(islice(problems, _SHOWN))
     if more := sum(1 for _ in problems):

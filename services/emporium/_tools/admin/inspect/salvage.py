@@ -46,9 +46,9 @@ def _with_later_rows(state: ReplayedState, log: ReplicaLog) -> ReplayedState:
         record = unsupported.decode(entry.command) if entry.kind == COMMAND else None
         if isinstance(record, SetLevel):
             machine.level = max(machine.level, levels.checked(record.level))
-        for sale, text in rows_in(record) if isinstance(record, RecordRows | RecordSales) else ():
-            if machine.orders.fits(sale, text):
-                machine.orders.append(entry.index, sale, text)
-                machine.count_records([sale])
+        for row, text in rows_in(record) if isinstance(record, RecordRows | RecordSales) else ():
+            if machine.orders.fits(row, text):
+                machine.orders.append(entry.index, row, text)
+                machine.count_records([row])
         state = replace(state, index=entry.index, epoch=entry.epoch, chain=entry.chain)
     return state

@@ -25,11 +25,11 @@ from emporium._tools.local.errors import LocalError
 from emporium._tools.local.folder import StoreFolder
 from emporium.contracts.edition import Edition
 
-Say = Callable[[str], None]
+Report = Callable[[str], None]
 
 
 def check_store(
-    folder: StoreFolder, say: Say, progress: Progress, *, every_row: bool
+    folder: StoreFolder, report: Report, progress: Progress, *, every_row: bool
 ) -> list[Finding]:
     """Check the journals of a store that `up` created. The replicas' states come from their
     processes if all are running, and otherwise from a replay of the journals."""
@@ -48,13 +48,13 @@ def check_store(
     ]
     walked = "entry and sale" if every_row else "entry"
     if launcher and all(launcher.state(each.name) == "up" for each in replicas):
-        say(f"Checking every {walked} in each journal, and the state of the running replicas.")
+        report(f"Checking every {walked} in each journal, and the state of the running replicas.")
         findings += check_files(folder, logs, progress, compare=False)
         findings += compare_running(launcher, fetching)
         running = True
     else:
         reason = "some replicas are not running" if launcher else "the store is stopped"
-        say(
+        report(
             "Checking every row and the state of each restored replica (the store has not started)."
             if all(is_placed(folder, logs[role]) for role in GROUPS)
             else f"Checking every {walked} in each journal, and the replayed state ({reason})."
@@ -69,18 +69,18 @@ def check_store(
 
 
 def check_standalone(
-    folder: StandaloneFolder, say: Say, progress: Progress, *, every_row: bool
+    folder: StandaloneFolder, report: Report, progress: Progress, *, every_row: bool
 ) -> list[Finding]:
     """Check replicas that were started by hand, using only their files."""
     names = {role: folder.names(role) for role in GROUPS}
     logs = read_groups(folder, names, progress, every_row=every_row)
     walked = "entry and sale" if every_row else "entry"
     if folder.single:
-        say(f"Checking every {walked} in one journal. Replicas are not compared.")
+        report(f"Checking every {walked} in one journal. Replicas are not compared.")
         return check_files(folder, logs, progress, compare=False)
-    say(f"Checking every {walked} in each journal in {folder.root}, and the replayed state.")
+    report(f"Checking every {walked} in each journal in {folder.root}, and the replayed state.")
     if not all(exists(path) for path in folder.directories.values()):
-        say("If some replicas are stored elsewhere, check each separately with --data.")
+        report("If some replicas are stored elsewhere, check each separately with --data.")
     findings = check_files(folder, logs, progress, compare=True)
     findings += history_findings(folder, logs)
     file = edition_named(folder.edition).orders_table.file

@@ -65,9 +65,12 @@ def survey_group(
         histories = list(replayable(role, newest))
         return GroupSurvey(histories, evidence, overruled(logs, []), error, tuple(sorted(old)))
     members = [log for log in logs if log.contents and log.report.group == group]
-    head = max(members, key=lambda log: log.last_position)
-    others = [log for log in (*members, *evidence) if not includes(head, log)]
-    histories = [History.of(head, salvage(role, head), whole=True), *replayable(role, others)]
+    latest = max(members, key=lambda log: log.last_position)
+    others = [log for log in (*members, *evidence) if not includes(latest, log)]
+    histories = [
+        History.of(latest, salvage(role, latest), all_entries=True),
+        *replayable(role, others),
+    ]
     outsiders = tuple(log.name for log in logs if log.report.group not in ("", group))
     return GroupSurvey(histories, evidence, overruled(logs, members), None, outsiders)
 

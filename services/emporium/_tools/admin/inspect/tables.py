@@ -80,7 +80,7 @@ def _state_of(folder: StoreFolder, name: str) -> ReplayedState:
     evidence.sort(key=lambda each: each.last_position, reverse=True)
     histories = list(replayable(role, evidence))
     if not histories or (log.contents and log.report.group):
-        histories.insert(0, History.of(log, salvage(role, log), whole=True))
+        histories.insert(0, History.of(log, salvage(role, log), all_entries=True))
     return most_complete(histories).state
 
 
@@ -117,14 +117,14 @@ def _items(catalog: CatalogState, edition: Edition, like: str, decimals: int) ->
     if not (implied and number_of(like) in DESIGNS_WITH_ITEM_FILES):
         added = tuple(column for column in TEXT_COLUMNS if column not in table.columns)
         table = replace(table, columns=table.columns + added)
-    extended = edition.name == SHOP or any(
+    has_sale_columns = edition.name == SHOP or any(
         item.held or item.limit_per_customer or not item.on_sale for item in items
     )
-    if extended:
+    if has_sale_columns:
         table = replace(table, columns=tuple(dict.fromkeys(table.columns + SALE_COLUMNS)))
-    later = tuple(each.name for each in in_use(items) if each.name not in table.columns)
-    table = replace(table, columns=table.columns + later)
-    if "title" in table.columns and (extended or table.file == "catalog.csv"):
+    extended = tuple(each.name for each in in_use(items) if each.name not in table.columns)
+    table = replace(table, columns=table.columns + extended)
+    if "title" in table.columns and (has_sale_columns or table.file == "catalog.csv"):
         # Record the exported values, so that an import can tell which cells were edited. Other item
         # files omit this column, to keep the layout of a course design's database.
         table = replace(table, columns=(*table.columns, RECORD_COLUMN))
@@ -141,14 +141,15 @@ def _items(catalog: CatalogState, edition: Edition, like: str, decimals: int) ->
 def _orders(
     name: str, history: OrderHistory, table: Table, progress: Progress, decimals: int
 ) -> Iterator[str]:
-    later = history.attributes_in_use() if table is DETAILS else []
-    added = (*(each.name for each in later), *TIME_COLUMNS) if table is DETAILS else ()
+    extended = history.attributes_in_use() if table is DETAILS else []
+    added = (*(each.name for each in extended), *TIME_COLUMNS) if table is DETAILS else ()
     header = replace(table, columns=table.columns + added).header
     yield BOM + header if table is DETAILS and not history.is_ascii else header
     with _reading(name, progress):
         if table is DETAILS:
             yield from (
-                detail_lines(page, later, decimals, times=history.times) for page in history.pages()
+                detail_lines(page, extended, decimals, times=history.times)
+                for page in history.pages()
             )
         else:
             pages = history.confirmed_sales()
@@ -157,11 +158,18 @@ def _orders(
 
 def write_orders(path: Path, history: OrderHistory, numbers: Container[int], decimals: int) -> None:
     """Write the details of these orders, with their idempotency keys. Raises LocalError."""
-    later = history.attributes_in_use()
-    columns = (*DETAILS.columns, *(each.name for each in later), "idempotency_key", *TIME_COLUMNS)
+    extended = history.attributes_in_use()
+    columns = (
+        *DETAILS.columns,
+        *(each.name for each in extended),
+        "idempotency_key",
+        *TIME_COLUMNS,
+    )
     header = ("" if history.is_ascii else BOM) + replace(DETAILS, columns=columns).header
     pages = ([each for each in page if each.number in numbers] for page in history.pages())
-    lines = (detail_lines(page, later, decimals, keys=True, times=history.times) for page in pages)
+    lines = (
+        detail_lines(page, extended, decimals, keys=True, times=history.times) for page in pages
+    )
     write_file(path, chain([header], lines), private=True)
 
 

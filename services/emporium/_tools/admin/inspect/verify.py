@@ -264,17 +264,17 @@ def compare_journals(role: str, logs: list[ReplicaLog]) -> list[Finding]:
     """Check that the intact journals, replayed up to their last common entry, give the same state.
     A journal whose snapshot is after that entry cannot reproduce the state at that entry. For such
     a journal, the check is only that its ledger begins with the rows of the common state."""
-    whole = [log for log in logs if log.contents is not None and log.report.group]
+    intact = [log for log in logs if log.contents is not None and log.report.group]
     name = f"{role} journals agree"
-    if not whole:
+    if not intact:
         return [Finding(name, passed=False, detail="no usable journal to compare")]
-    if len({log.report.group for log in whole}) > 1:
+    if len({log.report.group for log in intact}) > 1:
         return [Finding(name, passed=False, detail="the journals belong to different groups")]
-    common = common_index(whole)
+    common = common_index(intact)
     try:
-        reaching = [log for log in whole if log.report.snapshot_index <= common]
+        reaching = [log for log in intact if log.report.snapshot_index <= common]
         states = {log.name: replay(role, log, common) for log in reaching}
-        ahead = {log.name: replay(role, log) for log in whole if log not in reaching}
+        ahead = {log.name: replay(role, log) for log in intact if log not in reaching}
         first = next(iter(states.values()))
         sales = first.sales
         wrong = [n for n, s in states.items() if (s.chain, s.digest) != (first.chain, first.digest)]
@@ -283,9 +283,9 @@ def compare_journals(role: str, logs: list[ReplicaLog]) -> list[Finding]:
         return [Finding(name, passed=False, detail=str(error))]
     detail = f"{len(states)} replayed up to entry {common}, {plural(sales.orders, 'sale')}"
     if wrong:
-        detail = f"{', '.join(wrong)} and {whole[0].name} differ at entry {common}"
+        detail = f"{', '.join(wrong)} and {intact[0].name} differ at entry {common}"
     findings = [Finding(name, not wrong, detail)]
-    return findings + [_tail(log, common) for log in whole if log.report.last_index > common]
+    return findings + [_tail(log, common) for log in intact if log.report.last_index > common]
 
 
 def common_index(logs: list[ReplicaLog]) -> int:

@@ -15,26 +15,26 @@ from emporium._tools.local.readiness import status_of, wait_until_serves
 
 SERVES_S = 60.0
 
-Say = Callable[[str], None]
+Report = Callable[[str], None]
 
 
-def start_and_wait(launcher: Launcher, names: list[str], say: Say) -> None:
+def start_and_wait(launcher: Launcher, names: list[str], report: Report) -> None:
     """Start these processes, and wait until each of them serves."""
     keys = {name: launcher.start(name) for name in names}
     for name, key in keys.items():
-        wait_until_serves(launcher, name, SERVES_S, say)
-        say(f"{name} (pid {key.pid}) is ready")
+        wait_until_serves(launcher, name, SERVES_S, report)
+        report(f"{name} (pid {key.pid}) is ready")
 
 
-def rolling_restart(launcher: Launcher, names: list[str], say: Say, warn: Say) -> None:
+def rolling_restart(launcher: Launcher, names: list[str], report: Report, warn: Report) -> None:
     """Restart the processes that are not serving. Then restart the others one at a time, each only
     once its peers are ready."""
     _check_can_start(launcher, names)
     serving = [name for name in names if _serves(launcher, name)]
-    _restart(launcher, [name for name in names if name not in serving], say)
+    _restart(launcher, [name for name in names if name not in serving], report)
     for name in serving:
-        _require_peers(launcher, name, say, warn)
-        _restart(launcher, [name], say)
+        _require_peers(launcher, name, report, warn)
+        _restart(launcher, [name], report)
 
 
 def _check_can_start(launcher: Launcher, names: list[str]) -> None:
@@ -51,15 +51,15 @@ def _serves(launcher: Launcher, name: str) -> bool:
     return status is not None and bool(status.get("serving", True))
 
 
-def _restart(launcher: Launcher, names: list[str], say: Say) -> None:
+def _restart(launcher: Launcher, names: list[str], report: Report) -> None:
     for name in names:
         running = launcher.state(name) != "dead"
         if running and wait_gone([launcher.kill(name, signal.SIGTERM)], GRACE_S):
             launcher.kill(name)
-    start_and_wait(launcher, names, say)
+    start_and_wait(launcher, names, report)
 
 
-def _require_peers(launcher: Launcher, name: str, say: Say, warn: Say) -> None:
+def _require_peers(launcher: Launcher, name: str, report: Report, warn: Report) -> None:
     role = launcher.plan.endpoint(name).role
     peers = [peer for peer in launcher.plan.of(role) if peer.name != name]
     if not peers and role != "cache":
@@ -70,7 +70,7 @@ def _require_peers(launcher: Launcher, name: str, say: Say, warn: Say) -> None:
                 f"{name} was not restarted, because {peer.name} is {state}",
                 f"start or resume {peer.name} first",
             )
-        wait_until_serves(launcher, peer.name, SERVES_S, say)
+        wait_until_serves(launcher, peer.name, SERVES_S, report)
 
 
 def stop_supervisor(launcher: Launcher, supervisor: processes.ProcessKey) -> None:

@@ -88,7 +88,9 @@ class Remains:
     def histories(self) -> list[History]:
         """Every state that a new group may start from, the preferred one first."""
         found = [
-            History.of(each.log, each.state, whole=self.placed or (self.electable and not rank))
+            History.of(
+                each.log, each.state, all_entries=self.placed or (self.electable and not rank)
+            )
             for rank, each in enumerate(self.states)
         ]
         found += self.evidence
