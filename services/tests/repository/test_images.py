@@ -56,8 +56,7 @@ def target(name: str) -> str:
 
 def copied(role: str) -> set[str]:
     """The modules that an image holds."""
-    places = re.findall(r"services/(emporium/\S*?)(?:/)?(?=\s)", target(f"{role}-code"))
-    sources = {place for place in places if f"/services/{place}" not in place}
+    sources = re.findall(r"(?m)^COPY services/(emporium/\S*?)/? ", target(f"{role}-code"))
     found = set()
     for module in repository.package_modules():
         path = module.path.relative_to(repository.SERVICES).as_posix()

@@ -11,6 +11,7 @@ from emporium._core.contracts.messages.events import Part
 from emporium._core.replication.wire import Record
 from emporium.compat.aliases import MODULES
 from emporium.compat.renames import NAMES
+from emporium.compat.roots import current_path, is_released
 from tests.support import repository
 from tests.support.repository import modules, package_modules, refuse, shown
 
@@ -18,7 +19,6 @@ ROLES = ("catalog", "order", "cache", "frontend")
 ENTRY_POINTS = re.compile(
     r"(.*\.)?(__init__|__main__|conftest|wsgi)|.*\.test_[a-z0-9_]+"
     r"|emporium\._cli\.commands\.[\w.]+"  # loaded by name from the command table
-    r"|emporium\._core\.http\.serve"  # started under its documented path, as are the jobs
     rf"|emporium\._roles\.editions\.[a-z0-9_]+\.routes_({'|'.join(ROLES)})"
 )
 # These programs also run against earlier releases, or test the released paths.
@@ -69,6 +69,8 @@ def test_no_file_is_dead() -> None:
     }
     places = [text for path, text in repository.texts() if starts_programs(path.name, path.suffix)]
     imported |= {name for text in places for name in re.findall(r"emporium(?:\.\w+)+", text)}
+    paths = (name.removeprefix("emporium.") for name in imported)
+    imported |= {f"emporium.{current_path(path)}" for path in paths if is_released(path)}
     refuse(
         (
             shown(module.path)
