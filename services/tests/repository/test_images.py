@@ -3,9 +3,11 @@ Dockerfile gives the same image for the same commit, and another for another."""
 
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 import sys
+import threading
 import tomllib
 from dataclasses import replace
 from pathlib import Path
@@ -258,6 +260,26 @@ def test_an_interrupt_ends_parallel_builds(tmp_path: Path) -> None:
         with _parallel.pool() as pool:
             builds.append(pool.submit(run, ["sh", "-c", "touch began; sleep 60"], 90, cwd=tmp_path))
             eventually((tmp_path / "began").exists, "the build begins")
+            raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        interrupted()
+    assert isinstance(builds[0].exception(), ToolError)
+
+
+def test_a_build_that_starts_after_an_interrupt_is_ended_too() -> None:
+    began, builds = threading.Event(), []
+
+    def build() -> None:
+        began.set()
+        with contextlib.suppress(ToolError):
+            run(["sleep", "60"], 90)
+        run(["sleep", "60"], 90)
+
+    def interrupted() -> None:
+        with _parallel.pool() as pool:
+            builds.append(pool.submit(build))
+            assert began.wait(60)
             raise KeyboardInterrupt
 
     with pytest.raises(KeyboardInterrupt):
