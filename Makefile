@@ -115,7 +115,7 @@ bench: $(READY) ## Measure failover and throughput; plots go to output/
 
 .PHONY: bench-shop
 bench-shop: $(READY) ## Send 1,000,000 visitors through the example shop's page (needs nginx)
-	@$(RUN) -m emporium._lab.bench.page_rush docs/ticket_sale $(ARGS)
+	@cd services && ../$(RUN) -m tests.benchmarks.page_rush ../docs/ticket_sale $(ARGS)
 
 .PHONY: bench-routes
 bench-routes: $(READY) ## Compare the designs' purchase routes with /v1/orders (needs wrk)

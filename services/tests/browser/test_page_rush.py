@@ -4,10 +4,10 @@ import sys
 
 import pytest
 
-from emporium._lab.bench.page_rush import sale
-from emporium._lab.bench.page_rush.servers import NGINX
-from emporium._lab.bench.page_rush.visitors import Arrivals
 from emporium._lab.workload.crowd import Size
+from tests.benchmarks.page_rush import sale
+from tests.benchmarks.page_rush.servers import NGINX
+from tests.benchmarks.page_rush.visitors import Arrivals
 from tests.support.processes.ticket_shop import EXAMPLES
 
 

@@ -10,9 +10,9 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from emporium._lab.bench.page_rush.servers import NGINX
-from emporium._lab.bench.page_rush.servers import nginx as serve
 from emporium._tools.local import ports
+from tests.benchmarks.page_rush.servers import NGINX
+from tests.benchmarks.page_rush.servers import nginx as serve
 from tests.browser import browsing
 from tests.browser.browsing import BUY, LIVE, Browser, ordered, says
 from tests.browser.running_store import SMALL, RunningStore

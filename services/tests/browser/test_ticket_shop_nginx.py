@@ -15,8 +15,8 @@ import psutil
 import pytest
 import requests
 
-from emporium._lab.bench.page_rush.servers import NGINX, shop_behind_nginx
 from emporium.testing import TemporaryStore
+from tests.benchmarks.page_rush.servers import NGINX, shop_behind_nginx
 from tests.browser.browsing import PHONE, picture
 from tests.support.processes.ticket_shop import EXAMPLES, TicketShop
 from tests.support.waiting import eventually

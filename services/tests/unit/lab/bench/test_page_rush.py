@@ -4,9 +4,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from emporium._lab.bench.page_rush.checks import promptness, wrong_outcomes, wrong_payments
-from emporium._lab.bench.page_rush.slow_stripe import RateLimits
-from emporium._lab.bench.page_rush.visitors import Buyer
+from tests.benchmarks.page_rush.checks import promptness, wrong_outcomes, wrong_payments
+from tests.benchmarks.page_rush.slow_stripe import RateLimits
+from tests.benchmarks.page_rush.visitors import Buyer
 
 
 def order(state="confirmed", number=1):

@@ -8,9 +8,6 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from emporium._lab.bench.page_rush import sale
-from emporium._lab.bench.page_rush.servers import NGINX
-from emporium._lab.bench.page_rush.visitors import Arrivals
 from emporium._lab.bench.rush import rush
 from emporium._lab.bench.systems_under_test import machine_line
 from emporium._lab.cluster.port import DeadlinePassedError, FaultInjectionError
@@ -18,6 +15,9 @@ from emporium._tools.admin.inspect.findings import Finding
 from emporium._tools.local.errors import LocalError
 from emporium._tools.local.interrupts import stop_signals_interrupt
 from emporium.client.http_client import StoreError
+from tests.benchmarks.page_rush import sale
+from tests.benchmarks.page_rush.servers import NGINX
+from tests.benchmarks.page_rush.visitors import Arrivals
 
 MIN_VIEWS_PER_S = 500  # below this rate, nginx closes the idle connections
 

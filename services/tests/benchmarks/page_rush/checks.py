@@ -7,9 +7,9 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from emporium._core.contracts.messages.events import CONFIRMED
-from emporium._lab.bench.page_rush.visitors import Buyer
 from emporium._tools.admin.inspect.findings import Finding
 from emporium.client.http_client import Order
+from tests.benchmarks.page_rush.visitors import Buyer
 
 PROMPT_S: Final = 2
 PROMPT_PERCENT: Final = 95

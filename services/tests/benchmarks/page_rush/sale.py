@@ -11,10 +11,6 @@ from typing import Any, Final
 from emporium._core.ops.config.token_files import token_to_send
 from emporium._lab.bench.cpu_time import tree_ms
 from emporium._lab.bench.faults.lasting_faults import wait_for_failback
-from emporium._lab.bench.page_rush.checks import Objects, promptness, wrong_outcomes, wrong_payments
-from emporium._lab.bench.page_rush.servers import GUNICORN, HOST, serving, shop_behind_nginx
-from emporium._lab.bench.page_rush.slow_stripe import create_app
-from emporium._lab.bench.page_rush.visitors import Arrivals, Visitors
 from emporium._lab.bench.rush.rush import other_items
 from emporium._lab.bench.rush.rush_checks import check_sale, finding
 from emporium._lab.bench.rush.rush_sale import KILL_AT, READ_S, Progress, Sale, require_open_files
@@ -26,6 +22,10 @@ from emporium._tools.local.layout import DEFAULT_COUNTS
 from emporium._tools.local.ports import free_base
 from emporium.client.addresses import direct_request
 from emporium.client.http_client import Client
+from tests.benchmarks.page_rush.checks import Objects, promptness, wrong_outcomes, wrong_payments
+from tests.benchmarks.page_rush.servers import GUNICORN, HOST, serving, shop_behind_nginx
+from tests.benchmarks.page_rush.slow_stripe import create_app
+from tests.benchmarks.page_rush.visitors import Arrivals, Visitors
 
 PRIVATE: Final = (("PRIVATE", "true"),)
 FAKE_APP: Final = f"{create_app.__module__}:create_app()"
