@@ -200,7 +200,19 @@ def _counts(roles: dict[int, str], directory: Path) -> Counter[tuple[str, str]]:
                 raise LocalError(f"process {pid} ({role}) did not report its calls")
             time.sleep(0.01)
         for (file, function), count in json.loads(path.read_bytes()):
-            module = re.sub(r".*/(emporium|site-packages|python3\.\d+)/", "", file)
-            counts[role, f"{module}:{function}"] += count
+            counts[role, f"{file_label(file)}:{function}"] += count
         path.unlink()
     return counts
+
+
+def file_label(file: str) -> str:
+    """Shorten the path of a source file. Emporium's own files become PACKAGE/FILE, without roots,
+    subpackages and leading underscores, because those differ between the compared commits."""
+    found = re.fullmatch(r".*/(emporium|site-packages|python3\.\d+)/(.*)", file)
+    if not found:
+        return file
+    if found[1] != "emporium":
+        return found[2]
+    below_root = re.sub(r"^_(roles|core|tools)/", "", found[2])
+    *packages, name = (re.sub(r"^_(?!_)", "", part) for part in below_root.split("/"))
+    return "/".join([*packages[:1], name])
