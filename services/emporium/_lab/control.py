@@ -48,7 +48,7 @@ class Control:
 
     def __init__(self, launcher: Launcher) -> None:
         self.load = LoadProcess(launcher)
-        self.lessons = LessonPlayer(launcher, self.load, self._tell)
+        self.lessons = LessonPlayer(launcher, self.load, self._report_change)
         self._launcher = launcher
         self._changed = threading.Condition()
         self._reader = EventReader(launcher.folder.events_file)
@@ -73,7 +73,7 @@ class Control:
                 self._number += 1
                 self._changed.notify_all()
 
-    def _tell(self) -> None:
+    def _report_change(self) -> None:
         """Advance the state's version and wake waiting requests, after a lesson step changed."""
         with self._changed:
             self._number += 1

@@ -27,16 +27,14 @@ def sell(shop: Client) -> int:
     shop.create_item("hall", title="Main hall", capacity=2000)
     for item, (title, price, quota) in TICKETS.items():
         shop.create_item(item, title=title, price=price, capacity=quota, uses={"hall": 1})
-    chance, began = random.Random(1), time.monotonic()
+    rng, began = random.Random(1), time.monotonic()
     for second in range(SECONDS):
         rate = 5 + 36 * min(second + 1, 4) / 4 * math.exp(-second / 14)
-        for _ in range(round(rate * chance.uniform(0.8, 1.2))):
-            item = chance.choices(list(TICKETS), (6, 3, 1))[0]
-            customer, quantity = f"c-{chance.getrandbits(16):04x}", chance.choice((1, 1, 2, 2, 4))
+        for _ in range(round(rate * rng.uniform(0.8, 1.2))):
+            item = rng.choices(list(TICKETS), (6, 3, 1))[0]
+            customer, quantity = f"c-{rng.getrandbits(16):04x}", rng.choice((1, 1, 2, 2, 4))
             held = shop.place_order({item: quantity}, customer=customer, hold_seconds=2400)
-            if isinstance(held, Order) and (luck := chance.random()) < 0.9 + 0.1 * (
-                item == "early"
-            ):
+            if isinstance(held, Order) and (luck := rng.random()) < 0.9 + 0.1 * (item == "early"):
                 (shop.confirm if luck > 0.04 else shop.cancel)(held.number, held.request_id)
         time.sleep(max(0, began + second + 1 - time.monotonic()))  # noqa: TID251 - sets the pace
     paid = shop.place_order({"regular": 2, "student": 1}, customer="c-7f3a", hold_seconds=2400)

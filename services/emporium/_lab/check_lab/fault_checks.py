@@ -181,7 +181,7 @@ class FaultChecks:
                 answered.release()
 
         with concurrently(buy, BUYERS, times=2):
-            for _ in range(self._shopper.chance.randint(1, BUYERS - 1)):
+            for _ in range(self._shopper.rng.randint(1, BUYERS - 1)):
                 answered.acquire()
             yield
 

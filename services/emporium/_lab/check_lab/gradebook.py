@@ -50,7 +50,7 @@ class Gradebook:
 
     def __init__(self, names: Sequence[str], repeat: int, output: Path, rules: str) -> None:
         self._repeat, self._output = repeat, output
-        self._facts = report.origin() | {"rules": report.one_line(rules), "repeat": repeat}
+        self._metadata = report.origin() | {"rules": report.one_line(rules), "repeat": repeat}
         # The requirements that no run has verified, so the grader must look for them in the source.
         self._to_read: list[str] = []
         self._rows: list[dict[str, Any]] = [
@@ -87,7 +87,7 @@ class Gradebook:
         verdict = report.worst([each["verdict"] for each in self._rows])
         return {
             "verdict": verdict,
-            **self._facts,
+            **self._metadata,
             "to_read": self._to_read,
             "submissions": self._rows,
         }
@@ -105,10 +105,10 @@ class Gradebook:
             for index, row in enumerate(self._rows)
         ]
         verdicts = [each["verdict"] for each in self._rows]
-        rules = self._facts["rules"] or "none, so each file sets its own allowances"
+        rules = self._metadata["rules"] or "none, so each file sets its own allowances"
         sections = [_section(index, row) for index, row in enumerate(self._rows)]
         overview: list[Block] = [
-            Paragraph("{date}, Emporium {version}. Rules: ".format_map(self._facts) + rules),
+            Paragraph("{date}, Emporium {version}. Rules: ".format_map(self._metadata) + rules),
             DataTable(("Submission", "Verdict", "Runs passed", "Failures by check"), rows),
             report.headline(report.worst(verdicts), verdicts),
         ]

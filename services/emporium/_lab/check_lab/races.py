@@ -114,9 +114,9 @@ def _varied_purchases(shopper: Shopper, left: dict[Item, int]) -> list[Trade]:
     stock updates."""
     items, trades = sorted(left, key=lambda item: left[item])[-3:], list[Trade]()
     for _ in range(BUYERS):
-        quantity = min(shopper.chance.choice((1, 1, 2)), shopper.lab.api.largest_order)
+        quantity = min(shopper.rng.choice((1, 1, 2)), shopper.lab.api.largest_order)
         if stocked := [item for item in items if left[item] > quantity]:
-            (item,) = shopper.chance.choices(stocked, [left[each] for each in stocked])
+            (item,) = shopper.rng.choices(stocked, [left[each] for each in stocked])
             left[item] -= quantity
             trades.append((item, quantity, BUY))
     return trades

@@ -62,7 +62,7 @@ class Rules:
             lab = lab_file.parse(
                 own | self._table | {"api": kept | self._table.get("api", {})}, path
             )
-            self._require_whole_lab(lab, path.parent)
+            self._require_complete_lab(lab, path.parent)
         ignored = [key for key in _differing(table, lab) if key not in _STARTUP]
         ignored += [f"api.{key}" for key in _differing(api, lab.api)]
         unusual = [f"api.{key}" for key in _differing(api, self._usual.api)]
@@ -86,7 +86,7 @@ class Rules:
             "rejected": self._books,
         }.get(key, True)
 
-    def _require_whole_lab(self, lab: Lab, directory: Path) -> None:
+    def _require_complete_lab(self, lab: Lab, directory: Path) -> None:
         for role, count in self._counts.items():
             if (found := len(lab.names(role))) < count:
                 raise ValueError(

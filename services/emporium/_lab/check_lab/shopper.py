@@ -88,7 +88,7 @@ class Shopper:
     def __init__(self, lab: Lab, seed: int, progress: Callable[[str], None]) -> None:
         self.lab, self._progress = lab, progress
         self.client = CourseClient(lab)
-        self.chance = random.Random(seed)
+        self.rng = random.Random(seed)
         self.accounts: dict[Item, StockAccount] = {}
         self.orders: dict[str, Call] = {}  # acknowledged purchases, by number
         self.concurrent: list[Call] = []  # purchases that succeeded concurrently with others
@@ -132,7 +132,7 @@ class Shopper:
         while True:
             left = {item: each.lowest - self.spare - units for item, each in self.accounts.items()}
             if stocked := [item for item in left if left[item] >= 0]:
-                self.chance.shuffle(stocked)
+                self.rng.shuffle(stocked)
                 return max(stocked, key=lambda item: (self.accounts[item].trusted, left[item] > 0))
             if time.monotonic() > deadline:
                 raise NotChecked(
@@ -193,7 +193,7 @@ class Shopper:
             stocked = item is not None and self.accounts[item].lowest > self.spare
             chosen = item if stocked and item is not None else self.pick()
             plenty = self.accounts[chosen].lowest // UNITS_PER_ROUND if item is None else 1
-            quantity = self.chance.randint(1, max(1, min(plenty, 3, self.lab.api.largest_order)))
+            quantity = self.rng.randint(1, max(1, min(plenty, 3, self.lab.api.largest_order)))
             call = _served(self.trade(chosen, quantity))
             self._working[BUY] = call
             time.sleep(self.pace_s)

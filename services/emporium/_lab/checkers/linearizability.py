@@ -211,7 +211,7 @@ class _Search:
         if not state.open:
             return state
         stock = self._stock(state)
-        still = frozenset(look for look in state.open if not self._fits(look, stock))
+        still = frozenset(each for each in state.open if not self._fits(each, stock))
         return dataclasses.replace(state, open=still)
 
 

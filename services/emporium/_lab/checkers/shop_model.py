@@ -114,15 +114,19 @@ def edited(item: ItemState, edit: shop.ItemEdit) -> ItemState:
     """Return a copy of `item` with `edit` applied."""
     fields = structs.asdict(edit)
     given, names = fields.pop("attributes", None), fields.pop("names", ())
-    later = structs.replace(_later(item), **{name: getattr(given, name) for name in names})
+    attributes = structs.replace(
+        _attributes(item), **{name: getattr(given, name) for name in names}
+    )
     changes = {name: value for name, value in fields.items() if value is not None}
-    if later.capacity is not None:
-        later = structs.replace(later, capacity=later.capacity + changes.pop("restock", 0))
+    if attributes.capacity is not None:
+        attributes = structs.replace(
+            attributes, capacity=attributes.capacity + changes.pop("restock", 0)
+        )
     changes.setdefault("stock", item.stock + changes.pop("restock", 0))
-    return extended(structs.replace(item, **changes), later)
+    return extended(structs.replace(item, **changes), attributes)
 
 
-def _later(item: ItemState | None) -> ItemAttributes:
+def _attributes(item: ItemState | None) -> ItemAttributes:
     """Return an item's optional attributes, such as `uses` and `capacity`, or their defaults."""
     return getattr(item, "attributes", NO_ITEM_ATTRIBUTES)
 
@@ -131,18 +135,22 @@ def canonical(item: ItemState) -> ItemState:
     """Convert an item to the simplest record class that holds its fields, so that equal items
     compare equal. An item whose `ItemAttributes` are all defaults may still be an instance of the
     extended class, if another item of its batch needed that class."""
-    return extended(item, _later(item))
+    return extended(item, _attributes(item))
 
 
 def undeducted(item: ItemState) -> ItemState:
     """The item without the adjustments that the catalog makes by itself, for comparison with a
     requested write. These adjustments account for orders placed before an edit of `uses` (PROTOCOL
     6.11). If the item has a capacity, its stock is reset to that capacity."""
-    later = _later(item)
+    attributes = _attributes(item)
     plain = structs.replace(
-        later, uncounted_units=0, deducted_units=0, balances=(), forgotten_balance=0
+        attributes, uncounted_units=0, deducted_units=0, balances=(), forgotten_balance=0
     )
-    stock = item.stock + later.deducted_units if later.capacity is None else later.capacity
+    stock = (
+        item.stock + attributes.deducted_units
+        if attributes.capacity is None
+        else attributes.capacity
+    )
     return extended(structs.replace(item, stock=stock), plain)
 
 
@@ -153,7 +161,7 @@ def _used_units(lines: tuple[CartLine, ...], uses: _Uses) -> Counter[str]:
     return totals
 
 
-def _taken(order: SeenOrder) -> Counter[str]:
+def _units_by_item(order: SeenOrder) -> Counter[str]:
     return quantities(order.lines + order.used)
 
 
@@ -227,7 +235,9 @@ class ShopModel:
             holds += held
             sign, needed = bought * (subject.side == BUY), self._seats(subject.lines, before)
             self._ordered.update({n: sign * q for n, q in quantities(subject.lines).items()})
-            seats = Counter({name: sign * needed[name] for name in needed | _taken(subject)})
+            seats = Counter(
+                {name: sign * needed[name] for name in needed | _units_by_item(subject)}
+            )
         self._occupy(seats, before + 1)
         self._holds.append(holds)
         self.events.append(event)
@@ -287,9 +297,9 @@ class ShopModel:
             self._occupied.put(name, position, occupied)
             wrong.pop(name, None)
             item = self.items.get(name, position)
-            if item and (capacity := _later(item).capacity) is not None:
+            if item and (capacity := _attributes(item).capacity) is not None:
                 expected = max(0, capacity - occupied), max(0, occupied - capacity)
-                if (item.stock, _later(item).uncounted_units) != expected:
+                if (item.stock, _attributes(item).uncounted_units) != expected:
                     wrong[name] = f"orders occupy {occupied} of {capacity} units, unlike in {item}"
         if wrong:
             self.miscounted[position] = wrong
@@ -355,14 +365,14 @@ class ShopModel:
         capacity always follow the current `uses`."""
 
         def has_capacity(use: tuple[str, int]) -> bool:
-            return _later(self.items.get(use[0], position)).capacity is not None
+            return _attributes(self.items.get(use[0], position)).capacity is not None
 
         uses = {}
         for name, quantity in quantities(lines).items():
-            uses[name] = current = _later(self.items.get(name, position)).uses
+            uses[name] = current = _attributes(self.items.get(name, position)).uses
             if old and _keeps(old, name, quantity):
-                taken = self._placements[old.number][1][name]
-                uses[name] = (*filterfalse(has_capacity, taken), *filter(has_capacity, current))
+                old_uses = self._placements[old.number][1][name]
+                uses[name] = (*filterfalse(has_capacity, old_uses), *filter(has_capacity, current))
         return uses
 
     def _check_transition(self, event: Event, order: SeenOrder, before: int) -> None:
@@ -383,7 +393,7 @@ class ShopModel:
             old, state=order.state, expires_at=expires_at, replaced_by=successor
         ):
             raise IllegalEventError(f"more than the state differs from {old}")
-        if _taken(order) != _taken(old):
+        if _units_by_item(order) != _units_by_item(old):
             raise IllegalEventError(f"the used units differ from those that it took: {old.used}")
         if old.state == HELD and order.state != EXPIRED and event.at >= old.expires_at:
             late = f"the hold was {order.state} after its expiry at {old.expires_at}"
@@ -394,7 +404,7 @@ class ShopModel:
     def _move_units(self, order: SeenOrder, bought: int, held: int, position: int) -> None:
         """Apply an order to the stock, the held units and the customer's totals. `bought` and
         `held` are -1, 0 or 1, and multiply each quantity."""
-        for name, quantity in _taken(order).items():
+        for name, quantity in _units_by_item(order).items():
             if item := self.items.get(name, position):
                 stock = item.stock - bought * quantity
                 item = structs.replace(item, stock=stock, held=item.held + held * quantity)
@@ -463,13 +473,13 @@ class ShopModel:
         of item `name` justifies for an order of `units`. `old` is the replaced order, if any."""
         if (item := self.items.get(name, position)) is None:
             return [(UNKNOWN_ITEM, 0)]
-        capacity = _later(item).capacity
+        capacity = _attributes(item).capacity
         if side != BUY:
             is_full = capacity is not None or item.stock + item.held + units > MOST_STOCK
             return [(STOCK_LIMIT, MOST_STOCK)] * is_full
         live = old if old and old.state not in RELEASED else None
         stock, is_overdue = item.stock, False
-        kept = freed = _taken(live)[name] if live else 0
+        kept = freed = _units_by_item(live)[name] if live else 0
         if capacity is not None:
             free = capacity - (self._occupied.get(name, position) or 0)
             stock = max(0, free)
@@ -490,7 +500,7 @@ class ShopModel:
 
     def _owned(self, customer: str, item: ItemState, position: int) -> int:
         """The units that count toward the customer's limit (PROTOCOL 6.14)."""
-        if customer and _later(item).capacity is not None:
+        if customer and _attributes(item).capacity is not None:
             numbers = self._numbers[customer][: MAX_RECOUNTED_LINES + 1]
             orders = [order for n in numbers if (order := self.orders.get(n, position))]
             if sum(len(order.lines) for order in orders) <= MAX_RECOUNTED_LINES:
@@ -500,10 +510,10 @@ class ShopModel:
 
     def _invalid_items(self, written: list[ItemState], position: int) -> Iterator[Rejection]:
         """Yield rejections for invalid `uses` and sale windows, judged after the whole batch."""
-        items = {each.item: _later(each) for each in (*self.items.values(position), *written)}
+        items = {each.item: _attributes(each) for each in (*self.items.values(position), *written)}
         used = {name for each in items.values() for name, _ in each.uses}
         for index, item in enumerate(written):
-            own = _later(item)
+            own = _attributes(item)
             nested = any(
                 item.item in used or name not in items or items[name].uses for name, _ in own.uses
             )
@@ -531,17 +541,19 @@ class ShopModel:
                 for user, quantity in quantities(order.lines).items():
                     units = dict(now[user]).get(item.item, 0) - dict(then[user]).get(item.item, 0)
                     moved[user] += quantity * units
-        return bool(_later(item).uncounted_units) or any(moved.values())
+        return bool(_attributes(item).uncounted_units) or any(moved.values())
 
     def _moving(self, request: shop.EditItems, position: int) -> Iterator[str]:
         """The items whose occupied units change because the batch edits the `uses` of an item with
         active orders."""
         for edit in request.items:
             item = self.items.get(edit.item, position)
-            if item and (changed := {*_later(item).uses} ^ {*_later(edited(item, edit)).uses}):
+            if item and (
+                changed := {*_attributes(item).uses} ^ {*_attributes(edited(item, edit)).uses}
+            ):
                 orders = self.orders.values(position)
                 if any(
-                    n.side == BUY and n.state not in RELEASED and _taken(n)[item.item]
+                    n.side == BUY and n.state not in RELEASED and _units_by_item(n)[item.item]
                     for n in orders
                 ):
                     yield from dict(changed)
@@ -555,11 +567,11 @@ class ShopModel:
                 continue
             written.append(edited(item, edit))
             units, before = written[-1].stock, item.stock
-            if (capacity := _later(written[-1]).capacity) is not None:
+            if (capacity := _attributes(written[-1]).capacity) is not None:
                 if edit.stock is not None:
                     yield Rejection(shop.INVALID_ITEM, index)
                 units, before = capacity, capacity - (edit.restock or 0)
-            elif _later(item).capacity is not None and (
+            elif _attributes(item).capacity is not None and (
                 item.item in moving or self._needs_capacity(item, position)
             ):
                 yield Rejection(shop.INVALID_ITEM, index)
@@ -577,7 +589,7 @@ def _offer_problems(
     """The rejections, as (reason, `Rejection.value`), that apply because the item is not on sale or
     its price has changed. `old` is the replaced order, if any."""
     paid = {line.item: line.price for line in old.lines} if old else {}
-    price, window = paid.get(item.item, item.price), _later(item)
+    price, window = paid.get(item.item, item.price), _attributes(item)
     new = not _keeps(old, item.item, quantity)
     causes = (
         (shop.NOT_ON_SALE, 0, new and not item.on_sale),

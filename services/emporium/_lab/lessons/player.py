@@ -92,23 +92,23 @@ class LessonPlayer:
         try:
             for place, step in enumerate(lesson.steps, 1):
                 began = time.monotonic()
-                self._tell(lesson, place, RUNNING)
+                self._report_step(lesson, place, RUNNING)
                 detail, good = self._do(step, began_ms)
                 self._stopping.wait(self._reading_s - (time.monotonic() - began))
-                self._tell(lesson, place, PASSED if good else FAILED, detail)
+                self._report_step(lesson, place, PASSED if good else FAILED, detail)
                 if not good or self._stopping.is_set():
                     return
         except (LocalError, DeadlinePassedError, FaultInjectionError) as error:
-            self._tell(lesson, place, FAILED, str(error))
+            self._report_step(lesson, place, FAILED, str(error))
         finally:
             self._runner.recover_all()
             self._load.run(clients)
 
-    def _tell(self, lesson: Lesson, place: int, state: str, detail: str = "") -> None:
+    def _report_step(self, lesson: Lesson, place: int, state: str, detail: str = "") -> None:
         """Publish the state of step number `place` (counted from 1) to the web UI."""
         step = lesson.steps[place - 1]
         self._count += 1
-        told: dict[str, object] = {
+        report: dict[str, object] = {
             "number": self._count,
             "scenario": lesson.number,
             "step": place,
@@ -119,7 +119,7 @@ class LessonPlayer:
             "verdict": detail if step.verb == lessons.VERDICT and state != RUNNING else None,
             "seed": 1,  # the random seed of the load
         }
-        self.steps.append(told)
+        self.steps.append(report)
         self._report()
 
     def _do(self, step: Step, began_ms: float) -> tuple[str, bool]:

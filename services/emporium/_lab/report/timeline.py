@@ -137,8 +137,8 @@ def _lane(name: str, events: Sequence[Mapping[str, Any]], span: int, x: Any, y: 
     for since, until, _ in _spells(own, {"silent"}, {"healthy"}, span):
         parts.append(_box("silence", x(since), middle - 2, max(x(until) - x(since), 3), 4))
     leaders = [e for e in events if e["what"] == "leader" and e["process"].startswith(role)]
-    turns = [{**each, "what": str(each["process"] == name)} for each in leaders]
-    for since, until, event in _spells(turns, {"True"}, {"False"}, span):
+    leader_changes = [{**each, "what": str(each["process"] == name)} for each in leaders]
+    for since, until, event in _spells(leader_changes, {"True"}, {"False"}, span):
         wide, epoch = max(x(until) - x(since), 2), event["epoch"]
         parts.append(_box(f"e{epoch % 5}", x(since), y + 2, wide, LANE - 4))
         if wide > len(f"epoch {epoch}") * 7:

@@ -20,7 +20,7 @@ LEGEND = (
 def throughput(comparisons: Sequence[Comparison]) -> Table:
     """Build the throughput table. Each scenario has a row for PostgreSQL, and a row for each of the
     store's cache modes."""
-    head = ["scenario", "clients", "system", "ops/s (range)", "ratio (range)", "p99 ms", "CPU ms"]
+    header = ["scenario", "clients", "system", "ops/s (range)", "ratio (range)", "p99 ms", "CPU ms"]
     rows = []
     for scenario, grouped in groupby(comparisons, lambda each: each.scenario):
         group = list(grouped)
@@ -29,7 +29,7 @@ def throughput(comparisons: Sequence[Comparison]) -> Table:
         for each in group:
             store = _cells(each.store, each.ratio.text())
             rows.append(["", "", f"store, cache {each.cache_mode}", *store])
-    return [*head, "failed"], rows
+    return [*header, "failed"], rows
 
 
 def cpu_by_role(comparisons: Sequence[Comparison], cache_mode: str) -> Table:

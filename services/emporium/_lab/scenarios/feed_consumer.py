@@ -60,7 +60,7 @@ class FeedConsumer:
         if known is None and order.number != len(self.states) + 1:
             self.violations.append(f"order {order.number} follows {len(self.states)} orders")
         self.states[order.number] = order.state
-        taken = -1 if order.side == SELL else (order.state in ACTIVE) - (previous in ACTIVE)
+        sign = -1 if order.side == SELL else (order.state in ACTIVE) - (previous in ACTIVE)
         for line in (*order.lines, *order.used):
-            self.stock[line.item] -= taken * line.quantity
+            self.stock[line.item] -= sign * line.quantity
             self.held[line.item] += ((order.state == HELD) - (previous == HELD)) * line.quantity

@@ -36,20 +36,20 @@ def _wait(seconds: float) -> None:
 
 
 def _draw(
-    context: ScenarioContext, chance: random.Random, targets: list[MemberStatus]
+    context: ScenarioContext, rng: random.Random, targets: list[MemberStatus]
 ) -> tuple[MemberStatus, str, float]:
     """Choose a random target, kind of fault and duration in seconds. Reordering these draws would
     change the faults that a given random seed produces."""
     actions = sorted(_KINDS.keys() & context.cluster.injectable())
-    return chance.choice(targets), chance.choice(actions), chance.uniform(SHORTEST_S, LONGEST_S)
+    return rng.choice(targets), rng.choice(actions), rng.uniform(SHORTEST_S, LONGEST_S)
 
 
 def _one_at_a_time(
-    context: ScenarioContext, chance: random.Random, targets: list[MemberStatus], count: int
+    context: ScenarioContext, rng: random.Random, targets: list[MemberStatus], count: int
 ) -> None:
     gaps = []
     for number in range(1, count + 1):
-        target, action, seconds = _draw(context, chance, targets)
+        target, action, seconds = _draw(context, rng, targets)
         context.progress(f"{number:3}/{count} {action} {target.name} for {seconds:.1f} s")
         with context.outage(_KINDS[action](context.cluster), target) as outage:
             _wait(seconds)
@@ -62,22 +62,22 @@ def _one_at_a_time(
 
 
 def _without_waiting(
-    context: ScenarioContext, chance: random.Random, targets: list[MemberStatus], count: int
+    context: ScenarioContext, rng: random.Random, targets: list[MemberStatus], count: int
 ) -> None:
     broken: dict[str, Outage] = {}
     try:
         begun = 0
         while begun < count:
-            target = chance.choice(targets)
+            target = rng.choice(targets)
             if target.name in broken:
                 context.progress(f"{begun:3}/{count} recover {target.name}")
                 context.recover(broken.pop(target.name))
             else:
                 begun += 1
-                _, action, _ = _draw(context, chance, [target])
+                _, action, _ = _draw(context, rng, [target])
                 context.progress(f"{begun:3}/{count} {action} {target.name}")
                 broken[target.name] = context.inject(_KINDS[action](context.cluster), target)
-            _wait(chance.uniform(SHORTEST_S, LONGEST_S))
+            _wait(rng.uniform(SHORTEST_S, LONGEST_S))
         for outage in broken.values():
             context.recover(outage)
     finally:
@@ -102,7 +102,7 @@ def run(
     result = ScenarioResult(1, f"kill-loop, {form}", summary)
     report.results.append(result)
     context = ScenarioContext(cluster, options or Options(), result, output_dir, progress)
-    faults = partial(_inject, n=n, chance=random.Random(seed), waiting=waiting)
+    faults = partial(_inject, n=n, rng=random.Random(seed), waiting=waiting)
     scenario = Scenario(result.number, result.name, faults, under_load=True)
     play(context, scenario, StoreAudit(), "history-kill-loop.jsonl")
     show_kinds(result, progress)
@@ -111,10 +111,10 @@ def run(
     return report
 
 
-def _inject(context: ScenarioContext, n: int, chance: random.Random, *, waiting: bool) -> None:
+def _inject(context: ScenarioContext, n: int, rng: random.Random, *, waiting: bool) -> None:
     context.needs(KILL)
     targets = _replicas(context)
-    (_one_at_a_time if waiting else _without_waiting)(context, chance, targets, n)
+    (_one_at_a_time if waiting else _without_waiting)(context, rng, targets, n)
     before = {r.name: (r.epoch, r.process) for r in targets}
     changed = [r.name for r in _replicas(context) if (r.epoch, r.process) != before.get(r.name)]
     context.evidence("replicas have new epochs or processes", changed, ", ".join(changed))

@@ -134,14 +134,14 @@ def check_store(
     shared = context.items_with_holds
     used = {line.item for each in orders for line in each.used}
     plain = plain_part(history, shared | used)
-    later = {each.request_id for each in history} - {each.request_id for each in plain}
+    extended_ids = {each.request_id for each in history} - {each.request_id for each in plain}
     items = {each.item for each in (plain if carts else new)} - shared
-    counted = [each for each in new if each.item in items and each.request_id not in later]
+    counted = [each for each in new if each.item in items and each.request_id not in extended_ids]
     finding = reads_linearizable(plain, initial, counted, rule)
     if finding.passed and carts:
         with context.operator() as store:
-            whole = audit.feed.check(store, history, orders, rule, shared)
-        finding = Finding(finding.name, whole.passed, whole.detail)
+            complete = audit.feed.check(store, history, orders, rule, shared)
+        finding = Finding(finding.name, complete.passed, complete.detail)
     context.result.checks.append(finding)
     _report_kinds(context, Tally(history), carts=carts)
     context.result.figures[CHECKED] = len(new)

@@ -47,14 +47,14 @@ def begin(context: ScenarioContext) -> golden.Marks:
         )
         for book in (each.item for each in _shelf(context).books):
             what = f"the cache entries of book {book} are invalidated"
-            gone = functools.partial(_drop_copies, context, store, book)
+            gone = functools.partial(_invalidate_cache_entries, context, store, book)
             context.cluster.wait_until(gone, context.options.settle_s, what)
     store.close()
     context.wait_equal("catalog")
     return golden.mark(context)
 
 
-def _drop_copies(context: ScenarioContext, store: Store, book: str) -> bool:
+def _invalidate_cache_entries(context: ScenarioContext, store: Store, book: str) -> bool:
     """Set the same price again, which invalidates the cache entries of the book and its topic.
     Returns whether it succeeded. Safe to retry."""
     operator = context.operator()

@@ -117,9 +117,9 @@ class Shopping:
 class Buyer:
     """Places, confirms and cancels orders. It sends the operator token only where required."""
 
-    def __init__(self, number: int, chance: random.Random, shopping: Shopping) -> None:
+    def __init__(self, number: int, rng: random.Random, shopping: Shopping) -> None:
         self._number, self._name = number, f"buyer{number}"
-        self._chance = chance
+        self._rng = rng
         self._shopping = shopping
         self._plans = itertools.cycle(PLANS)
         self._open: list[_OpenOrder] = []
@@ -150,20 +150,20 @@ class Buyer:
                 client.close()
 
     def _new_order(self, plan: Plan) -> _OpenOrder:
-        chance, shopping = self._chance, self._shopping
-        item, quantity = shopping.choose(chance), chance.randint(*shopping.quantities)
+        rng, shopping = self._rng, self._shopping
+        item, quantity = shopping.choose(rng), rng.randint(*shopping.quantities)
         request: dict[str, Any]
         if plan.cart:
             others = [each for each in shopping.items if each != item]
-            more = chance.sample(others, chance.randrange(0 if plan.hold_s else 1, MAX_LINES))
-            lines = [(each, chance.randint(*shopping.quantities)) for each in more]
-            lines.insert(chance.randint(0, len(lines)), (item, quantity))
+            more = rng.sample(others, rng.randrange(0 if plan.hold_s else 1, MAX_LINES))
+            lines = [(each, rng.randint(*shopping.quantities)) for each in more]
+            lines.insert(rng.randint(0, len(lines)), (item, quantity))
             request = {"lines": lines, "customer": self._name, "hold_seconds": plan.hold_s}
         else:
             # A SELL order cannot be cancelled, so only a plan without later steps may sell. The
             # scarce item is never sold, because dialect 002 rejects a sale that exceeds the stock.
             may_sell = not plan.steps and item in shopping.items
-            side = SELL if chance.random() < shopping.sell_share and may_sell else BUY
+            side = SELL if rng.random() < shopping.sell_share and may_sell else BUY
             request = {"item": item, "quantity": quantity, "side": side}
         return _OpenOrder(request, [request.get("side", BUY), *plan.steps])
 
@@ -171,7 +171,7 @@ class Buyer:
         """Send the order's next request. It is sent again later if its outcome is unknown."""
         placed = bool(order.number)
         outcome = self._send(order, order.steps[0])
-        order.due = time.monotonic() + self._chance.uniform(0, MAX_STEP_DELAY_S)
+        order.due = time.monotonic() + self._rng.uniform(0, MAX_STEP_DELAY_S)
         if isinstance(outcome, Unknown):
             return
         del order.steps[0]

@@ -78,8 +78,8 @@ class Size:
 
 @dataclass(slots=True)
 class Purchase:
-    """A purchase under one idempotency key. `told` is the last order state that its buyer saw,
-    REJECTED, the text of an unexpected response, or empty while the outcome is unknown."""
+    """A purchase under one idempotency key. `seen_state` is the last order state that its buyer
+    saw, REJECTED, the text of an unexpected response, or empty while the outcome is unknown."""
 
     customer: str
     key: str
@@ -87,7 +87,7 @@ class Purchase:
     checkout: str = CONFIRM
     checkout_s: float = 0.0
     greedy: bool = False
-    told: str = ""
+    seen_state: str = ""
     number: int = 0
     reason: str = ""  # the reason for a rejection
     available: int = 0  # the available units that a rejection reported
@@ -118,12 +118,12 @@ class Crowd:
         self.purchases = list(self.buyers)
         self.writes: list[tuple[float, float]] = []  # send and response time of each write
         self.stock: list[tuple[float, int, int]] = []  # time, free tickets, held tickets
-        # `acknowledged` has the responses that showed an order's state, and `told_stock` has the
+        # `acknowledged` has the responses that showed an order's state, and `seen_stock` has the
         # responses that showed the stock. The floats are the times of the request and of the
         # response. An `acknowledged` entry ends with the state and whether the request was a
         # checkout.
         self.acknowledged: list[tuple[Purchase, float, float, str, bool]] = []
-        self.told_stock: list[tuple[Purchase, float, float, SeenAvailability]] = []
+        self.seen_stock: list[tuple[Purchase, float, float, SeenAvailability]] = []
         self.counts: Counter[str] = Counter()
         self.answered = self.confirmed = 0  # buyers with a response; tickets confirmed
         self.last_sale_s = 0.0
@@ -186,21 +186,22 @@ class Crowd:
         while not self._over:
             if self._due and self._due[0][0] <= self.now():
                 purchase = heapq.heappop(self._due)[2]
-                yield from (self._check_out if purchase.told else self._order)(connection, purchase)
+                next_step = self._check_out if purchase.seen_state else self._order
+                yield from next_step(connection, purchase)
             elif self._arriving:
                 purchase = self._arriving.popleft()
                 if self.size.look_first:
-                    yield from self._look(connection, purchase)
-                if not purchase.told:
+                    yield from self._check_availability(connection, purchase)
+                if not purchase.seen_state:
                     yield from self._order(connection, purchase)
-                self.answered += bool(purchase.told)
+                self.answered += bool(purchase.seen_state)
                 self._progress_s = self.now()
             elif number < LATE_CONNECTIONS:
                 yield from sleep(event_loop.TICK_S)
             else:
                 return
 
-    def _look(self, connection: _Connection, purchase: Purchase) -> Steps[None]:
+    def _check_availability(self, connection: _Connection, purchase: Purchase) -> Steps[None]:
         """Check availability. A buyer who sees too few tickets leaves as if rejected."""
         purchase.sent_s = self.now()
         request = get(f"/v1/availability?items={purchase.item}")
@@ -209,13 +210,13 @@ class Crowd:
         if status == HTTPStatus.OK:
             (item,) = answer["items"]
             seen = _seen(item["available"], item["reason"], item["price"], item["may_return"])
-            self.told_stock.append((purchase, sent_s, now, seen))
+            self.seen_stock.append((purchase, sent_s, now, seen))
             if seen.available >= purchase.quantity:
                 return
-            purchase.told, purchase.reason = REJECTED, seen.reason or OUT_OF_STOCK
+            purchase.seen_state, purchase.reason = REJECTED, seen.reason or OUT_OF_STOCK
             purchase.available, purchase.answered_s = seen.available, now
         else:
-            purchase.told = f"status {status} {answer.get('detail', '')}"
+            purchase.seen_state = f"status {status} {answer.get('detail', '')}"
         self._unfinished -= 1
 
     def _order(self, connection: _Connection, purchase: Purchase) -> Steps[None]:
@@ -229,15 +230,15 @@ class Crowd:
         request = "POST", "/v1/orders", msgspec.json.encode(body), headers
         purchase.sent_s = min(purchase.sent_s, self.now())
         yield from self._write(connection, purchase, request)
-        if purchase.told:
+        if purchase.seen_state:
             purchase.answered_s = self.now()
-        if purchase.told == HELD and purchase.checkout != LEAVE:
+        if purchase.seen_state == HELD and purchase.checkout != LEAVE:
             self._schedule(purchase, purchase.checkout_s)
 
     def _check_out(self, connection: _Connection, purchase: Purchase) -> Steps[None]:
         path = f"/v1/orders/{purchase.number}/{purchase.checkout}?request_id={purchase.key}"
         yield from self._write(connection, purchase, ("POST", path, b"{}", self._headers))
-        if purchase.told == CONFIRMED:
+        if purchase.seen_state == CONFIRMED:
             self.confirmed += purchase.quantity
             self.last_sale_s = self._progress_s = self.now()
             if purchase.greedy:
@@ -247,7 +248,7 @@ class Crowd:
         self, connection: _Connection, purchase: Purchase, write: LoadRequest
     ) -> Steps[None]:
         """Send an order or a checkout, and record the response."""
-        purchase.told, began_s, is_checkout = "", self.now(), bool(purchase.number)
+        purchase.seen_state, began_s, is_checkout = "", self.now(), bool(purchase.number)
         status, sent_s = yield from self._exchange(connection, write)
         self._unfinished -= 1
         if not status:
@@ -255,16 +256,16 @@ class Crowd:
         answer, now = connection.document(), self.now()
         self.writes.append((sent_s, now))
         if status in (*GOOD, HTTPStatus.CONFLICT) and "state" in answer:
-            purchase.told = answer["state"]
+            purchase.seen_state = answer["state"]
             purchase.number = purchase.number or answer.get("number", 0)
-            self.acknowledged.append((purchase, began_s, now, purchase.told, is_checkout))
+            self.acknowledged.append((purchase, began_s, now, purchase.seen_state, is_checkout))
         elif status == HTTPStatus.CONFLICT and "reason" in answer:
-            purchase.told, purchase.reason = REJECTED, answer["reason"]
+            purchase.seen_state, purchase.reason = REJECTED, answer["reason"]
             purchase.available = answer.get("available", 0)
             if purchase.reason == OUT_OF_STOCK:
-                self.told_stock.append((purchase, began_s, now, _in_stock(purchase.available)))
+                self.seen_stock.append((purchase, began_s, now, _in_stock(purchase.available)))
         else:
-            purchase.told = f"status {status} {answer.get('detail', '')}"
+            purchase.seen_state = f"status {status} {answer.get('detail', '')}"
 
     def _exchange(self, connection: _Connection, request: LoadRequest) -> Steps[tuple[int, float]]:
         """Retry a buyer's request until it gets a status below 500. Returns the status, which is 0
@@ -296,7 +297,7 @@ class Crowd:
         # TICKET is the item that follows the last `sku-` item, so this lists only TICKET.
         request = get(f"/v1/items?after=sku-{self.size.items - 1}&limit=1")
         watcher = Purchase("watcher", "", 0)
-        rejected = (each for each in self.buyers if each.told == REJECTED)
+        rejected = (each for each in self.buyers if each.seen_state == REJECTED)
         while not self._over:
             # If no order or checkout is pending now, the following read reflects them all.
             idle = not self._unfinished
@@ -306,7 +307,7 @@ class Crowd:
                 (item,) = connection.document()["items"]
                 free, held = item["stock"], item["held"]
                 self.stock.append((self.now(), free, held))
-                self.told_stock.append((watcher, sent_s, self.now(), _in_stock(free)))
+                self.seen_stock.append((watcher, sent_s, self.now(), _in_stock(free)))
                 self._over |= idle and not free and not held
                 while idle and free > 0 and (buyer := next(rejected, None)):
                     self._order_again(buyer, min(buyer.quantity, free))

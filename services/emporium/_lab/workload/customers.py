@@ -84,11 +84,11 @@ class _Visit:
         )
 
     @contextmanager
-    def session(self, number: int, chance: random.Random) -> Iterator[Iteration]:
+    def session(self, number: int, rng: random.Random) -> Iterator[Iteration]:
         """Connect a customer, and yield the function that runs one iteration. On exit, verify the
         customer's orders."""
         with Client(self._frontends, first=number) as store:
-            customer = _Customer(number, store, chance, self)
+            customer = _Customer(number, store, rng, self)
             yield customer.look_up
             customer.check_orders()
 
@@ -114,10 +114,10 @@ class _Customer:
     """A simulated customer, which runs in its own thread and remembers the orders that it
     placed."""
 
-    def __init__(self, number: int, store: Client, chance: random.Random, visit: _Visit) -> None:
+    def __init__(self, number: int, store: Client, rng: random.Random, visit: _Visit) -> None:
         self._number = number
         self._store = store
-        self._chance = chance
+        self._rng = rng
         self._visit = visit
         self._shop = visit.shop
         self._settings = visit.settings
@@ -133,15 +133,15 @@ class _Customer:
 
     def look_up(self) -> None:
         """Look up a random item, and trade it with probability p."""
-        name = self._chance.choice(self._visit.items)
+        name = self._rng.choice(self._visit.items)
         status, found = self._ask(LOOKUP, "GET", path_to(self._shop.items + "{}", name))
         shown = str(found.get("quantity"))
         if status and (found.get("name") != name or not shown.isdecimal()):
             self._visit.mismatches.append(f"expected item {name}, got {found or status}")
         stock = int(shown) if shown.isdecimal() else 0
-        sells = self._chance.random() < self._sell_share
-        quantity = self._chance.randint(*self._settings.quantities)
-        if self._chance.random() < self._settings.p and (sells or stock):
+        sells = self._rng.random() < self._sell_share
+        quantity = self._rng.randint(*self._settings.quantities)
+        if self._rng.random() < self._settings.p and (sells or stock):
             self._trade(name, SELL if sells else BUY, quantity if sells else min(quantity, stock))
 
     def _trade(self, name: str, side: str, quantity: int) -> None:

@@ -95,10 +95,10 @@ class LoadEngine(Generic[T]):
             return list(self._samples)
 
     def _client(self, behavior: Behavior, number: int, name: str) -> None:
-        chance = random.Random(f"{self._seed}-{name}")
+        rng = random.Random(f"{self._seed}-{name}")
         try:
-            with behavior.session(number, chance) as iteration:
-                self._repeat(iteration, behavior, chance)
+            with behavior.session(number, rng) as iteration:
+                self._repeat(iteration, behavior, rng)
         except Exception as error:
             if self._on_error is None:
                 raise
@@ -108,7 +108,7 @@ class LoadEngine(Generic[T]):
                 self._running.remove(name)
                 self._changed.notify_all()
 
-    def _repeat(self, iteration: Iteration, behavior: Behavior, chance: random.Random) -> None:
+    def _repeat(self, iteration: Iteration, behavior: Behavior, rng: random.Random) -> None:
         done = 0
         while not self._stopping.is_set() and (
             done < behavior.iterations or not behavior.iterations
@@ -116,7 +116,7 @@ class LoadEngine(Generic[T]):
             began = time.monotonic()
             iteration()
             done += 1
-            pause_s = behavior.pause_s * (chance.uniform(0, 2) if behavior.jitter else 1)
+            pause_s = behavior.pause_s * (rng.uniform(0, 2) if behavior.jitter else 1)
             if behavior.keep_rate:
                 pause_s -= time.monotonic() - began
             self._stopping.wait(max(0.0, pause_s))

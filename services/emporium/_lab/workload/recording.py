@@ -144,16 +144,14 @@ class Load:
         )
 
     @contextmanager
-    def _buying(
-        self, shopping: Shopping, number: int, chance: random.Random
-    ) -> Iterator[Iteration]:
-        with closing(Buyer(number, chance, shopping)) as buyer:
+    def _buying(self, shopping: Shopping, number: int, rng: random.Random) -> Iterator[Iteration]:
+        with closing(Buyer(number, rng, shopping)) as buyer:
             yield partial(buyer.shop, lambda: not self._running)
 
     @contextmanager
-    def _reading(self, number: int, chance: random.Random) -> Iterator[Iteration]:
+    def _reading(self, number: int, rng: random.Random) -> Iterator[Iteration]:
         with self._connect("reader", self._recorder, number) as store:
-            yield partial(self._read, store, chance)
+            yield partial(self._read, store, rng)
 
     def _connect(self, role: str, recorder: Recorder | None, number: int, token: str = "") -> Store:
         return Store(
@@ -169,9 +167,9 @@ class Load:
     def _failed(self, name: str, error: Exception) -> None:
         self.errors.append(f"{name}: {type(error).__name__}: {error}")
 
-    def _choose(self, chance: random.Random) -> str:
-        scarce = chance.random() < SCARCE_SHARE
-        return self.settings.scarce_item if scarce else chance.choice(self.settings.items)
+    def _choose(self, rng: random.Random) -> str:
+        scarce = rng.random() < SCARCE_SHARE
+        return self.settings.scarce_item if scarce else rng.choice(self.settings.items)
 
     def _record(self, write: Operation) -> None:
         self._recorder.record(write)
@@ -186,9 +184,9 @@ class Load:
         elif not write.reason.startswith("401 "):
             self._engine.record(unknown=write.outcome == UNKNOWN)
 
-    def _read(self, store: Store, chance: random.Random) -> None:
+    def _read(self, store: Store, rng: random.Random) -> None:
         try:
-            read = store.lookup(self._choose(chance))
+            read = store.lookup(self._choose(rng))
         except StoreError:
             self._engine.record(failed_reads=1)
         else:

@@ -58,10 +58,10 @@ class _Customer:
         look_up: Callable[[], str | None],
         buy: Callable[[str], None],
         p: float,
-        chance: random.Random,
+        rng: random.Random,
     ) -> None:
         self._look_up, self._buy, self._p = look_up, buy, p
-        self._due = chance.random()  # a purchase is due at 1; negative after an early purchase
+        self._due = rng.random()  # a purchase is due at 1; negative after an early purchase
         self._lookup: threading.Thread | None = None
         self._item: str | None = None
 
@@ -127,20 +127,20 @@ class SteadyLoad:
         }
 
     @contextlib.contextmanager
-    def _session(self, number: int, chance: random.Random) -> Iterator[Iteration]:
+    def _session(self, number: int, rng: random.Random) -> Iterator[Iteration]:
         with (
             Client(self._frontends, first=number, retry_s=READ_S) as reader,
             Client(self._frontends, first=number, retry_s=PURCHASE_S) as buyer,
         ):
-            # Lookups run in another thread, so sharing `chance` would make the run unrepeatable.
-            look_up = partial(self._look_up, reader, random.Random(chance.random()))
-            customer = _Customer(look_up, partial(self._buy, buyer), self.settings.p, chance)
+            # Lookups run in another thread, so sharing `rng` would make the run unrepeatable.
+            look_up = partial(self._look_up, reader, random.Random(rng.random()))
+            customer = _Customer(look_up, partial(self._buy, buyer), self.settings.p, rng)
             with contextlib.closing(customer):
                 yield customer.visit
 
-    def _look_up(self, reader: Client, chance: random.Random) -> str | None:
+    def _look_up(self, reader: Client, rng: random.Random) -> str | None:
         """Read a random item, and restock it if needed. Returns it, or None if the read failed."""
-        item = chance.choice(self._items)
+        item = rng.choice(self._items)
         try:
             stock = reader.lookup(item).stock
         except StoreError:

@@ -64,7 +64,7 @@ class _Run:
         self._arguments, self._console, self._quick = arguments, console, arguments.quick
         self._effort = throughput.QUICK if self._quick else throughput.FULL
 
-    def _say(self, text: str) -> None:
+    def _progress(self, text: str) -> None:
         self._console.line(text, "dim" if text.startswith(" ") else "")
 
     def _record(self, key: str, results: Iterable[Any]) -> list[Any]:
@@ -77,46 +77,50 @@ class _Run:
 
     def failover(self, name: str) -> None:
         times = self._arguments.times or (failover.QUICK_TIMES if self._quick else failover.TIMES)
-        results = failover.run(failover.FAULTS, times, self._say)
+        results = failover.run(failover.FAULTS, times, self._progress)
         show_failover(self._console, self._record(name, results))
 
     def rates(self, name: str) -> None:
-        show_rates(self._console, self._record("rates", RATES[name](self._effort, self._say)))
+        show_rates(self._console, self._record("rates", RATES[name](self._effort, self._progress)))
 
     def rivals(self, _name: str) -> None:
-        show_rates(self._console, self._record("rates", rivals.compare(self._effort, self._say)))
+        show_rates(
+            self._console, self._record("rates", rivals.compare(self._effort, self._progress))
+        )
         effort = tuned_comparison.QUICK if self._quick else tuned_comparison.FULL
-        show_tuned(self._console, self._record("tuned", tuned_comparison.run(effort, self._say)))
+        show_tuned(
+            self._console, self._record("tuned", tuned_comparison.run(effort, self._progress))
+        )
 
     def sale(self, name: str) -> None:
-        result = cloud_sale.run(_sale_options(self._arguments, sale_workload.FULL), self._say)
+        result = cloud_sale.run(_sale_options(self._arguments, sale_workload.FULL), self._progress)
         self._record(name, [result])
         _show_sale(self._console, result)
 
     def journal(self, name: str) -> None:
         options = _sale_options(self._arguments, large_journal.FULL)
         title = f"journals with {options.orders:,} orders"
-        self._values(name, large_journal.run(options, self._say), title)
+        self._values(name, large_journal.run(options, self._progress), title)
 
     def request(self, name: str) -> None:
         self._values(name, one_request.measure(), "telemetry overhead")
 
     def cost(self, name: str) -> None:
         buys = QUICK_COST_BUYS if self._quick else COST_BUYS
-        show_costs(self._console, self._record(name, process_costs.measure(buys, self._say)))
+        show_costs(self._console, self._record(name, process_costs.measure(buys, self._progress)))
 
     def overload(self, name: str) -> None:
         rounds = overload.QUICK_ROUNDS if self._quick else overload.ROUNDS
-        show_overload(self._console, self._record(name, overload.measure(rounds, self._say)))
+        show_overload(self._console, self._record(name, overload.measure(rounds, self._progress)))
         if self._arguments.plots:
             overload.draw(self.found[name], Path(self._arguments.plots))
 
     def viewers(self, name: str) -> None:
-        self._values(name, viewers.measure(self._say), "event streams of one frontend")
+        self._values(name, viewers.measure(self._progress), "event streams of one frontend")
 
     def scale(self, name: str) -> None:
         for sales in self._arguments.sales or (scale.QUICK_SALES if self._quick else scale.SALES):
-            figures = scale.run(sales, self._effort, self._say, write_sold_store)
+            figures = scale.run(sales, self._effort, self._progress, write_sold_store)
             self._values(name, figures, f"store with {sales:,} sales")
         if self._arguments.plots:
             scale.draw(self.found[name], Path(self._arguments.plots))
@@ -124,29 +128,29 @@ class _Run:
     def items(self, name: str) -> None:
         effort = large_catalog.QUICK if self._quick else large_catalog.FULL
         title = f"store with {large_catalog.ITEMS:,} items"
-        self._values(name, large_catalog.run(effort, self._say), title)
+        self._values(name, large_catalog.run(effort, self._progress), title)
 
     def lasting(self, name: str) -> None:
         durations = lasting_faults.QUICK if self._quick else lasting_faults.FULL
-        self._values(name, LASTING[name](durations, self._say))
+        self._values(name, LASTING[name](durations, self._progress))
 
     def connections(self, name: str) -> None:
-        self._values(name, connections.measure(self._say, quick=self._quick))
+        self._values(name, connections.measure(self._progress, quick=self._quick))
 
     def expiry(self, name: str) -> None:
-        self._values(name, mass_expiry.measure(self._say, quick=self._quick))
+        self._values(name, mass_expiry.measure(self._progress, quick=self._quick))
 
     def https(self, name: str) -> None:
-        self._values(name, https.measure(self._say, quick=self._quick))
+        self._values(name, https.measure(self._progress, quick=self._quick))
 
     def archive(self, name: str) -> None:
         target = getattr(self._arguments, "archive", "")
-        self._values(name, archiving.measure(self._say, quick=self._quick, target=target))
+        self._values(name, archiving.measure(self._progress, quick=self._quick, target=target))
 
     def rush(self, name: str) -> None:
         """Run the ticket rush, and record its result without printing it. `run_bench` prints it
         after writing the JSON file, because reporting a failed check raises an error."""
-        self._record(name, [rush.run(_rush_size(self._arguments), self._say)])
+        self._record(name, [rush.run(_rush_size(self._arguments), self._progress)])
 
 
 class _Benchmark(NamedTuple):
@@ -368,7 +372,7 @@ def _report_rush(console: Console, result: rush.Result, plots: str) -> None:
 def show_rates(console: Console, figures: Sequence[Figure]) -> None:
     """Print each system's throughput and latency, and its throughput relative to its baseline."""
     console.line()
-    head = ("system", "clients", "ratio (range)", "baseline", "req/s", "p50 ms", "failed")
+    header = ("system", "clients", "ratio (range)", "baseline", "req/s", "p50 ms", "failed")
     rows = [
         [
             f"{figure.comparison}: {figure.system}",
@@ -381,7 +385,7 @@ def show_rates(console: Console, figures: Sequence[Figure]) -> None:
         ]
         for figure in figures
     ]
-    console.table(head, rows)
+    console.table(header, rows)
     console.line()
 
 
@@ -404,7 +408,7 @@ def show_tuned(console: Console, comparisons: Sequence[Comparison]) -> None:
 def show_failover(console: Console, results: Sequence[FailoverResult]) -> None:
     """Print the write downtime of each fault, in ms."""
     console.line()
-    head = ("write downtime (ms)", "runs", "median", "max", "heartbeats", *GROUPS)
+    header = ("write downtime (ms)", "runs", "median", "max", "heartbeats", *GROUPS)
     rows = [
         [
             result.fault.name,
@@ -416,7 +420,7 @@ def show_failover(console: Console, results: Sequence[FailoverResult]) -> None:
         ]
         for result in results
     ]
-    console.table(head, rows)
+    console.table(header, rows)
     console.line()
 
 
@@ -430,7 +434,7 @@ def _ms(gap: Spread | None) -> str:
 def show_costs(console: Console, costs: list[ProcessCost]) -> None:
     """Print the table of what a purchase costs in each process."""
     console.line()
-    head = ("cost per purchase", "clients", "CPU ms", "steps", "events", "syncs", "thread waits")
+    header = ("cost per purchase", "clients", "CPU ms", "steps", "events", "syncs", "thread waits")
     rows = []
     for clients in process_costs.CLIENTS:
         for cost in (*costs, process_costs.total(costs, clients)):
@@ -438,14 +442,14 @@ def show_costs(console: Console, costs: list[ProcessCost]) -> None:
                 use = cost.usage
                 numbers = (use.cpu_ms, use.steps, use.events, use.syncs, use.waits)
                 rows.append([cost.process, str(clients), *(f"{each:.2f}" for each in numbers)])
-    console.table(head, rows)
+    console.table(header, rows)
     console.line()
 
 
 def show_overload(console: Console, points: Sequence[LoadPoint]) -> None:
     """Print the throughput, rejections and latency at each number of concurrent clients."""
     console.line()
-    head = ("clients", "ratio to peak", "purchases/s", "rejected", "failed", "p50 ms", "p99 ms")
+    header = ("clients", "ratio to peak", "purchases/s", "rejected", "failed", "p50 ms", "p99 ms")
     rows = [
         [
             str(point.clients),
@@ -459,7 +463,7 @@ def show_overload(console: Console, points: Sequence[LoadPoint]) -> None:
         ]
         for point in points
     ]
-    console.table((*head, "generator CPU"), rows)
+    console.table((*header, "generator CPU"), rows)
     console.line()
 
 

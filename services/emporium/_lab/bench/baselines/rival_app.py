@@ -46,14 +46,14 @@ def create_app() -> Flask:
 
     @app.get("/v1/items/<item>")
     def look_up(item: str) -> Response:
-        copy = cache.get(item)
-        if copy is None:
+        cache_entry = cache.get(item)
+        if cache_entry is None:
             with transaction() as cursor:
                 cursor.execute("SELECT title, stock FROM items WHERE item = %s", (item,))
                 title, stock = cursor.fetchone()
-            copy = json.dumps({"item": item, "title": title, "stock": stock})
-            cache.set(item, copy)
-        return Response(copy, content_type="application/json")
+            cache_entry = json.dumps({"item": item, "title": title, "stock": stock})
+            cache.set(item, cache_entry)
+        return Response(cache_entry, content_type="application/json")
 
     @app.post("/v1/orders")
     def place_order() -> tuple[dict[str, Any], int]:

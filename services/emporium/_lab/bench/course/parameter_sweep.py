@@ -218,7 +218,7 @@ def kill_replicas(
     """Kill and restart order replicas, one at a time. With `RANDOM`, every replica, including the
     leader, is killed once before any is killed twice. Times are on the monotonic clock.
     Raises DeadlinePassedError and LocalError."""
-    chance = random.Random(asked.visits.seed)
+    rng = random.Random(asked.visits.seed)
     names = [replica.name for replica in cluster.replicas("order")]
     runner = FaultRunner(cluster, failover.DEADLINES)
     crash = kinds.per_process(cluster.kill, lambda name: failover.bring_back(cluster, name))
@@ -226,10 +226,10 @@ def kill_replicas(
     for number in range(1, asked.kills + 1):
         failover.wait_healthy(cluster)
         leader = failover.primary(cluster, "order")
-        left = left or chance.sample(names, len(names))
+        left = left or rng.sample(names, len(names))
         victim = leader if asked.kill == LEADER else left.pop()
         with runner.outage(crash, runner.replica(victim)) as outage:
-            time.sleep(chance.uniform(SHORTEST_S, LONGEST_S))
+            time.sleep(rng.uniform(SHORTEST_S, LONGEST_S))
         killed = outage.began_s
         kill = ReplicaKill(victim, victim == leader, killed, time.monotonic())
         led = " (leader)" if kill.led else ""

@@ -411,7 +411,7 @@ def draw(figures: Sequence[ScaleFigure], folder: Path) -> list[Path]:
 
 
 def _plot(pyplot: Any, figures: Sequence[ScaleFigure]) -> Any:
-    whole, axes = pyplot.subplots(1, len(PLOTTED), figsize=(9, 2.6), layout="constrained")
+    chart, axes = pyplot.subplots(1, len(PLOTTED), figsize=(9, 2.6), layout="constrained")
     for name, axis in zip(PLOTTED, axes, strict=True):
         found = [each for each in figures if each.name == name]
         values = [each.value for each in found]
@@ -421,4 +421,4 @@ def _plot(pyplot: Any, figures: Sequence[ScaleFigure]) -> Any:
         axis.set_title(LABELS[name], fontsize=9)
         axis.set_xlabel("stored sales")
         axis.set_ylabel("ratio" if name == LATENCY else found[0].unit)
-    return whole
+    return chart

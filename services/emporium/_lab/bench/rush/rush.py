@@ -131,7 +131,7 @@ def _measure(shop: LocalCluster, client: Client, size: Size, progress: Progress)
     _raise_peaks(shop, peaks)
     figures |= peaks
     checks = check(size.tickets, crowd.purchases, stored)
-    progress(f"  checking {len(crowd.told_stock):,} stock figures against the feed")
+    progress(f"  checking {len(crowd.seen_stock):,} stock figures against the feed")
     checks += [rush_history.check(crowd, ShopFeed().events(client)), check_memory(figures)]
     return Result(size, figures, checks, _answers(crowd), crowd.stock)
 
@@ -151,7 +151,9 @@ def _figures(crowd: Crowd, kill: tuple[float, float] | None) -> dict[str, float 
     waits = [1000 * (each.answered_s - each.sent_s) for each in answered]
     last_s = max((each.answered_s for each in answered), default=None)
     sold_out = (each for each in answered if each.reason == OUT_OF_STOCK and not each.available)
-    holds = Counter((each.checkout == CONFIRM, each.told) for each in purchases if each.number)
+    holds = Counter(
+        (each.checkout == CONFIRM, each.seen_state) for each in purchases if each.number
+    )
     return {
         "sold_out_s": min((each.answered_s for each in sold_out), default=None),
         "last_sale_s": crowd.last_sale_s if crowd.confirmed >= crowd.size.tickets else None,

@@ -93,9 +93,9 @@ def _wrong_outcomes(purchases: Sequence[Purchase], orders: Sequence[Order]) -> I
         if order := by_key.get(each.key):
             unclaimed.pop(order.number, None)
             found = (order.number, order.customer, order.quantity, order.state)
-        if not each.told:
+        if not each.seen_state:
             yield f"{who} got no answer"
-        elif each.told == REJECTED:
+        elif each.seen_state == REJECTED:
             sold_out = each.reason == OUT_OF_STOCK and each.available < each.quantity
             over = each.reason == CUSTOMER_LIMIT and ordered[each.customer] + each.quantity > LIMIT
             if order:
@@ -104,7 +104,7 @@ def _wrong_outcomes(purchases: Sequence[Purchase], orders: Sequence[Order]) -> I
                 yield f"{who} was rejected with the false reason {each.reason}"
         else:
             ordered[each.customer] += each.quantity
-            state = EXPIRED if each.told == HELD else each.told
+            state = EXPIRED if each.seen_state == HELD else each.seen_state
             if found != (expected := (each.number, each.customer, each.quantity, state)):
                 yield f"{who} expects the order {expected}, but the store has {found or 'none'}"
     for number in unclaimed:

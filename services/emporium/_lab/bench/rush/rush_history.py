@@ -20,7 +20,7 @@ NAME = "every stock figure was true during its request"
 
 def check(crowd: Crowd, events: Sequence[Event]) -> Finding:
     """Check the stock levels that buyers saw against `events`, the complete event feed."""
-    if not crowd.told_stock:
+    if not crowd.seen_stock:
         return Finding(NAME, passed=False, detail="no response had a stock figure")
     start = next((n for n, e in enumerate(events) if isinstance(e.subject, SeenOrder)), len(events))
     finding = shop.check(list(_calls(crowd, events)), events, start=start)
@@ -41,7 +41,7 @@ def _calls(crowd: Crowd, events: Sequence[Event]) -> Iterator[Call]:
         response = in_state.get((purchase.number, state)) or Page(())
         yield Call(purchase.customer, _ns(sent_s), _ns(answered_s), request, response)
     reads = {item: ReadAvailability(item) for item in (TICKET, *crowd.size.offered)}
-    for purchase, sent_s, answered_s, seen in crowd.told_stock:
+    for purchase, sent_s, answered_s, seen in crowd.seen_stock:
         yield Call(purchase.customer, _ns(sent_s), _ns(answered_s), reads[purchase.item], seen)
 
 

@@ -28,12 +28,12 @@ from tests.support.repository import ROOT
 TICKETS = 3
 SOLD, LIMIT, OUTCOMES, ELECTIONS, AUDIT = range(5)
 PURCHASES = {
-    "paid": Purchase("ann", "paid", 2, told="confirmed", number=1),
-    "left": Purchase("bob", "left", 1, told="held", number=2),
-    "cancelled": Purchase("cy", "cancelled", 1, told="cancelled", number=3),
-    "late": Purchase("di", "late", 1, told=REJECTED, reason="out_of_stock"),
-    "greedy": Purchase("ann", "greedy", 2, told=REJECTED, reason="customer_limit"),
-    "back": Purchase("di", "back", 1, told="confirmed", number=4),
+    "paid": Purchase("ann", "paid", 2, seen_state="confirmed", number=1),
+    "left": Purchase("bob", "left", 1, seen_state="held", number=2),
+    "cancelled": Purchase("cy", "cancelled", 1, seen_state="cancelled", number=3),
+    "late": Purchase("di", "late", 1, seen_state=REJECTED, reason="out_of_stock"),
+    "greedy": Purchase("ann", "greedy", 2, seen_state=REJECTED, reason="customer_limit"),
+    "back": Purchase("di", "back", 1, seen_state="confirmed", number=4),
 }
 ORDERS = {
     "paid": Order(1, "paid", "ticket", 2, "buy", "confirmed", "ann"),
@@ -98,7 +98,13 @@ def test_orders_that_differ_from_the_answers_fail(orders, expected) -> None:
 
 
 @pytest.mark.parametrize(
-    "fields", [{"told": ""}, {"told": "status 400"}, {"available": 1}, {"reason": "customer_limit"}]
+    "fields",
+    [
+        {"seen_state": ""},
+        {"seen_state": "status 400"},
+        {"available": 1},
+        {"reason": "customer_limit"},
+    ],
 )
 def test_a_missing_or_false_answer_fails(fields) -> None:
     """A buyer without an order needs a rejection with a true reason."""
@@ -123,7 +129,7 @@ def test_a_buyer_retries_with_its_key_after_the_requested_delay(monkeypatch) -> 
     crowd = Crowd(Size(1, 1, 1, 1, 0), "token", {})
     list(crowd._order(Connection(), crowd.buyers[0]))
     assert requests == [requests[0]] * 3 and delays == [3, crowd_module.RETRY_S]
-    assert crowd.buyers[0].told == REJECTED and len(crowd.writes) == 1
+    assert crowd.buyers[0].seen_state == REJECTED and len(crowd.writes) == 1
 
 
 def test_a_low_open_file_limit_is_an_error(monkeypatch) -> None:
@@ -172,7 +178,7 @@ def test_a_stock_figure_must_be_true_during_its_request(times, seen, is_true) ->
     ]
     crowd, ann = Crowd(Size(1, 1, 1, 1, 0), "", {}), Purchase("ann", "k", 1, "cancel", number=1)
     crowd.acknowledged = [(ann, 10, 12, "held", False), (ann, 20, 22, "cancelled", True)]
-    crowd.told_stock = [(crowd.buyers[0], *times, SeenAvailability(*seen))]
+    crowd.seen_stock = [(crowd.buyers[0], *times, SeenAvailability(*seen))]
     assert rush_history.check(crowd, events).passed == is_true
 
 

@@ -74,27 +74,27 @@ def step(operation: Operation, stock: int, newest: int) -> tuple[int, int] | Non
 
 
 def random_history(
-    chance: random.Random, restocks: bool, automatic: AutomaticRestock | None = None
+    rng: random.Random, restocks: bool, automatic: AutomaticRestock | None = None
 ) -> tuple[list[Operation], int]:
     """A correct history of a counter: every operation takes effect at one moment between its
     times. Between them, the automatic restock may do its work, which no client records."""
-    initial, stock, number = chance.randint(0, 3), 0, 0
+    initial, stock, number = rng.randint(0, 3), 0, 0
     stock = initial
     history = []
-    for position in range(chance.randint(1, 8)):
+    for position in range(rng.randint(1, 8)):
         moment = 10 * (position + 1)
-        if automatic and chance.random() < 0.5:
+        if automatic and rng.random() < 0.5:
             stock += automatic.pieces(stock)
-        invoked = moment - chance.randint(0, 30)
-        returned: int | None = moment + chance.randint(0, 30)
+        invoked = moment - rng.randint(0, 30)
+        returned: int | None = moment + rng.randint(0, 30)
         kinds = [READ, READ, BUY, BUY, BUY, SELL] + ([RESTOCK] if restocks else [])
-        kind = chance.choice(kinds)
-        quantity = chance.randint(1, 2)
+        kind = rng.choice(kinds)
+        quantity = rng.randint(1, 2)
         base = Operation("p", kind, ITEM, invoked, returned, OK, f"id-{position}", quantity)
         if kind == READ:
             history.append(replace(base, stock=stock))
         elif kind == RESTOCK:
-            change = chance.choice([quantity, -min(quantity, stock)])
+            change = rng.choice([quantity, -min(quantity, stock)])
             stock += change
             history.append(replace(base, quantity=change))
         elif kind == BUY and stock < quantity:
@@ -102,27 +102,27 @@ def random_history(
         else:
             stock += quantity if kind == SELL else -quantity
             number += 1
-            returned = None if chance.random() < 0.1 else returned
+            returned = None if rng.random() < 0.1 else returned
             history.append(replace(base, number=number, returned=returned))
     return history, initial
 
 
-def broken(chance: random.Random, history: list[Operation]) -> list[Operation]:
+def broken(rng: random.Random, history: list[Operation]) -> list[Operation]:
     """The history with one wrong operation."""
-    index = chance.randrange(len(history))
+    index = rng.randrange(len(history))
     victim = history[index]
     changed = list(history)
-    change = chance.randrange(3)
+    change = rng.randrange(3)
     if victim.kind == READ:
-        changed[index] = replace(victim, stock=max(0, victim.stock + chance.choice([-2, -1, 1, 2])))
+        changed[index] = replace(victim, stock=max(0, victim.stock + rng.choice([-2, -1, 1, 2])))
     elif victim.outcome == REFUSED or change == 0:
-        shift = chance.choice([-80, -40, 40, 80])
+        shift = rng.choice([-80, -40, 40, 80])
         end = None if victim.returned is None else victim.returned + shift
         changed[index] = replace(victim, invoked=victim.invoked + shift, returned=end)
     else:
         others = [i for i, o in enumerate(history) if o.number and i != index]
         if victim.number and others and change == 1:
-            other = chance.choice(others)
+            other = rng.choice(others)
             changed[index] = replace(victim, number=history[other].number)
             changed[other] = replace(history[other], number=victim.number)
         else:
@@ -130,13 +130,13 @@ def broken(chance: random.Random, history: list[Operation]) -> list[Operation]:
     return changed
 
 
-def hide_some(chance: random.Random, history: list[Operation]) -> list[Operation]:
+def hide_some(rng: random.Random, history: list[Operation]) -> list[Operation]:
     """The history as clients see it: some sales without an answer, some without a number."""
     visible = []
     for operation in history:
         if operation.number and operation.returned is None:
             visible.append(replace(operation, outcome=UNKNOWN, number=0))
-        elif operation.number and chance.random() < 0.3:
+        elif operation.number and rng.random() < 0.3:
             visible.append(replace(operation, number=0))
         else:
             visible.append(operation)
@@ -146,18 +146,18 @@ def hide_some(chance: random.Random, history: list[Operation]) -> list[Operation
 @pytest.mark.acceptance
 def test_agrees_with_brute_force_on_small_histories() -> None:
     """On thousands of small histories, half of them broken, both give the same verdict."""
-    chance = random.Random(7)
+    rng = random.Random(7)
     good = bad = 0
     while good + bad < HISTORIES:
-        history, initial = random_history(chance, restocks=chance.random() < 0.4)
+        history, initial = random_history(rng, restocks=rng.random() < 0.4)
         want_bad = bad <= good
         if want_bad:
-            history = broken(chance, history)
+            history = broken(rng, history)
         expected = brute_force(history, initial)
         if expected == want_bad:
             continue  # the change broke nothing
         good, bad = good + expected, bad + (not expected)
-        violations = check(hide_some(chance, history), {ITEM: initial}, orders_of(history))
+        violations = check(hide_some(rng, history), {ITEM: initial}, orders_of(history))
         assert (not violations) == expected, (initial, history, violations)
     assert bad >= HISTORIES // 2 and bad >= 1_000
 
@@ -165,19 +165,19 @@ def test_agrees_with_brute_force_on_small_histories() -> None:
 @pytest.mark.slow
 def test_agrees_with_brute_force_where_a_store_restocks_by_itself() -> None:
     """The restocks are in no history; both find the moments at which they are possible."""
-    chance = random.Random(11)
+    rng = random.Random(11)
     good = bad = only_with_rule = 0
     while good + bad < HISTORIES:
-        rule = AutomaticRestock(below := chance.randint(1, 2), below + chance.randint(0, 3))
-        history, initial = random_history(chance, chance.random() < 0.3, rule)
+        rule = AutomaticRestock(below := rng.randint(1, 2), below + rng.randint(0, 3))
+        history, initial = random_history(rng, rng.random() < 0.3, rule)
         want_bad = bad <= good
         if want_bad:
-            history = broken(chance, history)
+            history = broken(rng, history)
         expected = brute_force(history, initial, rule)
         if expected == want_bad:
             continue
         good, bad = good + expected, bad + (not expected)
-        visible, orders = hide_some(chance, history), orders_of(history)
+        visible, orders = hide_some(rng, history), orders_of(history)
         violations = check(visible, {ITEM: initial}, orders, restock=rule)
         assert (not violations) == expected, (initial, rule, history, violations)
         only_with_rule += expected and bool(check(visible, {ITEM: initial}, orders))
@@ -186,13 +186,13 @@ def test_agrees_with_brute_force_where_a_store_restocks_by_itself() -> None:
 
 def big_history(count: int, width: int) -> tuple[list[Operation], int]:
     """A correct history of `width` clients that are always in a call, with moments 10 µs apart."""
-    chance = random.Random(3)
+    rng = random.Random(3)
     stock, number, history = 1_000_000, 0, []
     for position in range(count):
         moment = 10 * position + 1_000
-        invoked = moment - chance.randint(0, 10 * width)
-        returned = moment + chance.randint(0, 10 * width)
-        if chance.random() < 0.5:
+        invoked = moment - rng.randint(0, 10 * width)
+        returned = moment + rng.randint(0, 10 * width)
+        if rng.random() < 0.5:
             history.append(read(stock, invoked, returned))
         else:
             number, stock = number + 1, stock - 1

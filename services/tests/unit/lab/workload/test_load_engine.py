@@ -14,7 +14,7 @@ from emporium._lab.workload.engine import Behavior, LoadEngine
 
 def repeating(iteration, **options):
     """A behavior without a session of its own."""
-    return Behavior(lambda _number, _chance: nullcontext(iteration), **options)
+    return Behavior(lambda _number, _rng: nullcontext(iteration), **options)
 
 
 def test_all_iterations_are_counted_and_samples_are_bounded():
@@ -44,7 +44,7 @@ def test_stop_interrupts_the_pause_and_finishes_the_session():
     engine, began = LoadEngine(1), threading.Event()
 
     @contextmanager
-    def session(_number, _chance):
+    def session(_number, _rng):
         yield began.set
         engine.record(finished=1)
 

@@ -410,7 +410,7 @@ def test_a_buyer_who_leaves_cancels_a_hold_of_unknown_outcome(monkeypatch):
         shopping = buyer_module.Shopping(
             connect=lambda _first, token: Store([cluster.url], token=token, retry_s=0.5),
             record=lambda _operation: None,
-            choose=lambda _chance: LOAD_ITEMS[0],
+            choose=lambda _rng: LOAD_ITEMS[0],
             quantities=(1, 1),
             sell_share=0,
             operator_token=str,
