@@ -7,8 +7,12 @@ A ratio is the median over the rounds. This module does no I/O.
 from __future__ import annotations
 
 import statistics
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
+from typing import TypeVar
+
+K = TypeVar("K")
+V = TypeVar("V")
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,3 +100,19 @@ class Aim:
     def verdict(self, value: float) -> str:
         """The target's text, followed by `met` or `not met`."""
         return f"{self.text}: {'met' if self.met(value) else 'not met'}"
+
+
+def alternate(
+    systems: Iterable[K],
+    rounds: int,
+    measure: Callable[[K, int], V],
+    after_round: Callable[[int, dict[K, list[V]]], None] | None = None,
+) -> dict[K, list[V]]:
+    """Measure each system once per round. The callbacks get the round's number, counted from 0."""
+    found: dict[K, list[V]] = {system: [] for system in systems}
+    for number in range(rounds):
+        for system, results in found.items():
+            results.append(measure(system, number))
+        if after_round:
+            after_round(number, found)
+    return found

@@ -11,7 +11,6 @@ import os
 import platform
 import subprocess
 import sys
-import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
@@ -20,17 +19,17 @@ from typing import Any
 
 import emporium
 from emporium._core.ops.terminal import plural
+from emporium._lab.bench import children
 from emporium._lab.cluster.local import LocalCluster
 from emporium._tools.local.errors import LocalError
-from emporium._tools.local.interrupts import shielded
 from emporium._tools.local.layout import HOST
 from emporium._tools.local.ports import free_base
-from emporium._tools.local.readiness import POLL_S, get_json
+from emporium._tools.local.readiness import get_json
 
 GENERATOR = "emporium._lab.workload.generator"
 BARE = "emporium._lab.bench.baselines.bare_app"
 START_S = 15.0
-STOP_S = 10.0
+STOP_S = children.STOP_S
 TASK_S = 300.0  # the timeout of a load generator task
 LOOKUP = "/lookup?item_number=1"
 
@@ -174,33 +173,13 @@ class BackgroundBuyers:
 def bare_endpoint(threads: int = 16) -> Iterator[str]:
     """Run a bare Flask endpoint under gunicorn. Yields its address. Raises LocalError."""
     port = free_base(HOST, (0,))
-    with ExitStack() as stack:
-        with shielded():
-            process = subprocess.Popen(
-                [sys.executable, "-m", BARE],
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.DEVNULL,
-                stderr=subprocess.DEVNULL,
-                env=environment(ROLE="client", HOST=HOST, PORT=str(port), THREADS=str(threads)),
-                # Detach from the terminal, because gunicorn handles SIGHUP even under nohup.
-                start_new_session=True,
-            )
-            stack.callback(_stop, process)
-        deadline = time.monotonic() + START_S
-        while not get_json(HOST, port, LOOKUP)[0]:
-            if process.poll() is not None or time.monotonic() > deadline:
-                raise LocalError("the bare endpoint failed to start")
-            time.sleep(POLL_S)
+    settings = environment(ROLE="client", HOST=HOST, PORT=str(port), THREADS=str(threads))
+    with children.running(
+        [sys.executable, "-m", BARE], env=settings, stderr=subprocess.DEVNULL
+    ) as process:
+        error = LocalError("the bare endpoint failed to start")
+        children.wait_until(lambda: get_json(HOST, port, LOOKUP)[0], START_S, error, process)
         yield f"{HOST}:{port}"
-
-
-def _stop(process: subprocess.Popen[bytes]) -> None:
-    process.terminate()
-    try:
-        process.wait(STOP_S)
-    except subprocess.TimeoutExpired:
-        process.kill()
-        process.wait()
 
 
 @contextmanager

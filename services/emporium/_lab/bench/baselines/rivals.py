@@ -13,7 +13,6 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from http import HTTPStatus
@@ -21,6 +20,7 @@ from pathlib import Path
 
 from emporium._lab.bench import systems_under_test, wrk
 from emporium._lab.bench.baselines.rival_app import CACHE, DATABASE
+from emporium._lab.bench.children import running, wait_until
 from emporium._lab.bench.load import throughput
 from emporium._lab.bench.load.throughput import BARE, BUYS, LOOKUPS, Effort, Figure
 from emporium._lab.bench.measuring import Aim
@@ -29,7 +29,7 @@ from emporium._tools.local.errors import LocalError
 from emporium._tools.local.interrupts import shielded
 from emporium._tools.local.layout import HOST
 from emporium._tools.local.ports import free_base
-from emporium._tools.local.readiness import POLL_S, get_json
+from emporium._tools.local.readiness import get_json
 
 AIMS = {1: Aim(0.7, ">= 0.7x"), 9: Aim(1.0, ">= 1x"), 32: Aim(1.0, ">= 1x")}
 """The target throughput relative to the baseline, by number of clients."""
@@ -166,29 +166,14 @@ class Nodes:
 @contextmanager
 def background(*command: str, **settings: str) -> Iterator[int]:
     """Run a process with `settings` added to its environment. Yields its process id."""
-    environment = systems_under_test.environment() | settings
-    process = subprocess.Popen(
-        command,
-        env=environment,
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.DEVNULL,
-        # Detach from the terminal, because gunicorn handles SIGHUP even under nohup.
-        start_new_session=True,
-    )
-    try:
+    with running(command, env=systems_under_test.environment() | settings) as process:
         yield process.pid
-    finally:
-        process.terminate()
-        process.wait()
 
 
 def wait_until_serving(port: int) -> None:
     """Wait until a baseline's app returns an item. Raises LocalError."""
-    deadline = time.monotonic() + START_S
-    while get_json(HOST, port, "/v1/items/1")[0] != HTTPStatus.OK:
-        if time.monotonic() > deadline:
-            raise LocalError(f"the PostgreSQL baseline did not start within {START_S:g} s")
-        time.sleep(POLL_S)
+    error = LocalError(f"the PostgreSQL baseline did not start within {START_S:g} s")
+    wait_until(lambda: get_json(HOST, port, "/v1/items/1")[0] == HTTPStatus.OK, START_S, error)
 
 
 @contextmanager

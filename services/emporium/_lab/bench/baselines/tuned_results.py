@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from emporium._lab.bench.measuring import Aim, Spread, ratios, spread
+from emporium._lab.bench.measuring import Aim, Spread, alternate, ratios, spread
 from emporium._lab.bench.wrk import WrkResult
 from emporium._lab.bench.wrk_workloads import Workload
 from emporium._tools.local.errors import LocalError
@@ -102,13 +102,13 @@ def in_turns(
     systems: Mapping[str, Callable[[], Round]], rounds: int, progress: Callable[[str], None]
 ) -> dict[str, list[Round]]:
     """Measure the systems in turns, so that noise affects all of them, after a warm-up round."""
-    found: dict[str, list[Round]] = {name: [] for name in systems}
-    for number in range(rounds + 1):
-        for name, measure in systems.items():
-            found[name].append(measure())
+
+    def report(number: int, found: dict[str, list[Round]]) -> None:
         title = f"round {number} of {rounds}" if number else "warm-up"
         rates = ", ".join(f"{name} {each[-1].load.rate:.0f}/s" for name, each in found.items())
         progress(f"  {title}: {rates}")
+
+    found = alternate(systems, rounds + 1, lambda name, _: systems[name](), report)
     return {name: each[1:] for name, each in found.items()}
 
 

@@ -18,7 +18,7 @@ from typing import Any
 
 from emporium._core.ops.terminal import plural
 from emporium._lab.bench import systems_under_test
-from emporium._lab.bench.measuring import mean_by_tier
+from emporium._lab.bench.measuring import alternate, mean_by_tier
 from emporium._lab.bench.systems_under_test import LOOKUP, Sample, SystemUnderTest
 from emporium._lab.cluster.local import LocalCluster
 from emporium._tools.local.failback import wait_for_preferred_leaders
@@ -152,12 +152,11 @@ def _in_turns(
     systems: Sequence[SystemUnderTest], clients: int, requests: int
 ) -> dict[str, list[Sample]]:
     portion = math.ceil(requests / PORTIONS)
-    found: dict[str, list[Sample]] = {system.name: [] for system in systems}
-    for _ in range(PORTIONS):
-        for system in systems:
-            options: dict[str, Any] = {"requests": portion, "warm": WARM, "timings": True}
-            found[system.name].append(systems_under_test.measure(system, clients, **options))
-    return found
+    options: dict[str, Any] = {"requests": portion, "warm": WARM, "timings": True}
+    named = {system.name: system for system in systems}
+    return alternate(
+        named, PORTIONS, lambda name, _: systems_under_test.measure(named[name], clients, **options)
+    )
 
 
 def _mean_ms(samples: Sequence[Sample]) -> float:
@@ -172,11 +171,12 @@ def _cell(operation: str, mode: str, clients: int, samples: Sequence[Sample]) ->
 
 def _lifetimes(clusters: dict[str, LocalCluster], rounds: int) -> list[CopyLifetime]:
     portion = math.ceil(rounds / PORTIONS)
-    results: dict[str, list[dict[str, Any]]] = {mode: [] for mode in clusters}
-    for _ in range(PORTIONS):
-        for mode, cluster in clusters.items():
-            task = {"mode": "cycle", "address": _address(cluster), "rounds": portion}
-            results[mode].append(systems_under_test.generate(task))
+
+    def measure(mode: str, _round: int) -> dict[str, Any]:
+        task = {"mode": "cycle", "address": _address(clusters[mode]), "rounds": portion}
+        return systems_under_test.generate(task)
+
+    results = alternate(clusters, PORTIONS, measure)
     return [_lifetime(mode, portion * PORTIONS, parts) for mode, parts in results.items()]
 
 

@@ -18,6 +18,7 @@ from dataclasses import dataclass, field, replace
 
 from emporium._core.contracts.roles import GROUPS
 from emporium._lab.bench.faults import failover
+from emporium._lab.bench.measuring import alternate
 from emporium._lab.bench.systems_under_test import machine
 from emporium._lab.checkers.conservation import replicas_equal
 from emporium._lab.cluster.local import LocalCluster
@@ -150,14 +151,14 @@ def _measure_in_turns(
     asked: ParameterSweep, p: float, frontends: Mapping[str, Sequence[str]]
 ) -> list[MeasuredPoint]:
     """Measure one trade probability, alternating between the stores in up to `TURNS` rounds."""
-    reports: dict[str, list[CustomerReport]] = {cache: [] for cache in frontends}
     turns = min(TURNS, asked.visits.iterations)
-    for turn in range(turns):
+
+    def measure(cache: str, turn: int) -> CustomerReport:
         iterations = (asked.visits.iterations + turn) // turns
-        seed = asked.visits.seed + turn
-        visits = replace(asked.visits, p=p, iterations=iterations, seed=seed)
-        for cache, urls in frontends.items():
-            reports[cache].append(customers.run(urls, visits))
+        visits = replace(asked.visits, p=p, iterations=iterations, seed=asked.visits.seed + turn)
+        return customers.run(frontends[cache], visits)
+
+    reports = alternate(frontends, turns, measure)
     return [
         MeasuredPoint(cache, p, CustomerReport.merged(found, sum(each.seconds for each in found)))
         for cache, found in reports.items()

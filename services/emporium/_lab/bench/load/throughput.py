@@ -14,7 +14,7 @@ from typing import Any
 
 from emporium._core.ops.terminal import plural
 from emporium._lab.bench import systems_under_test
-from emporium._lab.bench.measuring import Aim, Spread, ratios, spread
+from emporium._lab.bench.measuring import Aim, Spread, alternate, ratios, spread
 from emporium._lab.bench.systems_under_test import LOOKUP, Sample, SystemUnderTest
 from emporium._lab.workload.latencies import percentile
 
@@ -83,14 +83,16 @@ def in_turn(
     systems: list[SystemUnderTest], clients: int, effort: Effort, progress: Progress
 ) -> dict[str, list[Sample]]:
     """Measure the systems alternately (A B A B). Returns the samples by system name."""
-    found: dict[str, list[Sample]] = {system.name: [] for system in systems}
-    for number in range(effort.rounds):
-        for system in systems:
-            warm = WARM if number == 0 else 1
-            sample = systems_under_test.measure(system, clients, seconds=effort.seconds, warm=warm)
-            found[system.name].append(sample)
+    named = {system.name: system for system in systems}
+
+    def measure(name: str, number: int) -> Sample:
+        warm = WARM if number == 0 else 1
+        return systems_under_test.measure(named[name], clients, seconds=effort.seconds, warm=warm)
+
+    def report(number: int, _found: object) -> None:
         progress(f"  round {number + 1} of {effort.rounds}, {plural(clients, 'client')}")
-    return found
+
+    return alternate(named, effort.rounds, measure, report)
 
 
 def figure(

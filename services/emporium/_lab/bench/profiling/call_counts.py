@@ -28,13 +28,14 @@ import emporium
 from emporium._core.contracts.roles import GROUPS
 from emporium._core.ops.config.token_files import token_to_send
 from emporium._lab.bench import systems_under_test, wrk, wrk_workloads
+from emporium._lab.bench.children import wait_until
 from emporium._lab.bench.faults.failover import primary
 from emporium._lab.bench.profiling import call_probe
 from emporium._lab.cluster.local import READY_S, LocalCluster, temporary_plan
 from emporium._lab.report import writer
 from emporium._tools.local.errors import LocalError
 from emporium._tools.local.folder import StoreFolder
-from emporium._tools.local.readiness import POLL_S, first_not_ready
+from emporium._tools.local.readiness import first_not_ready
 from emporium.client.http_client import Client, NoAnswerError, StoreError
 
 WORKING_TREE: Final = "working tree"
@@ -158,13 +159,14 @@ def _store(source: Path, directory: Path, cache_mode: str) -> Iterator[LocalClus
 
 
 def _when_ready(folder: StoreFolder, process: subprocess.Popen[bytes]) -> LocalCluster:
-    deadline = time.monotonic() + READY_S
-    while process.poll() is None and time.monotonic() < deadline:
+    def cluster_if_ready() -> LocalCluster | None:
         with suppress(LocalError):
             if not first_not_ready((cluster := LocalCluster.running(folder)).launcher):
                 return cluster
-        time.sleep(POLL_S)
-    raise LocalError("the store did not start", "use a working commit from release 0.4.0 on")
+        return None
+
+    error = LocalError("the store did not start", "use a working commit from release 0.4.0 on")
+    return wait_until(cluster_if_ready, READY_S, error, process)
 
 
 def _count(cluster: LocalCluster, directory: Path, load: Load) -> Calls:
