@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from emporium._core.contracts.rules.attributes import (
+    EXTENDED_SHOWN_ITEM_ATTRIBUTES,
     ITEM_ATTRIBUTES,
-    LATER_SHOWN_ITEM_ATTRIBUTES,
     SHOWN_ITEM_ATTRIBUTES,
 )
 from emporium.client._attribute_fields import received, sent, with_fields
@@ -19,7 +19,7 @@ from emporium.client.errors import StoreError
 
 @loads_old_pickles
 @dataclass(frozen=True, slots=True)
-@with_fields(LATER_SHOWN_ITEM_ATTRIBUTES, hash=False)
+@with_fields(EXTENDED_SHOWN_ITEM_ATTRIBUTES, hash=False)
 class ReadItem:
     """An item, with the fields of the HTTP API. `price` is in cents. `stock` excludes the `held`
     units, and `occupied` counts the held and confirmed units of a `capacity`. `cached` is true if

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from emporium._core.contracts.rules.attributes import LATER_ORDER_ATTRIBUTES
+from emporium._core.contracts.rules.attributes import EXTENDED_ORDER_ATTRIBUTES
 from emporium.client._attribute_fields import received, with_fields
 from emporium.client._pickling import loads_old_pickles
 from emporium.client._types import OrderState
@@ -32,7 +32,7 @@ Cart = Mapping[str, int] | Iterable[Line | tuple[str, int] | Mapping[str, Any]]
 
 @loads_old_pickles
 @dataclass(frozen=True, slots=True)
-@with_fields(LATER_ORDER_ATTRIBUTES, compare=False)
+@with_fields(EXTENDED_ORDER_ATTRIBUTES, compare=False)
 class Order(Placed):
     """An order, whose `state` is `held`, `confirmed`, `cancelled` or `expired`. The state of an
     order from `buy` is `unknown` if it is read while the catalog is unavailable.
@@ -86,7 +86,7 @@ def order_from(fields: Mapping[str, Any], *, repeated: bool = False) -> Order:
         fields.get("committed_at", ""),
         repeated,
         tuple(Line(line["item"], line["quantity"], 0) for line in used),
-        **received(fields, LATER_ORDER_ATTRIBUTES),
+        **received(fields, EXTENDED_ORDER_ATTRIBUTES),
     )
 
 

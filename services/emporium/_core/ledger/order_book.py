@@ -32,7 +32,7 @@ from emporium._core.contracts.messages.events import (
     RowChange,
     _ExpiredBatch,
 )
-from emporium._core.contracts.rules.extended import order_attributes, with_later
+from emporium._core.contracts.rules.extended import order_attributes, with_extended
 from emporium._core.contracts.rules.transitions import LATER_SLOTS
 from emporium._core.ledger import event_keys
 from emporium._core.ledger.event_keys import of_corrections, of_expiries, of_successor
@@ -345,7 +345,7 @@ class OrderBook:
         order = self._ledger.shifts.moved(order, placed.number, until)
         if change.state == EXPIRED and not successor:
             successor = self._successor(change.number)
-        return with_later(order, replaced_by=successor) if successor else order
+        return with_extended(order, replaced_by=successor) if successor else order
 
     def _successor(self, number: int) -> int:
         """Return the number of the order that replaced order `number`, or 0."""

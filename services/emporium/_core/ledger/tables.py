@@ -46,7 +46,7 @@ _ITEM_FORMATS: Final[Mapping[str, Callable[[Any], object]]] = {
 
 
 def _item_column(attribute: str) -> Callable[[ItemView], object]:
-    if any(each.name == attribute for each in attributes.LATER_ITEM_ATTRIBUTES):
+    if any(each.name == attribute for each in attributes.EXTENDED_ITEM_ATTRIBUTES):
         return lambda view: _ITEM_FORMATS[attribute](item_values(view)[attribute])
     return lambda view: _ITEM_FORMATS[attribute](getattr(view, attribute))
 

@@ -45,7 +45,7 @@ from emporium._core.contracts.messages.events import (
 from emporium._core.contracts.messages.order_requests import Purchase
 from emporium._core.contracts.messages.shop_requests import CartLine, Rejection, _ExplainedRejection
 from emporium._core.contracts.rules.attributes import NO_ITEM_ATTRIBUTES, ItemAttributes
-from emporium._core.contracts.rules.extended import extended, order_attributes, with_later
+from emporium._core.contracts.rules.extended import extended, order_attributes, with_extended
 from emporium._core.contracts.rules.shop_limits import (
     MAX_ITEMS,
     MAX_OPEN_HOLDS,
@@ -329,7 +329,7 @@ class ShopModel:
         if order.state in RELEASED or order.replaced_by:
             raise IllegalEventError("a new order must be held or confirmed")
         cart = shop.PlaceOrder("", order.lines, order.customer, int(order.state == HELD))
-        cart, decided = with_later(cart, replaces=order.replaces), self.decided_at(before)
+        cart, decided = with_extended(cart, replaces=order.replaces), self.decided_at(before)
         times, seen = (event.at, event.at), quantities(order.used)
         options = self._possible_uses(cart, decided, times)
         uses = max(options, key=lambda each: _used_units(order.lines, each) == seen)

@@ -13,8 +13,8 @@ from emporium._core.contracts.rules.extended import (
     batch_of,
     editing,
     order_attributes,
+    with_extended,
     with_item_values,
-    with_later,
 )
 from emporium._roles.frontend.api.routes.availability import availability
 from tests.simulation.clients.shoppers import ACTIONS, CUSTOMERS, PROBED_ITEM, Shopper
@@ -109,7 +109,7 @@ class Attendee(Shopper):
             lines.append(self._line())
         customer = choice(("", "", order.customer, choice(CUSTOMERS)))
         hold_seconds = choice((0, 0, 1, 600) if order.expires_at else (0,) * 7 + (1,))
-        return with_later(
+        return with_extended(
             shop.PlaceOrder(self._key(), tuple(lines), customer, hold_seconds),
             replaces=order.number + choice((0,) * 20 + (1, 1_000)),
             replaces_request_id=choice(("", order.request_id) * 10 + ("another-key",)),

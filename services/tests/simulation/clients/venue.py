@@ -4,7 +4,12 @@ from __future__ import annotations
 
 from emporium._core.contracts.messages import shop_requests as shop
 from emporium._core.contracts.messages.events import ItemState
-from emporium._core.contracts.rules.extended import batch_of, editing, with_item_values, with_later
+from emporium._core.contracts.rules.extended import (
+    batch_of,
+    editing,
+    with_extended,
+    with_item_values,
+)
 from tests.simulation.clients.clients import TOPICS
 from tests.simulation.clients.conference import TICKETS, Attendee
 
@@ -48,7 +53,7 @@ class Organizer(Attendee):
         yield editing(edit, {"capacity": self._random.choice((*SIZES, None, None))})
 
     def _replacement(self, order):
-        return with_later(super()._replacement(order), require_on_sale=self.world.chance(0.3))
+        return with_extended(super()._replacement(order), require_on_sale=self.world.chance(0.3))
 
     def _send(self, request, then=None, attempt=1):
         """Read a room after a write. That fills the caches, and shows a missed invalidation."""

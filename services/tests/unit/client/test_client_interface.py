@@ -140,7 +140,7 @@ def test_mypy_accepts_the_manual_and_every_attribute_but_no_mistake(tmp_path):
         "order.{}": _attributes.ORDER_ATTRIBUTES,
         'shop.create_item("a", price=1, {}=None)': _attributes.ITEM_ATTRIBUTES,
         'shop.change("a", {}=None)': _attributes.EDIT_ATTRIBUTES,
-        "shop.place_order([], {}=None)": _attributes.LATER_CART_ATTRIBUTES,
+        "shop.place_order([], {}=None)": _attributes.EXTENDED_CART_ATTRIBUTES,
     }
     lines = [use.format(each.name) for use, attributes in uses.items() for each in attributes]
     lines += [f"order.state == {each!r}" for each in ORDER_STATES]

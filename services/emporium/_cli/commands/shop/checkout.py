@@ -21,7 +21,7 @@ from emporium._cli.shared.attribute_options import add_options, values_of
 from emporium._cli.shared.console import Console
 from emporium._cli.shared.options import Commands, add_json
 from emporium._cli.shared.shop_output import print_order
-from emporium._core.contracts.rules.attributes import LATER_CART_ATTRIBUTES
+from emporium._core.contracts.rules.attributes import EXTENDED_CART_ATTRIBUTES
 from emporium._core.contracts.rules.limits import ITEM_ID, LAST_NUMBER, QUANTITY_LIMIT
 from emporium._core.contracts.rules.prices import format_price
 from emporium._core.contracts.rules.shop_limits import MAX_HOLD_SECONDS
@@ -56,7 +56,7 @@ def register(commands: Commands) -> None:
         type=idempotency_key,
         help="idempotency key, which makes it safe to repeat the command (default: a new key)",
     )
-    add_options(parser, LATER_CART_ATTRIBUTES)
+    add_options(parser, EXTENDED_CART_ATTRIBUTES)
     add_json(parser)
     parser.set_defaults(run=buy)
     for name, summary in (
@@ -103,7 +103,7 @@ def buy(arguments: argparse.Namespace, console: Console) -> int:
         try:
             outcome = store.place_order(
                 *(lines, arguments.customer or "", arguments.hold, arguments.key or ""),
-                **values_of(arguments, LATER_CART_ATTRIBUTES),
+                **values_of(arguments, EXTENDED_CART_ATTRIBUTES),
             )
         except KeyboardInterrupt:
             Console(sys.stderr).line(

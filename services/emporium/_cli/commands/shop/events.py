@@ -15,7 +15,10 @@ from emporium._cli.shared.attribute_options import set_texts
 from emporium._cli.shared.console import Console
 from emporium._cli.shared.options import Commands
 from emporium._cli.shared.shop_output import order_document
-from emporium._core.contracts.rules.attributes import LATER_SHOWN_ITEM_ATTRIBUTES, ORDER_ATTRIBUTES
+from emporium._core.contracts.rules.attributes import (
+    EXTENDED_SHOWN_ITEM_ATTRIBUTES,
+    ORDER_ATTRIBUTES,
+)
 from emporium._core.contracts.rules.prices import format_price
 from emporium._core.contracts.rules.supply_rules import NO_OWN_LIMIT
 from emporium._tools.local.errors import LocalError
@@ -103,6 +106,6 @@ def _as_text(event: Event, decimals: int) -> str:
         parts = [f"item {item.item}", f"price {price}"]
         parts += [] if item.capacity == NO_OWN_LIMIT else [f"stock {item.stock}"]
         parts += [f"limit {item.limit_per_customer}"] if item.limit_per_customer else []
-        parts += map(" ".join, set_texts(item, LATER_SHOWN_ITEM_ATTRIBUTES).items())
+        parts += map(" ".join, set_texts(item, EXTENDED_SHOWN_ITEM_ATTRIBUTES).items())
         parts += [item.title] if item.on_sale else ["not on sale", item.title]
     return f"{event.at or '-':24}  {event.type:15}  {', '.join(parts)}"

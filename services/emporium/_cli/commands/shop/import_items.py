@@ -23,7 +23,7 @@ from emporium._cli.shared.item_files import add_item_options, read_item_file
 from emporium._cli.shared.options import Commands, add_json
 from emporium._core.contracts.preview.prediction import DEDUCT
 from emporium._core.contracts.preview.records import Preview
-from emporium._core.contracts.rules.attributes import LATER_ITEM_ATTRIBUTES, OCCUPANCY_LEVEL
+from emporium._core.contracts.rules.attributes import EXTENDED_ITEM_ATTRIBUTES, OCCUPANCY_LEVEL
 from emporium._roles.editions.item_files.drafts import ItemFile
 from emporium._tools.admin.importing.delivery import Delivery
 from emporium._tools.admin.importing.import_plan import ImportPlan, ItemWrite, stock_is_capacity
@@ -205,7 +205,7 @@ def _plan(job: ItemImport | Delivery) -> ImportPlan:
 def _check_level(plan: ImportPlan, level: int | None) -> None:
     """Check the feature level for all writes at once. Otherwise the store might accept the first
     batches, and reject a later batch that needs a higher level."""
-    for each in LATER_ITEM_ATTRIBUTES:
+    for each in EXTENDED_ITEM_ATTRIBUTES:
         if level and level < each.level and any(each.name in w.values for w in plan.writes):
             raise LocalError(
                 f"{each.name} needs feature level {each.level}, but the store has level {level}",

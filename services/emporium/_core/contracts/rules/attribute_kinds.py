@@ -342,7 +342,7 @@ def declared(record: type[Attributes]) -> tuple[Attribute, ...]:
     return tuple(found)
 
 
-def later(attributes: tuple[Attribute, ...]) -> tuple[Attribute, ...]:
+def extended_only(attributes: tuple[Attribute, ...]) -> tuple[Attribute, ...]:
     """The extended attributes: those from feature level 5 on, which records keep in their
     `attributes` field instead of in a field of their own."""
     return tuple(each for each in attributes if each.level >= EXTENDED_LEVEL)

@@ -25,7 +25,7 @@ from emporium._core.contracts.rules.attribute_kinds import (
     Total,
     Uses,
     declared,
-    later,
+    extended_only,
 )
 
 EARLIER_SALES_LEVEL: Final = 6
@@ -109,9 +109,9 @@ ITEM_ATTRIBUTES: Final = tuple(each for each in EDIT_ATTRIBUTES if each.shown)
 ITEM_KINDS: Final = {each.name: each.kind for each in ITEM_ATTRIBUTES}
 ORDER_ATTRIBUTES: Final = tuple(each for each in declared(OrderAttributes) if each.shown)
 CART_ATTRIBUTES: Final = tuple(each for each in declared(OrderAttributes) if each.given)
-LATER_ITEM_ATTRIBUTES: Final = later(ITEM_ATTRIBUTES)
-LATER_SHOWN_ITEM_ATTRIBUTES: Final = later(SHOWN_ITEM_ATTRIBUTES)
-LATER_ORDER_ATTRIBUTES: Final = later(ORDER_ATTRIBUTES)
-LATER_CART_ATTRIBUTES: Final = later(CART_ATTRIBUTES)
+EXTENDED_ITEM_ATTRIBUTES: Final = extended_only(ITEM_ATTRIBUTES)
+EXTENDED_SHOWN_ITEM_ATTRIBUTES: Final = extended_only(SHOWN_ITEM_ATTRIBUTES)
+EXTENDED_ORDER_ATTRIBUTES: Final = extended_only(ORDER_ATTRIBUTES)
+EXTENDED_CART_ATTRIBUTES: Final = extended_only(CART_ATTRIBUTES)
 NO_ITEM_ATTRIBUTES: Final = ItemAttributes()
 NO_ORDER_ATTRIBUTES: Final = OrderAttributes()

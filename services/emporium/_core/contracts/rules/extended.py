@@ -2,7 +2,7 @@
 
 The records of feature level 3 have their own fields for the attributes of that level, and cannot
 gain fields, because earlier releases must still decode them. Each therefore has a subclass whose
-last field holds the *extended* attributes, which were added from level 5 on (`later` in the code).
+last field holds the *extended* attributes, which were added from level 5 on.
 The subclass is used only if an extended attribute is set, so every other record is encoded as in
 earlier releases.
 """
@@ -20,8 +20,8 @@ from emporium._core.contracts.messages import events
 from emporium._core.contracts.messages import shop_requests as shop
 from emporium._core.contracts.rules.attribute_kinds import EXTENDED_LEVEL, Attribute, Attributes
 from emporium._core.contracts.rules.attributes import (
+    EXTENDED_ITEM_ATTRIBUTES,
     ITEM_ATTRIBUTES,
-    LATER_ITEM_ATTRIBUTES,
     NO_ITEM_ATTRIBUTES,
     NO_ORDER_ATTRIBUTES,
     ORDER_ATTRIBUTES,
@@ -79,10 +79,10 @@ def extension(record: object) -> Attributes | None:
 def shown_attributes(record: Any) -> Attributes | None:
     """Like `extension`, but fills in `occupied` for an item with a capacity. That value is computed
     here instead of stored, so that orders need not update the item's attributes."""
-    later = extension(record)
-    if type(later) is not ItemAttributes or later.capacity is None or record.stock is None:
-        return later
-    return replace(later, occupied=later.capacity - record.stock + later.uncounted_units)
+    stored = extension(record)
+    if type(stored) is not ItemAttributes or stored.capacity is None or record.stock is None:
+        return stored
+    return replace(stored, occupied=stored.capacity - record.stock + stored.uncounted_units)
 
 
 def extended(record: R, attributes: Attributes | None) -> R:
@@ -114,7 +114,7 @@ def order_attributes(order: object) -> OrderAttributes:
     return getattr(order, "attributes", NO_ORDER_ATTRIBUTES)
 
 
-def with_later(order: R, **values: Any) -> R:
+def with_extended(order: R, **values: Any) -> R:
     """Copy an order or a change of an order, and set the extended attributes in `values`."""
     return extended(order, replace(order_attributes(order), **values))
 
@@ -122,14 +122,14 @@ def with_later(order: R, **values: Any) -> R:
 def with_item_values(item: R, values: Mapping[str, Any]) -> R:
     """Copy an ItemState or ItemDetails, and set the attributes in `values`. Other extended
     attributes are reset."""
-    own, later = split({**values, "occupied": None}, ItemAttributes)
-    return extended(replace(item, **own), later)
+    own, attributes = split({**values, "occupied": None}, ItemAttributes)
+    return extended(replace(item, **own), attributes)
 
 
 def with_order_values(cart: shop.PlaceOrder, values: Mapping[str, Any]) -> shop.PlaceOrder:
     """Copy a cart, and set the attributes in `values`. Other extended attributes are reset."""
-    own, later = split(values, OrderAttributes)
-    return extended(replace(cart, **own), later)
+    own, attributes = split(values, OrderAttributes)
+    return extended(replace(cart, **own), attributes)
 
 
 def split(values: Mapping[str, Any], kind: type[R]) -> tuple[dict[str, Any], R]:
@@ -141,11 +141,11 @@ def split(values: Mapping[str, Any], kind: type[R]) -> tuple[dict[str, Any], R]:
 def editing(edit: shop.ItemEdit, values: Mapping[str, Any]) -> shop.ItemEdit:
     """Return a copy of `edit` that also sets the attributes in `values`. An `if_revision` among the
     values becomes the edit's precondition, and is not stored on the item."""
-    own, later = split(values, ItemAttributes)
+    own, attributes = split(values, ItemAttributes)
     edit, names = replace(edit, **own), tuple(sorted(values.keys() - {*own, "if_revision"}))
-    if not names and not later.if_revision:
+    if not names and not attributes.if_revision:
         return edit
-    return shop._ExtendedItemEdit(*astuple(edit), later, names)  # type: ignore[call-arg]
+    return shop._ExtendedItemEdit(*astuple(edit), attributes, names)  # type: ignore[call-arg]
 
 
 def edited_values(edit: shop.ItemEdit) -> dict[str, Any]:
@@ -160,7 +160,7 @@ def without_resets(request: shop.EditItems) -> shop.EditItems:
     resets an attribute of level N to its default, because such a store has the default anyway. The
     result still needs level N if it sets such an attribute to another value."""
     level, edits = request.min_level, []
-    resets = [(each.name, each.default) for each in LATER_ITEM_ATTRIBUTES if each.level == level]
+    resets = [(each.name, each.default) for each in EXTENDED_ITEM_ATTRIBUTES if each.level == level]
     for edit in request.items:
         values = dict(each for each in edited_values(edit).items() if each not in resets)
         released = shop.ItemEdit(*astuple(edit)[: len(shop.ItemEdit.__struct_fields__)])
@@ -174,7 +174,7 @@ def in_use(items: Sequence[object]) -> list[Attribute]:
     extensions = list(filter(None, map(extension, items)))
     return [
         each
-        for each in LATER_ITEM_ATTRIBUTES
+        for each in EXTENDED_ITEM_ATTRIBUTES
         if any(getattr(values, each.name) != each.default for values in extensions)
     ]
 
@@ -191,8 +191,8 @@ def batch_of(batch: Batch) -> Batch:
 
 
 def _values(record: object, attributes: tuple[Attribute, ...]) -> dict[str, Any]:
-    later = shown_attributes(record)
+    shown = shown_attributes(record)
     return {
-        each.name: getattr(record if each.name in _OWN_FIELDS else later, each.name, each.default)
+        each.name: getattr(record if each.name in _OWN_FIELDS else shown, each.name, each.default)
         for each in attributes
     }

@@ -76,11 +76,11 @@ def _order_problems(request: PlaceOrder) -> Iterator[Malformed]:
         yield invalid
     if not 0 <= request.hold_seconds <= MAX_HOLD_SECONDS:
         yield Malformed("hold_seconds", f"must be from 1 to {MAX_HOLD_SECONDS}")
-    if (later := order_attributes(request)).replaces_request_id and not later.replaces:
+    if (attributes := order_attributes(request)).replaces_request_id and not attributes.replaces:
         yield Malformed("replaces", "is required with replaces_request_id")
-    if later.keep_deadline and not (later.replaces and request.hold_seconds):
+    if attributes.keep_deadline and not (attributes.replaces and request.hold_seconds):
         yield Malformed("keep_deadline", "requires replaces and hold_seconds")
-    if later.replaced_by or later.used:
+    if attributes.replaced_by or attributes.used:
         yield Malformed("attributes", "replaced_by and used are set by the store")
     quantities = summed(request.lines)
     for position, line in enumerate(request.lines):
@@ -119,7 +119,7 @@ def _item_problems(item: ItemState | ItemEdit) -> Iterator[tuple[str, str]]:
         if value is not None and not low <= value <= high:
             yield field, f"must be from {low} to {high}"
     yield from supply_problems(item)
-    later = msgspec.to_builtins(attributes_of(item))  # omits the attributes at their default
-    for name in getattr(item, "names", later):
+    attributes = msgspec.to_builtins(attributes_of(item))  # omits the attributes at their default
+    for name in getattr(item, "names", attributes):
         if not any(each.name == name for each in ITEM_ATTRIBUTES):
             yield name, "is not an attribute of an item"

@@ -17,7 +17,7 @@ from emporium.contracts.activity import InitialItem
 DATA_KEYS = {"level", "items", "ledger_chain", "sells_within_stock"}
 _ITEM_KEYS = ("item", "title", "topic", "price", "stock")
 _OWN_ATTRIBUTES = [each for each in ITEM_ATTRIBUTES if each.level < EXTENDED_LEVEL]
-_LATER_NAMES = [each.name for each in ITEM_ATTRIBUTES if each.level >= EXTENDED_LEVEL]
+_EXTENDED_NAMES = [each.name for each in ITEM_ATTRIBUTES if each.level >= EXTENDED_LEVEL]
 
 
 def data_set(
@@ -62,5 +62,5 @@ def first_row(item: dict[str, Any], level: int) -> list[Any]:
         raise BadState(f"item {item['item']}: price and stock must be non-negative integers")
     names = [str(item["item"]), str(item["title"]), str(item["topic"])]
     own = [item.get(each.name, each.default) for each in _OWN_ATTRIBUTES]
-    later = {name: item[name] for name in _LATER_NAMES if name in item}
-    return [*names, price, stock, 0, 0, 0, stock, 0, *own, later]
+    extended = {name: item[name] for name in _EXTENDED_NAMES if name in item}
+    return [*names, price, stock, 0, 0, 0, stock, 0, *own, extended]

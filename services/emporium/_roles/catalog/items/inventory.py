@@ -241,9 +241,9 @@ class Inventory:
             if value is not None:
                 setattr(item, name, value)
                 self.columns.changed(item.place, name)
-        if later := {name: value for name, value in values.items() if name not in own}:
-            self._set_attributes(item, replace(item.attributes, **later), item.attributes)
-            self.columns.changed(item.place, _ATTRIBUTES, *later)
+        if extended_values := {name: value for name, value in values.items() if name not in own}:
+            self._set_attributes(item, replace(item.attributes, **extended_values), item.attributes)
+            self.columns.changed(item.place, _ATTRIBUTES, *extended_values)
         if edit.title is not None or edit.topic is not None:
             self._index.put(item.place, item.item, item.title, item.topic)
         self.change(
@@ -451,10 +451,16 @@ class Inventory:
             self.overfull.discard(item.item)
 
 
-def _set_details(item: Item, held: int, on_sale: bool, limit: int, *later: object) -> None:  # noqa: FBT001
+def _set_details(
+    item: Item,
+    held: int,
+    on_sale: bool,  # noqa: FBT001
+    limit: int,
+    *extended_values: object,
+) -> None:
     item.held, item.on_sale, item.limit_per_customer = held, on_sale, limit
-    if later:
-        item.attributes = stored_attributes(*later)
+    if extended_values:
+        item.attributes = stored_attributes(*extended_values)
 
 
 def _page_of(items: Iterable[Item], limit: int) -> tuple[list[Item], str]:

@@ -40,7 +40,7 @@ from emporium._core.contracts.messages.shop_requests import (
     SettleOrder,
 )
 from emporium._core.contracts.rules import shop_limits
-from emporium._core.contracts.rules.extended import extended, order_attributes, with_later
+from emporium._core.contracts.rules.extended import extended, order_attributes, with_extended
 from emporium._core.contracts.rules.plain_purchases import is_cart
 from emporium._core.contracts.rules.transitions import NEW, TRANSITIONS
 from emporium._core.contracts.rules.used_items import positions
@@ -289,7 +289,7 @@ class Ordering:
         was = cast("Literal['held', 'confirmed']", previous)
         change = replace(change, state=state, previous=was, lines=lines)
         if successor:
-            change = with_later(change, replaced_by=successor)
+            change = with_extended(change, replaced_by=successor)
         updates = self._allocate(change)
         key = event_keys.of_transition(change.number, slot=effect.slot)
         return self._ledger.add_event(index, stamp, change, key), updates

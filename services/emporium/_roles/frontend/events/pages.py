@@ -15,8 +15,8 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from emporium._core.contracts.messages.events import CHANGED, ItemState, OrderChange, OrderStatus
 from emporium._core.contracts.messages.shop_requests import FeedEntry, FeedPage
 from emporium._core.contracts.rules.attributes import (
-    LATER_ORDER_ATTRIBUTES,
-    LATER_SHOWN_ITEM_ATTRIBUTES,
+    EXTENDED_ORDER_ATTRIBUTES,
+    EXTENDED_SHOWN_ITEM_ATTRIBUTES,
 )
 from emporium._core.contracts.rules.used_items import as_ordered, used_lines
 from emporium._roles.frontend.api.bodies.attribute_fields import filled, with_fields
@@ -37,7 +37,7 @@ class EventLine(OrderLine):
     used: Literal[True] | UnsetType = UNSET
 
 
-@with_fields(LATER_ORDER_ATTRIBUTES, "response")
+@with_fields(EXTENDED_ORDER_ATTRIBUTES, "response")
 class EventOrder(Struct):
     """An order as the event left it, without its idempotency key. An order with one line also has
     that line's `item`, `quantity` and `price`."""
@@ -55,7 +55,7 @@ class EventOrder(Struct):
     price: Cents | UnsetType = UNSET
 
 
-@with_fields(LATER_SHOWN_ITEM_ATTRIBUTES, "response")
+@with_fields(EXTENDED_SHOWN_ITEM_ATTRIBUTES, "response")
 class EventItem(Struct):
     """An item as the event left it. `stock` and `held` are absolute values."""
 

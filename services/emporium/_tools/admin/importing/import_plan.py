@@ -12,8 +12,8 @@ from emporium._core.contracts.messages.catalog_requests import MOST_STOCK
 from emporium._core.contracts.preview.prediction import DEDUCT
 from emporium._core.contracts.rules.attribute_kinds import json_values
 from emporium._core.contracts.rules.attributes import (
+    EXTENDED_ITEM_ATTRIBUTES,
     ITEM_ATTRIBUTES,
-    LATER_ITEM_ATTRIBUTES,
     OCCUPANCY_LEVEL,
     ItemAttributes,
 )
@@ -221,14 +221,14 @@ def _without_orders(stored: Mapping[str, ReadItem], names: list[str]) -> dict[st
 def _check_rules(file: ItemFile, plan: ImportPlan, stored: Mapping[str, ReadItem]) -> None:
     """Raise LocalError if a write would break an item rule. Without this check, the store would
     reject that batch after accepting the earlier batches, and leave a partial import."""
-    later = {each.name: each.kind for each in LATER_ITEM_ATTRIBUTES}
+    extended = {each.name: each.kind for each in EXTENDED_ITEM_ATTRIBUTES}
     changes = {
-        write.item: {n: later[n].from_json(v) for n, v in write.values.items() if n in later}
+        write.item: {n: extended[n].from_json(v) for n, v in write.values.items() if n in extended}
         for write in plan.writes
     }
     if not any(changes.values()):
         return
-    before = {name: json_values(each, LATER_ITEM_ATTRIBUTES) for name, each in stored.items()}
+    before = {name: json_values(each, EXTENDED_ITEM_ATTRIBUTES) for name, each in stored.items()}
     after = {
         name: ItemAttributes(**(before.get(name, {}) | changes.get(name, {})))
         for name in before.keys() | changes.keys()

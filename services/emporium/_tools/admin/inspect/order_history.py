@@ -21,12 +21,12 @@ from emporium._core.contracts.messages.events import (
     _ExpiredBatch,
 )
 from emporium._core.contracts.rules.attribute_kinds import Attribute, time_text
-from emporium._core.contracts.rules.attributes import LATER_ORDER_ATTRIBUTES
+from emporium._core.contracts.rules.attributes import EXTENDED_ORDER_ATTRIBUTES
 from emporium._core.contracts.rules.extended import (
     extension,
     order_attributes,
     order_values,
-    with_later,
+    with_extended,
 )
 from emporium._core.contracts.rules.prices import format_price
 from emporium._core.contracts.rules.used_items import as_ordered
@@ -62,7 +62,7 @@ class OrderHistory:
         }
         self.has_details = False  # there is a cart or a cancellation
         self.is_ascii = True
-        self._set: set[str] = set()  # names of the `LATER_ORDER_ATTRIBUTES` in use
+        self._set: set[str] = set()  # names of the `EXTENDED_ORDER_ATTRIBUTES` in use
         self._successors: dict[int, int] = {}
         # A ledger begins with `Sale` rows, each of which is one order, and continues with events.
         # The first event lists the items and places no order. So the sales end at the first row
@@ -89,7 +89,7 @@ class OrderHistory:
                         self._states[number] = _STATES.index(EXPIRED)
 
     def attributes_in_use(self) -> list[Attribute]:
-        return [each for each in LATER_ORDER_ATTRIBUTES if each.name in self._set]
+        return [each for each in EXTENDED_ORDER_ATTRIBUTES if each.name in self._set]
 
     def times(self, order: Order) -> list[str]:
         """Format the order's confirmation and cancellation times as the cells of `TIME_COLUMNS`."""
@@ -108,7 +108,7 @@ class OrderHistory:
         if order.state in (HELD, EXPIRED) and placed.number < self._ledger.shifts.last_row:
             return self._book.current(placed)  # a clock reset may have moved its deadline
         successor = self._successors.get(order.number)
-        return with_later(order, replaced_by=successor) if successor else order
+        return with_extended(order, replaced_by=successor) if successor else order
 
     def confirmed_sales(self) -> Iterator[list[Sale]]:
         """Yield pages with one `Sale` for each line of each confirmed order, by ascending order

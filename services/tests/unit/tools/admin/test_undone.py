@@ -6,7 +6,7 @@ import pytest
 
 from emporium._core.contracts.messages.events import CANCELLED, CONFIRMED
 from emporium._core.contracts.messages.shop_requests import CartLine, PlaceOrder, SettleOrder
-from emporium._core.contracts.rules.extended import with_later
+from emporium._core.contracts.rules.extended import with_extended
 from emporium._tools.admin.archive.undone import ADVICE, REPLACED, undone_changes
 from tests.support.in_memory.archived_shop import HOUR, Shop
 
@@ -26,7 +26,7 @@ def act(shop, steps):
             seconds = 60 * (step in ("hold", "extend"))
             cart = PlaceOrder(f"key-{shop.index}", (CartLine("ticket", 1),), "", seconds)
             if step in ("replace", "extend"):
-                cart = with_later(cart, replaces=newest)
+                cart = with_extended(cart, replaces=newest)
             ordering.place(*at, cart, "00")
 
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final, NamedTuple
 
-from emporium._core.contracts.rules.attributes import LATER_ITEM_ATTRIBUTES
+from emporium._core.contracts.rules.attributes import EXTENDED_ITEM_ATTRIBUTES
 from emporium._core.ledger.tables import from_spreadsheet
 from emporium._roles.editions.item_files.columns.column_names import is_nonzero, unknown_words
 from emporium._roles.editions.item_files.columns.columns import (
@@ -215,8 +215,8 @@ class Sheet:
             self.keys.get("held"),
         )
         on_sale, limit, held = (NO_CELL if at is None else self.cell(row, at) for at in indexes)
-        later = [each for each in LATER_ITEM_ATTRIBUTES if each.name in self.fields]
-        cells = tuple((each, self.field(row, each.name)) for each in later) if later else ()
+        extended = [each for each in EXTENDED_ITEM_ATTRIBUTES if each.name in self.fields]
+        cells = tuple((each, self.field(row, each.name)) for each in extended) if extended else ()
         currency = self.column(row, *_CURRENCY_KEYS).text.upper()
         return Draft(
             *draft[:5], on_sale, limit, held, other_names, attributes=cells, currency=currency

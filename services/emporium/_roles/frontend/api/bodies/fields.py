@@ -11,8 +11,8 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from emporium._core.contracts.messages.catalog_requests import BUY, MOST_STOCK
 from emporium._core.contracts.rules.attributes import (
     EDIT_ATTRIBUTES,
+    EXTENDED_CART_ATTRIBUTES,
     ITEM_ATTRIBUTES,
-    LATER_CART_ATTRIBUTES,
 )
 from emporium._core.contracts.rules.limits import (
     ITEM_ID,
@@ -106,7 +106,7 @@ class CartLine(Struct, forbid_unknown_fields=True):
     price: Price | UnsetType = UNSET
 
 
-@with_fields(LATER_CART_ATTRIBUTES, kw_only=True)
+@with_fields(EXTENDED_CART_ATTRIBUTES, kw_only=True)
 class _CartOptions(Struct, forbid_unknown_fields=True, kw_only=True):
     customer: Customer | UnsetType = UNSET
     hold_seconds: Annotated[int, Meta(ge=1, le=MAX_HOLD_SECONDS)] | UnsetType = UNSET

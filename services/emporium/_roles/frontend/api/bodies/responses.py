@@ -11,8 +11,8 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from emporium._core.contracts.messages.events import OrderStatus
 from emporium._core.contracts.rules.attributes import (
-    LATER_ORDER_ATTRIBUTES,
-    LATER_SHOWN_ITEM_ATTRIBUTES,
+    EXTENDED_ORDER_ATTRIBUTES,
+    EXTENDED_SHOWN_ITEM_ATTRIBUTES,
 )
 from emporium._core.http.web.documents import SCOPE
 from emporium._roles.frontend.api.bodies.attribute_fields import with_fields
@@ -23,7 +23,7 @@ Timestamp = Annotated[str, Meta(extra_json_schema={"format": "date-time"})]
 Conclusion = Annotated[bool | None, Meta(description="null if the comparison was inconclusive")]
 
 
-@with_fields(LATER_SHOWN_ITEM_ATTRIBUTES, "response")
+@with_fields(EXTENDED_SHOWN_ITEM_ATTRIBUTES, "response")
 class Item(Struct):
     """An item, as of the catalog's log index `commit_index`. `stock` can be bought now, and
     excludes the `held` units."""
@@ -62,7 +62,7 @@ class OrderLine(Struct):
     price: Cents
 
 
-@with_fields(LATER_ORDER_ATTRIBUTES, "response")
+@with_fields(EXTENDED_ORDER_ATTRIBUTES, "response")
 class Order(Struct):
     """An order. `item`, `quantity` and `price` repeat its only line; with several lines they are
     "", the sum of the quantities, and 0. `request_id` is its idempotency key. A caller who may not

@@ -21,8 +21,8 @@ from emporium._core.contracts.rules import shop_limits
 from emporium._core.contracts.rules.attribute_kinds import InvalidValueError, json_values
 from emporium._core.contracts.rules.attributes import (
     EDIT_ATTRIBUTES,
+    EXTENDED_CART_ATTRIBUTES,
     ITEM_ATTRIBUTES,
-    LATER_CART_ATTRIBUTES,
 )
 from emporium._core.contracts.rules.extended import (
     batch_of,
@@ -48,8 +48,8 @@ from emporium._roles.frontend.api.bodies import fields
 Document = dict[str, Any]
 R = TypeVar("R", PlaceOrder, CreateItems, EditItems)
 _OWN_FIELDS: Final = ("item", "title", "topic", "price", "stock", "restock")
-_LATER_FIELDS: Final = tuple(each.name for each in LATER_CART_ATTRIBUTES)
-CART_FIELDS: Final = ("lines", "customer", "hold_seconds", *_LATER_FIELDS)
+_EXTENDED_FIELDS: Final = tuple(each.name for each in EXTENDED_CART_ATTRIBUTES)
+CART_FIELDS: Final = ("lines", "customer", "hold_seconds", *_EXTENDED_FIELDS)
 """An order request with any of these fields is a cart."""
 
 
@@ -84,8 +84,8 @@ def cart(key: str, document: Document) -> PlaceOrder:
         body = validation.convert(document, fields.SingleItemCart)
         lines = (CartLine(body.item, body.quantity),)
     request = PlaceOrder(key, lines, body.customer or "", body.hold_seconds or 0)
-    if not document.keys().isdisjoint(_LATER_FIELDS):
-        request = with_order_values(request, json_values(body, LATER_CART_ATTRIBUTES))
+    if not document.keys().isdisjoint(_EXTENDED_FIELDS):
+        request = with_order_values(request, json_values(body, EXTENDED_CART_ATTRIBUTES))
     return _within_limits(request)
 
 
