@@ -29,7 +29,7 @@ def until_it_leads(made: Group, replica: int, most_ms: int = 20_000) -> int:
         if leaders(made) == replica:
             return passed
         made.play(["run 50"])
-    raise AssertionError(f"{replica} doesn't leader within {most_ms} ms")
+    raise AssertionError(f"{replica} does not lead within {most_ms} ms")
 
 
 def answers(lines: list[str]) -> list[str]:

@@ -184,7 +184,7 @@ def test_a_partitioned_leader_serves_no_linearizable_read() -> None:
     """This is Raft's ReadIndex rule."""
     group = RaftGroup()
     lines = group.play(["cut 1>0 2>0 0>1 0>2", "read 0", "run 2000"])
-    assert not any(line.startswith("0 answers read done") for line in lines)
+    assert not any(line.startswith("0 answers read ready") for line in lines)
     assert any(line.startswith("0 answers read") for line in lines)
 
 
