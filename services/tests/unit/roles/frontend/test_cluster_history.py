@@ -78,8 +78,7 @@ class World:
             frontend.connections.heartbeat("catalog", replica, leading=True, epoch=epoch)
 
 
-def test_the_first_start_is_no_news_and_is_known() -> None:
-    """The history begins with a store that works."""
+def test_the_initial_state_is_known_but_is_not_listed_as_a_change() -> None:
     world = World(0, 1)
     world.run(3_000)
     first = world.frontends[0].observer
@@ -89,8 +88,7 @@ def test_the_first_start_is_no_news_and_is_known() -> None:
     assert ("healthy", "frontend", 1) in known
 
 
-def test_every_frontend_has_the_same_changes() -> None:
-    """With the same numbers and times."""
+def test_all_frontends_record_the_same_changes_with_the_same_numbers_and_times() -> None:
     world = World(0, 1)
     world.run(3_000)
     world.lead(1, 2)
@@ -101,8 +99,7 @@ def test_every_frontend_has_the_same_changes() -> None:
     assert first.part(0) == second.part(0)
 
 
-def test_a_frontend_that_starts_takes_the_history_over() -> None:
-    """Its own start adds one change, at the others: it is there."""
+def test_a_new_frontend_gets_the_existing_history_and_its_start_adds_one_change() -> None:
     world = World(0)
     world.run(3_000)
     world.lead(1, 2)
@@ -114,8 +111,8 @@ def test_a_frontend_that_starts_takes_the_history_over() -> None:
     assert late.observer.part(0) == world.frontends[0].observer.part(0)
 
 
-def test_when_the_historian_dies_the_next_oldest_continues() -> None:
-    """Nothing is there twice, nothing is missing, numbers go on."""
+def test_the_history_has_no_gap_or_duplicate_after_the_oldest_frontend_dies() -> None:
+    """The oldest frontend records the history, and the next oldest takes over from it."""
     world = World(0)
     world.run(250)
     world.start(1)
@@ -135,8 +132,8 @@ def test_when_the_historian_dies_the_next_oldest_continues() -> None:
     assert world.frontends[0].changes() == [*expected, (4, "healthy", 0)]
 
 
-def test_what_is_old_is_forgotten_but_not_who_led() -> None:
-    """The first bar of a timeline needs it; numbers go on."""
+def test_old_changes_expire_but_the_leaders_stay_known_and_numbering_continues() -> None:
+    """The first bar of a timeline needs the leader from before the window."""
     world = World(0)
     world.run(3_000)
     world.lead(1, 2)
@@ -151,8 +148,7 @@ def test_what_is_old_is_forgotten_but_not_who_led() -> None:
     assert world.frontends[0].changes() == [(2, "leader", 2)]
 
 
-def test_the_store_has_stopped_while_customers_wait() -> None:
-    """Wherever they wait, every frontend says so; and it ends with the first purchase."""
+def test_all_frontends_report_downtime_while_a_purchase_waits_at_one_of_them() -> None:
     world = World(0, 1)
     world.run(3_000)
     first, second = (world.frontends[each] for each in (0, 1))
@@ -171,9 +167,9 @@ def test_the_store_has_stopped_while_customers_wait() -> None:
     assert second.observer.gap_seconds() == {"gap_seconds": 0.0, "longest_gap_seconds": 2.0}
 
 
-def test_every_frontend_counts_what_any_has_lost() -> None:
-    """Each has looked for the purchases that it has acknowledged itself. All together are as fresh
-    as the oldest check; one that has never checked is as old as its frontend."""
+def test_the_combined_verdict_sums_lost_purchases_and_has_the_time_of_the_oldest_check() -> None:
+    """Each frontend checks only the purchases that it acknowledged. Until its first check, its
+    start time counts as the time of its check."""
     world = World(0, 1, 2)
     first, second, third = world.frontends.values()
     started = world.clock.stamp_ms()
@@ -189,8 +185,7 @@ def test_every_frontend_counts_what_any_has_lost() -> None:
     assert first.observer.checks() == Verdict(5, 0, 0, replicas_equal=True, at=now - 700)
 
 
-def test_other_sources_add_to_the_history() -> None:
-    """A kill by the supervisor, with the time that it knows."""
+def test_an_externally_observed_kill_enters_the_history_with_its_own_timestamp() -> None:
     world = World(0)
     world.run(3_000)
     at = world.clock.stamp_ms() - 20
@@ -200,8 +195,10 @@ def test_other_sources_add_to_the_history() -> None:
     assert (change.at, change.what, change.replica) == (at, "kill", 2)
 
 
-def test_a_group_without_a_leader_is_logged_as_that(caplog: pytest.LogCaptureFixture) -> None:
-    """Not as a replica with the id -1."""
+def test_a_group_that_loses_its_leader_is_logged_as_having_no_leader(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    """The log must not name a leader with the id -1."""
     world = World(0)
     connections = world.frontends[0].connections
     with caplog.at_level("INFO", "emporium"):
@@ -212,8 +209,8 @@ def test_a_group_without_a_leader_is_logged_as_that(caplog: pytest.LogCaptureFix
 
 
 @pytest.mark.parametrize("step_ms", [-3_600_000, -8_000, 60_000, 3_600_000])
-def test_statistics_go_on_after_a_clock_step(step_ms: int) -> None:
-    """The step happens during a purchase, and is no downtime. A later outage is."""
+def test_sales_statistics_and_history_stay_correct_after_a_clock_step(step_ms: int) -> None:
+    """A step during a purchase does not count as downtime, but a later outage does."""
     world = World(0, 1)
     first, clock = world.frontends[0], world.clock
 

@@ -41,22 +41,23 @@ def run(shop, monkeypatch):
     return run
 
 
-def test_voters_without_pods_are_reported(run):
-    """New voters that only this frontend does not know yet are no problem."""
+def test_voters_without_an_address_are_reported_only_if_they_are_not_running(run):
+    """A running voter that only this frontend does not know yet is not a problem."""
     assert run(200, FIVE, FIVE) == run(5, FIVE) == []
     assert run(10, FIVE) == [("voter_without_address", f"order-{each}") for each in (3, 4)]
     assert run(1, THREE) == []
 
 
-def test_a_voter_may_restart_but_not_stay_away(run):
-    """`kubectl scale` removes a pod and leaves its address."""
+def test_a_voter_is_reported_as_down_only_after_a_long_absence(run):
+    """A restart is normal, but `kubectl scale` removes a pod and leaves its address."""
     assert run(60, THREE, (0, 1)) == []
     assert run(70, THREE, (0, 1)) == [("voter_down", "order-2")]
     assert run(200, THREE, caught_up=False) == []
 
 
-def test_a_learner_is_reported_only_after_the_rollout(run):
-    """It may catch up for any time, and a later restart does not hide it."""
+def test_a_learner_is_reported_only_after_it_has_been_caught_up_for_a_long_time(run):
+    """Catching up and rolling restarts are normal, but a later restart must not hide the
+    problem."""
     assert run(200, (0, 1), caught_up=False) == []
     for _ in range(3):
         assert run(60, (0, 1)) == run(20, (0, 1), (0, 2)) == []
@@ -65,8 +66,8 @@ def test_a_learner_is_reported_only_after_the_rollout(run):
     assert run(1, THREE) == []
 
 
-def test_failed_reloads_are_reported_without_their_cause(run, shop, monkeypatch):
-    """Anyone can read the health."""
+def test_a_failed_reload_is_reported_without_its_cause(run, shop, monkeypatch):
+    """The cause may be confidential, and anyone can read the health report."""
     monkeypatch.setattr(watched_files, "problems", lambda: {"tokens": "alice", "intact": ""})
     assert ("reload_failed", "order-1") in run(1, THREE)
     (own,) = shop.client.get("/v1/cluster").json["health"]["problems"]

@@ -85,9 +85,10 @@ def gets(client: FlaskClient) -> set[str]:
 
 @pytest.mark.parametrize("headers", FOREIGN, ids=str)
 @pytest.mark.parametrize("role", ROLES)
-def test_another_sites_page_changes_nothing(role: str, headers: dict[str, str]) -> None:
-    """403 for every method but those that look, and for the GET routes of the seeds that do
-    something, whatever the operators' routes are open to."""
+def test_cross_site_requests_that_could_change_state_get_403(
+    role: str, headers: dict[str, str]
+) -> None:
+    """This includes the legacy GET routes with side effects, and operator routes that are open."""
     client = ROLES[role]()
     asked = 0
     for rule in client.application.url_map.iter_rules():
@@ -103,9 +104,9 @@ def test_another_sites_page_changes_nothing(role: str, headers: dict[str, str]) 
 
 
 @pytest.mark.parametrize("role", ROLES)
-def test_each_route_that_changes_something_at_a_get_is_known_as_one(role: str) -> None:
-    """A GET that only looks is let through from anywhere: browsers follow links. A new route must
-    be one of the two kinds."""
+def test_cross_site_gets_are_rejected_only_on_routes_that_change_state(role: str) -> None:
+    """Read-only GETs are allowed because browsers follow links. A new route must be added to
+    `CHANGING` or `LOOKING`."""
     client = ROLES[role]()
     refused, all_rules = set(), gets(client)
     for rule in all_rules - {"/v1/cluster/events"}:
@@ -116,8 +117,8 @@ def test_each_route_that_changes_something_at_a_get_is_known_as_one(role: str) -
 
 
 @pytest.mark.parametrize("role", ROLES)
-def test_every_answer_ends_with_a_newline(role: str) -> None:
-    """Whatever it is: terminals and line-wise programs want it so."""
+def test_every_get_response_ends_with_exactly_one_newline(role: str) -> None:
+    """Terminals and line-oriented programs expect it."""
     client = ROLES[role]()
     for rule in gets(client) - {"/v1/cluster/events"}:
         answer = client.get(example(rule))
@@ -127,8 +128,7 @@ def test_every_answer_ends_with_a_newline(role: str) -> None:
 
 
 @pytest.mark.parametrize("role", ROLES)
-def test_no_method_is_answered_that_the_documents_dont_tell_of(role: str) -> None:
-    """405 with those that are."""
+def test_an_unsupported_method_gets_405_with_the_allowed_methods(role: str) -> None:
     client = ROLES[role]()
     known: dict[str, set[str]] = defaultdict(set)
     for rule in client.application.url_map.iter_rules():
@@ -145,8 +145,10 @@ class BrokenError(Exception):
 
 
 @pytest.mark.parametrize("role", ROLES)
-def test_a_look_that_breaks_has_done_nothing(role: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """500 is definite for what can't change anything, and for nothing else."""
+def test_an_internal_error_is_definite_only_on_read_only_routes(
+    role: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A definite error guarantees that the request had no effect."""
     client = ROLES[role]()
     views = client.application.view_functions
 
@@ -171,15 +173,16 @@ def test_a_look_that_breaks_has_done_nothing(role: str, monkeypatch: pytest.Monk
             assert answer.get_json()["definite"] is looks, rule
 
 
-def test_a_page_without_a_name_to_compare_with_is_another_sites() -> None:
-    """Old programs send no Host; a browser that sends an Origin does."""
+def test_a_request_without_a_host_header_is_cross_site_only_if_it_has_an_origin() -> None:
+    """Old programs send no Host header, but a browser that sends Origin also sends Host."""
     assert cross_site.foreign_page({"HTTP_ORIGIN": "null"}) == ORIGIN
     assert cross_site.foreign_page({}) == ""
 
 
 @pytest.mark.parametrize("headers", OWN, ids=str)
-def test_programs_the_shops_own_page_and_typed_addresses_buy(headers: dict[str, str]) -> None:
-    """The seeds' programs send no such header."""
+def test_purchases_from_programs_same_origin_pages_and_the_address_bar_are_accepted(
+    headers: dict[str, str],
+) -> None:
     shop = make_frontend()
     assert shop.client.get("/buy?item_number=1", headers=headers).get_json() == {
         "result": "Success"
@@ -199,8 +202,10 @@ def test_programs_the_shops_own_page_and_typed_addresses_buy(headers: dict[str, 
         ),
     ],
 )
-def test_on_this_machine_the_shop_answers_to_its_own_names_alone(host: str, *, ours: bool) -> None:
-    """A page can give its name the address 127.0.0.1; then nothing else tells it from the shop."""
+def test_the_host_check_accepts_only_loopback_and_configured_names(
+    host: str, *, ours: bool
+) -> None:
+    """After DNS rebinding to 127.0.0.1, only the Host header reveals another site's page."""
     environ = {"HTTP_HOST": host}
     assert cross_site.foreign_host(environ, frozenset({"shop"})) is not ours
     assert not cross_site.foreign_host(environ, None)
@@ -208,8 +213,8 @@ def test_on_this_machine_the_shop_answers_to_its_own_names_alone(host: str, *, o
 
 
 @pytest.mark.parametrize("path", ["/", "/v1/items/1", "/v1/cluster", "/buy/1", "/nowhere"])
-def test_a_foleader_name_is_answered_with_nothing_of_the_shop(path: str) -> None:
-    """Reads too: the page would be of the same origin. A foreign name is in no answer."""
+def test_a_foreign_host_header_gets_403_and_is_not_echoed(path: str) -> None:
+    """Reads are rejected too, because DNS rebinding makes the foreign page same-origin."""
     shop = make_frontend(hosts=frozenset())
     answer = shop.client.get(path, headers={"Host": "other.example"})
     assert is_problem(answer, 403, "forbidden")
@@ -221,17 +226,15 @@ def test_a_foleader_name_is_answered_with_nothing_of_the_shop(path: str) -> None
 @pytest.mark.parametrize(
     ("host", "names"), [("127.0.0.1", {"127.0.0.1", "here"}), ("::1", {"127.0.0.1", "here"})]
 )
-def test_the_names_of_a_shop_on_this_machine_are_those_of_its_settings(
+def test_a_frontend_on_loopback_takes_its_allowed_hosts_from_its_settings(
     host: str, names: set[str]
 ) -> None:
-    """And elsewhere, as in a pod, it answers to any: its users gave it the name."""
     environ = {"EMPORIUM_HOST": host, "EMPORIUM_FRONTEND": "here:8000"}
     assert web.start_limits(read(environ, "frontend")).hosts == frozenset(names)
 
 
 @pytest.mark.parametrize("path", ["//v1//items", "//other.example/..", "/v1/items/", "//buy/1"])
-def test_no_answer_leads_to_the_host_of_the_request(path: str) -> None:
-    """No redirect takes its target from the request."""
+def test_a_path_with_extra_slashes_is_not_redirected_and_the_host_is_not_echoed(path: str) -> None:
     shop = make_frontend()
     said = {"Host": "other.example"}
     answer = shop.client.get("/", headers=said, environ_overrides={"PATH_INFO": path})

@@ -63,14 +63,14 @@ def group():
 
 
 @pytest.mark.parametrize("indexes", [(5, 5, 5), (70, 45, 60)], ids=["idle", "under load"])
-def test_the_minority_is_named(group, indexes):
+def test_the_replica_that_differs_from_the_majority_is_reported_as_diverged(group, indexes):
     """Under load, no two replicas respond at the same index."""
     assert group.diverged_at(*indexes) == []
     group.corrupt(1)
     assert group.diverged_at(*(3 * index for index in indexes)) == [1]
 
 
-def test_a_tie_names_both_until_a_third_replica_decides(group):
+def test_a_tie_reports_both_replicas_as_diverged_until_a_third_decides(group):
     """Later ties with the outvoted replica do not blame a correct one."""
     group.corrupt(0)
     assert group.diverged_at(5, 5, 4) == [0, 1]
@@ -78,7 +78,7 @@ def test_a_tie_names_both_until_a_third_replica_decides(group):
     assert group.diverged_at(7, 7, 6) == [0]
 
 
-def test_older_checkpoints_and_timeouts_do_not_clear_the_alarm(group):
+def test_older_checkpoints_and_timeouts_do_not_clear_a_reported_divergence(group):
     """Otherwise the alert's waiting period would restart."""
     assert group.diverged_at(40, 40, 40) == []
     group.corrupt(2)
@@ -88,8 +88,7 @@ def test_older_checkpoints_and_timeouts_do_not_clear_the_alarm(group):
     assert group.diverged_at(45, 45) == [2]
 
 
-def test_a_rebuilt_replica_is_not_diverged(group):
-    """That holds both before and after its state transfer."""
+def test_a_rebuilt_replica_is_not_reported_before_or_after_its_state_transfer(group):
     group.corrupt(2)
     assert group.diverged_at(40, 40, 40) == [2]
     group.replace(2, "second")
@@ -100,7 +99,7 @@ def test_a_rebuilt_replica_is_not_diverged(group):
 
 
 def test_a_restored_group_is_not_compared_with_its_predecessor(group):
-    """It has other states at the same indexes."""
+    """It has different states at the same indexes."""
     assert group.diverged_at(40, 40, 40) == []
     group.replace(0, "second", "restored")
     group.corrupt(0)
@@ -108,7 +107,7 @@ def test_a_restored_group_is_not_compared_with_its_predecessor(group):
 
 
 @pytest.mark.parametrize("corrupt", [[], [2]])
-def test_an_older_release_is_sent_one_query_that_it_knows(group, corrupt):
+def test_a_replica_of_an_older_release_is_compared_with_one_query_that_it_supports(group, corrupt):
     """An unknown record would close its stream."""
     group.versions["catalog-2"] = 3
     group.shop.connections.heartbeat("catalog", 2, commit=5, group="group")

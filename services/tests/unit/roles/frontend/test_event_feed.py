@@ -82,7 +82,7 @@ def bench():
 
 
 def test_a_baseline_row_becomes_one_event_per_item(bench):
-    """All spellings of the start return the same events."""
+    """An absent, empty or zero cursor starts at the baseline."""
     events = bench.get().json["events"]
     assert [(each["type"], each["item"]["item"]) for each in events] == [
         ("item.created", "a"),
@@ -92,8 +92,7 @@ def test_a_baseline_row_becomes_one_event_per_item(bench):
     assert bench.get(after="").json["events"] == bench.get(after="0").json["events"] == events
 
 
-def test_the_cursor_at_the_end_leads_to_the_next_event(bench):
-    """An empty page keeps the cursor."""
+def test_the_cursor_at_the_end_returns_an_empty_page_until_the_next_event(bench):
     cursor = bench.get().json["next"]
     assert bench.get(after=cursor).json == {"events": [], "next": cursor}
     bench.changes.append(HOLD)
@@ -103,8 +102,7 @@ def test_the_cursor_at_the_end_leads_to_the_next_event(bench):
     assert event["order"]["expires_at"] == "1970-01-01T00:01:01.000Z"
 
 
-def test_an_empty_baseline_does_not_look_like_the_end(bench):
-    """Rows without events are skipped."""
+def test_an_empty_baseline_is_skipped_and_the_later_events_are_returned(bench):
     bench.changes = [ItemBatch("baseline", ()), ItemBatch("created", ITEMS)]
     assert len(bench.get().json["events"]) == 2
 
@@ -117,8 +115,7 @@ def _wire(bench, shop):
     )
 
 
-def test_the_end_is_the_cursor_after_the_last_page(bench):
-    """The response does not wait, and the next event follows its cursor."""
+def test_after_end_returns_no_events_and_the_cursor_that_follows_the_last_page(bench):
     _wire(bench, shop := WiredShop())
     for price in range(1, 300):
         shop.operate(edit("a", price=price))
@@ -130,8 +127,7 @@ def test_the_end_is_the_cursor_after_the_last_page(bench):
     assert [each["order"]["number"] for each in bench.get(after=end["next"]).json["events"]] == [1]
 
 
-def test_a_lagging_order_group_gives_no_early_end(bench):
-    """The request fails while the group lacks a write that the catalog has acknowledged."""
+def test_after_end_gets_503_while_the_order_group_lacks_an_acknowledged_write(bench):
     _wire(bench, shop := WiredShop())
     shop.lost = (LedgerPart, LedgerRows)
     shop.operate(edit("a", price=7))
@@ -142,23 +138,22 @@ def test_a_lagging_order_group_gives_no_early_end(bench):
     assert bench.get().json["events"][-1]["item"]["price"] == 7
 
 
-def test_a_feed_without_its_baseline_has_no_end_yet(bench):
+def test_after_end_gets_503_until_the_baseline_is_recorded(bench):
     """A cursor from before the baseline would replay the feed, or get 410."""
     _wire(bench, WiredShop())
     with patch.object(event_keys, "BASELINE_END", "not recorded"):
         assert bench.get(after="end").status_code == 503
 
 
-def test_the_end_needs_level_6(bench):
-    """A lower level is an error, and not a replay."""
+def test_after_end_is_rejected_below_feature_level_6(bench):
+    """The consumer must get an error instead of a replay of the feed."""
     _wire(bench, shop := WiredShop(level=5))
     ask = shop.ask
     shop.ask = lambda query: ask(query) if query.min_level <= 5 else LevelTooLow(query.min_level)
     assert bench.get(after="end").json["type"].endswith(":feature-not-enabled")
 
 
-def test_malformed_parameters_are_named(bench):
-    """No replica is called."""
+def test_a_malformed_parameter_gets_400_with_its_name_and_no_replica_is_called(bench):
     malformed = {
         "after": (
             *("x", "1", "-1", str(END)[:-1], f"{END}\n", f"{'9' * 30}-{CHAIN}", f"0-{CHAIN}"),
@@ -175,7 +170,7 @@ def test_malformed_parameters_are_named(bench):
 
 
 @pytest.mark.parametrize(("wait", "ms"), [("0.5", 500), ("30", 30_000), ("60", 30_000)])
-def test_a_poll_ends_long_before_a_proxy_gives_up(bench, wait, ms):
+def test_the_wait_of_a_long_poll_is_capped_at_30_seconds(bench, wait, ms):
     """After 60 s of silence, nginx marks the frontend as failed."""
     empty = b'{"events": [], "next": "0"}'
     with patch.object(EventFeed, "respond", return_value=empty) as respond:
@@ -183,8 +178,7 @@ def test_a_poll_ends_long_before_a_proxy_gives_up(bench, wait, ms):
     assert respond.call_args.args[-1] == ms
 
 
-def test_a_store_below_level_3_has_no_feed(bench):
-    """The request does not wait."""
+def test_the_feed_is_rejected_below_feature_level_3(bench):
     bench.failure = LevelTooLow(3)
     assert bench.get(wait=5).json["type"].endswith(":feature-not-enabled")
 
@@ -224,8 +218,8 @@ def test_an_outage_returns_an_empty_page_only_to_a_poll_that_saw_the_end(bench):
         bench.resume(late)
 
 
-def test_a_restore_ends_waiting_polls_with_410(bench):
-    """The resumed request reports the error."""
+def test_an_invalidated_cursor_ends_a_waiting_poll_with_cursor_gone(bench):
+    """A restore invalidates cursors. The client gets 410."""
     poll = bench.park()
     bench.failure = CursorInvalid()
     bench.watcher.tick()
@@ -253,7 +247,6 @@ def test_shutdown_ends_polls_and_rejects_new_polls(bench):
         bench.park()
 
 
-def test_a_poll_blocks_under_a_server_that_cannot_park_it(bench):
-    """It returns an empty page after its wait."""
+def test_a_poll_without_an_event_loop_returns_an_empty_page_after_its_wait(bench):
     assert json.loads(run_blocking(bench.feed.respond(END, 1))) == {"events": [], "next": str(END)}
     assert bench.watcher.waiting == 0

@@ -20,21 +20,20 @@ def frontend_whose_probe_gets(response):
     return frontend
 
 
-def test_a_store_below_the_level_rejects_the_first_attempt():
-    """An earlier level in the heartbeats is no reason to retry."""
+def test_a_write_is_not_retried_if_the_probe_confirms_that_the_level_is_too_low():
     frontend = frontend_whose_probe_gets(LevelTooLow(5))
     with pytest.raises(errors.FeatureNotEnabled, match="level 5"):
         frontend.writer.submit("catalog", WRITE, "key", in_turn=False)
     assert [request for *_, request in frontend.connections.calls].count(WRITE) == 1
 
 
-def test_a_replica_that_lags_behind_the_catalog_is_retried():
-    """The catalog has the level, so its service gets the probe."""
+def test_a_write_rejected_by_a_lagging_replica_is_retried_if_the_catalog_has_the_level():
+    """A Malformed response shows that the probe passed the level check and reached the service."""
     frontend = frontend_whose_probe_gets(Malformed("payload", "is unknown here"))
     assert frontend.writer.submit("catalog", WRITE, "key", in_turn=False)[0].items
 
 
 @pytest.mark.parametrize("level", levels.FORMATS)
-def test_a_probe_is_never_sent_to_a_peer_of_level_4(level):
+def test_a_level_probe_requires_the_probed_level_and_at_least_level_5(level):
     """The connection manager withholds a record above the peer's level."""
     assert levels.required_by(LevelProbe(level)) == max(level, 5)

@@ -12,8 +12,9 @@ IGNORED = ("", "/", "shop", "//other.example", "/\\other.example", "http://other
 @pytest.mark.parametrize(
     ("header", "prefix"), [("/shop", "/shop"), ("/a/b/", "/a/b"), *((each, "") for each in IGNORED)]
 )
-def test_links_begin_with_a_plain_prefix(shop: Frontend, header: str, prefix: str) -> None:
-    """Any other value is ignored."""
+def test_links_use_the_forwarded_prefix_only_if_it_is_a_plain_absolute_path(
+    shop: Frontend, header: str, prefix: str
+) -> None:
     headers = {"X-Forwarded-Prefix": header, "Idempotency-Key": "k" * 16}
     order = shop.client.post("/v1/orders", json={"item": "1", "quantity": 1}, headers=headers)
     assert order.headers["Location"] == f"{prefix}/v1/orders/1"

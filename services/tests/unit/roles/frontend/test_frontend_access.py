@@ -19,21 +19,20 @@ def buy(shop: Frontend, key: str) -> int:
 
 
 @pytest.mark.parametrize("path", ["/v1/audit", "/v1/ledger"])
-def test_private_orders_hide_the_sales(path: str) -> None:
-    """Only an operator sees them."""
+def test_with_private_orders_the_audit_and_the_ledger_need_a_token(path: str) -> None:
     client = make_frontend(private=True).client
     assert client.get(path).status_code == 401
     assert client.get(path, headers=OPERATOR).status_code == 200
 
 
-def test_an_item_write_names_the_manage_token_under_the_released_title() -> None:
-    """Only the detail differs from that of an operator route."""
+def test_the_401_of_an_item_write_names_the_manage_token_only_in_its_detail() -> None:
+    """The title is already released, so it stays that of the operator routes."""
     problem = make_frontend().client.patch("/v1/items/1", json={"price": 1}).get_json()
     assert (problem["status"], problem["title"]) == (401, "Operator token required")
     assert "the manage or operator token" in problem["detail"]
 
 
-def test_a_frontend_sells_nothing_after_it_acknowledges_its_own_pause() -> None:
+def test_a_frontend_rejects_purchases_between_acknowledging_its_own_pause_and_resuming() -> None:
     """The signal follows the response; when that call returns, the frontend has been resumed."""
     shop = make_frontend(supervised=True)
     fault = {"action": "pause", "target": "frontend-0"}
@@ -43,14 +42,15 @@ def test_a_frontend_sells_nothing_after_it_acknowledges_its_own_pause() -> None:
     assert buy(shop, "a") == 201
 
 
-def test_retries_do_not_use_up_the_purchase_rate() -> None:
-    """They are served above the rate, too; a rejected key earns no free retry."""
+def test_retries_of_accepted_purchases_are_exempt_from_the_rate_limit() -> None:
     shop = make_frontend(purchases=2)
     assert [buy(shop, key) for key in "aaabcca"] == [201, 200, 200, 201, 429, 429, 200]
 
 
 @pytest.mark.parametrize("path", ["/orders/1", "/orders?order_number=1", "/v1/orders/1"])
-def test_an_invalid_token_cannot_read_with_a_key(path: str) -> None:
+def test_reading_a_private_order_with_an_invalid_bearer_token_gets_401_despite_a_key(
+    path: str,
+) -> None:
     """The response does not depend on whether the order exists."""
     client = make_frontend(private=True, edition="toys").client
     for scheme, status in (("Bearer", 401), ("Basic", 404)):
@@ -59,17 +59,17 @@ def test_an_invalid_token_cannot_read_with_a_key(path: str) -> None:
 
 
 @pytest.mark.parametrize(("more", "status"), [({}, 201), ({"hold_seconds": 60}, 401)])
-def test_open_ordering_rejects_an_invalid_token_if_the_key_is_secret(
+def test_open_ordering_rejects_an_invalid_token_for_a_hold_but_not_for_a_purchase(
     more: dict[str, int], status: int
 ) -> None:
-    """Its caller could not confirm the hold."""
+    """The caller could not confirm the hold with that token."""
     headers = {"Authorization": "Bearer stale", "Idempotency-Key": "k" * 16}
     body = {"item": "1", "quantity": 1} | more
     response = make_frontend().client.post("/v1/orders", json=body, headers=headers)
     assert response.status_code == status
 
 
-def test_unchecked_keys_do_not_fill_the_audit_log(tmp_path: Path) -> None:
+def test_confirmations_with_an_unknown_outcome_do_not_flood_the_audit_log(tmp_path: Path) -> None:
     """The catalog compares a confirmation's key, so without its outcome any key may be right."""
     shop = cart_frontend(KeyedConfirmation.min_level, audit=AuditLog("x", 0, str(tmp_path)))
     shop.connections.rule = lambda *_: object()

@@ -69,16 +69,14 @@ def first_then_store(shop: Frontend, *answers: object) -> None:
         errors.Abandoned(),
     ],
 )
-def test_a_read_goes_to_another_replica(shop: Frontend, trouble: object) -> None:
-    """One that can't answer costs the client nothing but time."""
+def test_a_failed_read_is_retried_on_another_replica(shop: Frontend, trouble: object) -> None:
     first_then_store(shop, trouble)
     assert shop.client.get("/v1/items/1").status_code == 200
     replicas = [replica for _, replica, _ in shop.connections.calls]
     assert len(set(replicas)) == 2
 
 
-def test_reads_are_spread_evenly(shop: Frontend) -> None:
-    """Differing by at most one."""
+def test_reads_are_spread_evenly_over_the_replicas(shop: Frontend) -> None:
     for _ in range(7):
         shop.client.get("/v1/items/1")
     counts = [[r for _, r, _ in shop.connections.calls].count(replica) for replica in range(3)]
@@ -86,8 +84,9 @@ def test_reads_are_spread_evenly(shop: Frontend) -> None:
 
 
 @in_vain
-def test_a_read_that_no_replica_can_answer_is_a_definite_503(shop: Frontend) -> None:
-    """With Retry-After, within the deadline."""
+def test_a_read_that_no_replica_can_serve_gets_a_definite_503_with_retry_after(
+    shop: Frontend,
+) -> None:
     shop.connections.rule = lambda _role, _replica, _payload: Unavailable("no majority")
     answer = shop.client.get("/v1/items/1")
     assert is_problem(answer, 503, "not-serving")
@@ -96,8 +95,7 @@ def test_a_read_that_no_replica_can_answer_is_a_definite_503(shop: Frontend) -> 
 
 
 @in_vain
-def test_a_read_of_the_primary_asks_the_leader_only(shop: Frontend) -> None:
-    """Or waits for one."""
+def test_a_primary_read_goes_only_to_the_leader_and_gets_503_without_one(shop: Frontend) -> None:
     for _ in range(3):
         assert shop.client.get("/v1/items/1?read=primary").status_code == 200
     assert [replica for _, replica, _ in shop.connections.calls] == [0, 0, 0]
@@ -106,8 +104,9 @@ def test_a_read_of_the_primary_asks_the_leader_only(shop: Frontend) -> None:
 
 
 @in_vain
-def test_a_local_read_needs_no_majority(shop: Frontend) -> None:
-    """A replica without a majority answers it, and none of the other levels."""
+def test_without_a_majority_a_local_read_succeeds_and_a_default_read_gets_503(
+    shop: Frontend,
+) -> None:
     for replica in range(3):
         shop.connections.heartbeat("catalog", replica, leading=False, reaches_majority=False)
     assert shop.client.get("/v1/items/1?read=local").status_code == 200
@@ -127,8 +126,9 @@ def test_a_local_read_needs_no_majority(shop: Frontend) -> None:
         errors.Abandoned(),
     ],
 )
-def test_a_purchase_is_tried_again_under_the_same_id(shop: Frontend, trouble: object) -> None:
-    """And happens once."""
+def test_a_failed_purchase_is_retried_with_the_same_idempotency_key(
+    shop: Frontend, trouble: object
+) -> None:
     first_then_store(shop, trouble, trouble)
     assert order(shop.client, BODY).status_code == 201
     purchases = [
@@ -139,8 +139,9 @@ def test_a_purchase_is_tried_again_under_the_same_id(shop: Frontend, trouble: ob
 
 
 @in_vain
-def test_an_outcome_that_stays_open_is_told_as_unknown(shop: Frontend) -> None:
-    """503, not definite, with the id to ask with."""
+def test_a_purchase_whose_outcome_stays_unknown_gets_an_indefinite_503_with_its_key(
+    shop: Frontend,
+) -> None:
     shop.connections.rule = lambda _role, _replica, _payload: OutcomeUnknown(KEY)
     answer = order(shop.client, BODY)
     assert is_problem(answer, 503, "outcome-unknown")
@@ -149,8 +150,7 @@ def test_an_outcome_that_stays_open_is_told_as_unknown(shop: Frontend) -> None:
 
 
 @in_vain
-def test_what_surely_didnt_happen_is_definite(shop: Frontend) -> None:
-    """Without a leader nothing was sent."""
+def test_without_a_leader_a_purchase_is_not_sent_and_gets_a_definite_503(shop: Frontend) -> None:
     shop.connections.heartbeat("order", 0, leading=False)
     answer = order(shop.client, BODY)
     assert is_problem(answer, 503, "not-serving")
@@ -159,8 +159,10 @@ def test_what_surely_didnt_happen_is_definite(shop: Frontend) -> None:
 
 
 @in_vain
-def test_one_open_try_makes_a_later_sure_refusal_unknown(shop: Frontend) -> None:
-    """The first may have bought."""
+def test_a_rejection_after_an_indefinite_attempt_is_reported_as_outcome_unknown(
+    shop: Frontend,
+) -> None:
+    """The first attempt may have made the purchase."""
     calls: list[int] = []
 
     def rule(_role: str, _replica: int, _payload: object) -> object:
@@ -175,8 +177,10 @@ def test_one_open_try_makes_a_later_sure_refusal_unknown(shop: Frontend) -> None
 
 
 @in_vain
-def test_a_sure_refusal_does_not_close_an_id_that_is_open(shop: Frontend) -> None:
-    """`definite` speaks of its own request: the first try of the id has bought after all."""
+def test_a_definite_error_applies_only_to_its_request_and_not_to_the_idempotency_key(
+    shop: Frontend,
+) -> None:
+    """An earlier request with the same key may have made the purchase, as it has here."""
 
     def taken_but_not_told(role: str, replica: int, payload: object) -> object:
         shop.store(role, replica, payload)
@@ -199,16 +203,17 @@ def test_a_sure_refusal_does_not_close_an_id_that_is_open(shop: Frontend) -> Non
     assert len(shop.store.sales) == 1
 
 
-def test_the_document_gives_the_scope_of_definite(shop: Frontend) -> None:
-    """For programs, too."""
+def test_the_openapi_problem_schema_requires_the_scope_this_request(shop: Frontend) -> None:
     document = shop.client.get("/v1/openapi.json").get_json()
     problem = document["components"]["schemas"]["Problem"]
     assert problem["properties"]["scope"]["const"] == "this request"
     assert "scope" in problem["required"]
 
 
-def test_an_overload_is_told_at_once(shop: Frontend) -> None:
-    """Trying again would make it worse."""
+def test_an_overloaded_purchase_gets_503_with_retry_after_and_is_not_retried(
+    shop: Frontend,
+) -> None:
+    """A retry would make the overload worse."""
     shop.connections.rule = lambda _role, _replica, _payload: Overloaded(2_500)
     answer = order(shop.client, BODY)
     assert is_problem(answer, 503, "overloaded")
@@ -217,15 +222,15 @@ def test_an_overload_is_told_at_once(shop: Frontend) -> None:
     assert len(shop.connections.calls) == 1
 
 
-def test_a_hint_to_a_newer_leader_is_followed(shop: Frontend) -> None:
-    """Before its heartbeat has come."""
+def test_a_hint_to_a_newer_leader_is_followed_before_its_heartbeat_arrives(shop: Frontend) -> None:
     first_then_store(shop, NotLeader(2, 9))
     assert order(shop.client, BODY).status_code == 201
     assert [replica for _, replica, _ in shop.connections.calls] == [0, 2]
 
 
-def test_what_the_service_finds_malformed_is_a_bad_request(shop: Frontend) -> None:
-    """With the field."""
+def test_a_purchase_that_the_replica_finds_malformed_gets_400_and_names_the_field(
+    shop: Frontend,
+) -> None:
     first_then_store(shop, Malformed("quantity", "must be small"))
     assert is_problem(order(shop.client, BODY), 400, "bad-request", "quantity")
 
@@ -243,15 +248,15 @@ def waiting_rule(shop: Frontend, then: Callable[[], None]) -> None:
     shop.connections.rule = rule
 
 
-def test_a_purchase_in_flight_is_given_up_for_a_newer_leader(shop: Frontend) -> None:
-    """PROTOCOL 3.5: a stopped primary must not hold the thread."""
+def test_a_purchase_in_flight_is_resent_when_a_newer_leader_appears(shop: Frontend) -> None:
+    """PROTOCOL 3.5: a stalled leader must not block the thread."""
     waiting_rule(shop, lambda: shop.connections.heartbeat("order", 1, epoch=2, leading=True))
     assert order(shop.client, BODY).status_code in (200, 201)
     assert [replica for role, replica, _ in shop.connections.calls if role == "order"] == [0, 1]
 
 
-def test_in_mode_leader_an_order_query_in_flight_is_given_up_too() -> None:
-    """Nothing comes late from a dead leader's time; in the other modes any replica answers."""
+def test_an_order_read_in_flight_is_resent_to_a_newer_leader_only_in_leader_only_mode() -> None:
+    """In the other modes any replica may respond, so a change of leader does not matter."""
     for leader_only, asked in ((frozenset({"order"}), [0, 1]), (frozenset[str](), [0])):
         shop = make_frontend(leader_only=leader_only)
         assert order(shop.client, BODY).status_code == 201
@@ -262,15 +267,14 @@ def test_in_mode_leader_an_order_query_in_flight_is_given_up_too() -> None:
         assert [replica for role, replica, _ in shop.connections.calls if role == "order"] == asked
 
 
-def test_a_newer_leader_of_the_other_group_changes_nothing(shop: Frontend) -> None:
-    """The order primary finds the catalog's by itself."""
+def test_a_new_catalog_leader_does_not_interrupt_a_purchase_in_flight(shop: Frontend) -> None:
+    """The order leader finds the catalog leader by itself."""
     waiting_rule(shop, lambda: shop.connections.heartbeat("catalog", 1, epoch=2, leading=True))
     assert order(shop.client, BODY).status_code == 201
     assert len(shop.connections.calls) == 1
 
 
-def test_waiting_places_are_bounded() -> None:
-    """One too many is refused at once; copies and the cluster view still answer."""
+def test_at_the_waiter_limit_a_read_gets_503_but_the_cluster_view_is_still_served() -> None:
     shop = make_frontend(waiters=1)
     inside, leave = threading.Event(), threading.Event()
 
@@ -304,8 +308,7 @@ def own_copies() -> tuple[Frontend, CacheClient]:
     return again, cache_client
 
 
-def test_an_own_copy_answers_until_it_is_invalidated() -> None:
-    """Without asking the catalog; both forms of the answer come from one copy."""
+def test_a_local_cache_entry_serves_v1_and_legacy_reads_until_it_is_invalidated() -> None:
     shop, cache_client = own_copies()
     first = shop.client.get("/v1/items/1")
     second = shop.client.get("/v1/items/1")
@@ -323,8 +326,10 @@ def test_an_own_copy_answers_until_it_is_invalidated() -> None:
     cache_client.close()
 
 
-def test_a_ready_answer_is_the_same_as_the_first_but_for_its_times() -> None:
-    """Known requests are answered before they are read; what isn't good is never known."""
+def test_the_response_cache_repeats_the_first_response_and_bad_requests_are_still_rejected() -> (
+    None
+):
+    """The response cache responds before the request is parsed."""
     shop, cache_client = own_copies()
     paths = ("/v1/items", "/v1/items/2", "/lookup?item_number=2", "/search/distributed+systems")
     for path in paths:
@@ -343,8 +348,8 @@ def test_a_ready_answer_is_the_same_as_the_first_but_for_its_times() -> None:
     cache_client.close()
 
 
-def test_escapes_in_a_path_are_told_apart() -> None:
-    """A plus sign and an escaped one mean different topics in the same decoded path."""
+def test_a_plus_sign_and_an_escaped_plus_sign_in_a_search_path_are_cached_separately() -> None:
+    """Both decode to the same path, but they mean different topics."""
     shop, cache_client = own_copies()
     for path in ("/search/c%2B%2B", "/search/c++", "/search/c%2B%2B"):
         shop.client.get(path)
@@ -352,8 +357,8 @@ def test_escapes_in_a_path_are_told_apart() -> None:
     cache_client.close()
 
 
-def test_known_requests_are_bounded() -> None:
-    """Strangers can't fill the memory."""
+def test_the_response_cache_is_bounded_and_ignores_very_long_uris() -> None:
+    """Otherwise anonymous clients could exhaust the memory."""
     response_cache, read = ResponseCache(), ReadResult(None)
     read.again = partial(ReadResult, None)
     for number in range(REMEMBERED + 10):
@@ -363,8 +368,8 @@ def test_known_requests_are_bounded() -> None:
     assert len(response_cache._known) == 10
 
 
-def test_a_known_request_that_finds_nothing_is_forgotten() -> None:
-    """The route reads again to say so; a vanished item must not cost two reads each time."""
+def test_the_response_cache_forgets_a_request_whose_read_finds_nothing() -> None:
+    """The route repeats the read, so a missing item would otherwise cost two reads each time."""
     asked: list[int] = []
 
     def again() -> ReadResult:
@@ -378,8 +383,7 @@ def test_a_known_request_that_finds_nothing_is_forgotten() -> None:
     assert len(asked) == 1
 
 
-def test_other_read_levels_pass_the_copies_by() -> None:
-    """They ask what they say."""
+def test_local_and_primary_reads_bypass_the_cache() -> None:
     shop, cache_client = own_copies()
     for level in ("local", "primary", "local"):
         shop.client.get(f"/v1/items/1?read={level}")
@@ -408,8 +412,7 @@ def cache_rule(shop: Frontend, lease: object = None) -> dict[str, object]:
     return copies
 
 
-def test_a_cache_process_is_asked_first_and_filled_after_a_miss() -> None:
-    """Mode `server`."""
+def test_a_cache_server_is_queried_first_and_filled_after_a_miss() -> None:
     shop = make_frontend()
     behind = make_frontend(CacheServer(shop.cluster, 1))
     copies = cache_rule(shop)
@@ -421,8 +424,7 @@ def test_a_cache_process_is_asked_first_and_filled_after_a_miss() -> None:
     assert len(behind.connections.calls) == 1
 
 
-def test_a_cache_that_is_gone_or_slow_costs_no_answer() -> None:
-    """A slow one is left alone for a while."""
+def test_reads_survive_a_failed_cache_server_and_skip_it_after_a_timeout() -> None:
     for trouble, asked in ((errors.Unreachable("gone"), 2), (errors.TimedOut("late"), 1)):
         shop = make_frontend()
         behind = make_frontend(CacheServer(shop.cluster, 1))
@@ -432,8 +434,7 @@ def test_a_cache_that_is_gone_or_slow_costs_no_answer() -> None:
         assert len(shop.connections.calls) == asked
 
 
-def test_a_client_above_its_rate_is_told_when_to_come_back() -> None:
-    """On every way to buy, with nothing done; an operator isn't counted."""
+def test_purchases_above_the_rate_limit_get_429_except_for_operators() -> None:
     shop = make_frontend(purchases=2)
     assert order(shop.client, BODY).status_code == 201
     assert shop.client.get("/buy?item_number=1").get_json() == {"result": "Success"}
@@ -446,8 +447,8 @@ def test_a_client_above_its_rate_is_told_when_to_come_back() -> None:
     assert shop.client.get("/buy/1", headers=OPERATOR).get_json() == {"result": "Success"}
 
 
-def test_a_purchase_that_waited_for_its_place_counts_once() -> None:
-    """It is begun anew, and was counted when it came."""
+def test_a_queued_purchase_counts_only_once_against_the_rate_limit() -> None:
+    """It was counted on arrival, and its handler runs again when it gets a slot."""
     shop = make_frontend(purchases=1)
     assert order(shop.client, BODY).status_code == 201
     turn = QueuedRequest(lambda _: None)

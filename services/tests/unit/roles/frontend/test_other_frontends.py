@@ -29,10 +29,10 @@ def connections_to(role: str, port: int, own: int = 0) -> ConnectionManager:
 
 
 @pytest.mark.parametrize(("role", "longest_s"), [("catalog", 0.25), (FRONTEND, 2.0)])
-def test_a_frontend_that_isnt_there_is_seldom_tried(
+def test_the_reconnect_backoff_is_longer_for_a_frontend_than_for_a_replica(
     role: str, longest_s: float, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """One that no autoscaler has started costs nothing; other processes are missed."""
+    """A frontend may be absent only because the autoscaler has not started it."""
     (missing,) = connections_to(role, 1)._connectors.values()
     delays: list[float] = []
 
@@ -47,8 +47,10 @@ def test_a_frontend_that_isnt_there_is_seldom_tried(
     assert max(delays) == longest_s
 
 
-def test_a_frontend_that_starts_is_connected_to_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its own stream to the others tells them that it is there."""
+def test_a_new_frontend_is_connected_to_without_waiting_for_the_backoff(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """Its own stream to the other frontends tells them that it is running."""
     failed: list[Exception] = []
     monkeypatch.setattr(Connector, "_report", lambda _, error: failed.append(error))
     monkeypatch.setattr(connector, "FIRST_DELAY_S", 3_600.0)

@@ -12,8 +12,9 @@ from tests.support.in_memory.frontend import Frontend, make_frontend
 
 
 @pytest.mark.parametrize("view", ["cluster", "sale"])
-def test_the_page_needs_nothing_from_elsewhere(shop: Frontend, view: str) -> None:
-    """Every script and style is a file of this frontend; the policy allows nothing else."""
+def test_the_web_ui_loads_only_its_own_files_under_a_strict_content_security_policy(
+    shop: Frontend, view: str
+) -> None:
     answer = shop.client.get(f"/?view={view}")
     text = answer.get_data(as_text=True)
     assert answer.content_type == "text/html; charset=utf-8"
@@ -35,8 +36,9 @@ def test_the_page_needs_nothing_from_elsewhere(shop: Frontend, view: str) -> Non
 
 
 @pytest.mark.parametrize(("edition", "view"), [("shop", "sale"), ("toys", "cluster")])
-def test_the_first_page_depends_on_the_edition(edition: str, view: str) -> None:
-    """An unknown view is an error."""
+def test_the_default_view_depends_on_the_edition_and_an_unknown_view_is_rejected(
+    edition: str, view: str
+) -> None:
     client = make_frontend(edition=edition).client
     pages = {each: client.get(f"/?view={each}").data for each in ("sale", "cluster")}
     assert pages["sale"] != pages["cluster"]
@@ -44,8 +46,7 @@ def test_the_first_page_depends_on_the_edition(edition: str, view: str) -> None:
     assert client.get("/?view=other").json["field"] == "view"
 
 
-def test_a_file_of_the_page_comes_once(shop: Frontend) -> None:
-    """Its strong tag saves the second answer."""
+def test_a_static_file_has_a_strong_etag_and_a_matching_request_gets_304(shop: Frontend) -> None:
     first = shop.client.get("/page/main.js")
     tag = first.headers["ETag"]
     again = shop.client.get("/page/main.js", headers={"If-None-Match": tag})
@@ -55,7 +56,7 @@ def test_a_file_of_the_page_comes_once(shop: Frontend) -> None:
 
 
 def test_a_file_is_compressed_only_for_a_client_that_accepts_gzip(shop: Frontend) -> None:
-    """Each encoding has its own tag, so a cache never confuses them."""
+    """Each encoding has its own ETag, so a cache never confuses them."""
     packed, plain = (
         shop.client.get("/page/style.css", headers={"Accept-Encoding": accepted})
         for accepted in ("gzip, br", "gzip;q=0")
@@ -67,12 +68,13 @@ def test_a_file_is_compressed_only_for_a_client_that_accepts_gzip(shop: Frontend
 
 
 @pytest.mark.parametrize("file", ["", "none.js", "../app.py", "%2e%2e/app.py", "/etc/passwd"])
-def test_only_files_of_the_page_are_served(shop: Frontend, file: str) -> None:
-    """Others are unknown."""
+def test_unknown_files_and_paths_outside_the_web_ui_directory_get_404(
+    shop: Frontend, file: str
+) -> None:
     assert shop.client.get(f"/page/{file}").status_code == 404
 
 
 @pytest.mark.parametrize("query", ["utm_source=mail", "fbclid", "a=%ff&", "a=1&" * 20])
-def test_the_page_ignores_parameters_that_others_add_to_a_link(shop: Frontend, query: str) -> None:
-    """The view still counts."""
+def test_the_web_ui_ignores_unknown_query_parameters(shop: Frontend, query: str) -> None:
+    """Other sites add tracking parameters to links."""
     assert shop.client.get(f"/?{query}&view=sale").data == shop.client.get("/?view=sale").data

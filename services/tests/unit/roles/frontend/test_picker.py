@@ -16,7 +16,7 @@ def picker(view: ClusterView) -> Picker:
     return Picker(view, ("order",), TIMEOUT)
 
 
-def test_the_greatest_caught_up_voter_is_nominated_again_each_timeout() -> None:
+def test_the_caught_up_voter_with_the_highest_id_is_nominated_again_after_each_timeout() -> None:
     """A nomination can be lost."""
     view = full_view()
     own = picker(view)
@@ -27,8 +27,7 @@ def test_the_greatest_caught_up_voter_is_nominated_again_each_timeout() -> None:
     assert [each.what for each in view.changes()].count("nominated") == 1
 
 
-def test_a_replica_that_cannot_lead_is_passed_over() -> None:
-    """One that lags, shuts down, is a learner, is silent, or whose stream has ended."""
+def test_a_lagging_stopping_non_voting_or_disconnected_replica_is_not_nominated() -> None:
     for changed in ({"caught_up": False}, {"shutting_down": True}, {"voter": False}):
         view = full_view()
         view.observe(heartbeat("order", 2, **changed), 0)
@@ -42,8 +41,7 @@ def test_a_replica_that_cannot_lead_is_passed_over() -> None:
     assert own.look(2) == [("order", Nominate(2, 4))]
 
 
-def test_a_leader_that_an_operator_has_chosen_is_nominated() -> None:
-    """As long as it can lead."""
+def test_a_leader_chosen_by_an_operator_is_nominated_until_it_disconnects() -> None:
     view = full_view()
     view.observe(heartbeat("order", 1, leading=True, chosen=True, epoch=2), 0)
     assert picker(view).look(0) == [("order", Nominate(1, 2))]
@@ -51,8 +49,7 @@ def test_a_leader_that_an_operator_has_chosen_is_nominated() -> None:
     assert picker(view).look(0) == [("order", Nominate(2, 1))]
 
 
-def test_a_frontend_announces_its_pick_to_every_replica_as_soon_as_the_leader_is_lost() -> None:
-    """Over the kept streams."""
+def test_a_new_nomination_is_sent_to_every_replica_as_soon_as_the_nominee_disconnects() -> None:
     connections = FakeConnections(FakeStore())
     view = ClusterView(ADDRESSES, TIMEOUT, leader_only=frozenset({"order"}))
     ClusterClient(view, connections, picker=picker(view))
@@ -68,8 +65,7 @@ def test_a_frontend_announces_its_pick_to_every_replica_as_soon_as_the_leader_is
     } == {1}
 
 
-def test_only_the_leader_is_asked_for_orders_where_it_is_picked() -> None:
-    """The catalog's reads still go to all replicas in turn."""
+def test_reads_of_a_leader_only_group_go_to_its_leader_and_other_reads_to_all_replicas() -> None:
     view = ClusterView(ADDRESSES, TIMEOUT, leader_only=frozenset({"order"}))
     for role in ADDRESSES:
         for replica in range(3):

@@ -170,14 +170,15 @@ CASES = [  # the kinds, the fault, and the exit codes of `status` and the smoke 
 ]
 
 
-def test_the_table_has_every_kind():
-    """Only `status` compares frontends, which `test_status_health.py` covers."""
+def test_the_cases_cover_every_problem_kind_except_not_selling():
+    """Only `status` reports that kind, by comparing frontends. See `test_status_health.py`."""
     assert {kind for case in CASES for kind in case[0].split()} == {*SEVERITY} - {"not_selling"}
 
 
 @pytest.mark.parametrize(("kinds", "changes", "status_code", "smoke_code"), CASES)
-def test_all_consumers_agree(store, kinds, status_code, smoke_code):
-    """Each lists the same problems, and every problem has a remedy."""
+def test_status_health_smoke_test_and_metrics_report_the_same_problems(
+    store, kinds, status_code, smoke_code
+):
     expected = [(kind, SEVERITY[kind]) for kind in kinds.split()]
     (local_code, local), (remote_code, remote) = (
         store.status(),
@@ -196,8 +197,8 @@ def test_all_consumers_agree(store, kinds, status_code, smoke_code):
 
 
 @pytest.mark.parametrize("changes", [{"order-1": WAITING}])
-def test_a_stuck_replica_is_not_caught_up(store):
-    """Its heartbeat claims so while it lacks less than a batch."""
+def test_a_stuck_replica_is_not_shown_as_caught_up(store):
+    """Its heartbeat claims that it is caught up while it lacks less than a batch."""
     assert [row["caught_up"] for row in store.cluster["replicas"][3:6]] == [True, False, True]
 
 
@@ -208,7 +209,7 @@ def test_a_stuck_replica_is_not_caught_up(store):
         {"catalog-2": {"diverged": True}},
     ],
 )
-def test_the_smoke_test_finds_what_an_older_frontend_does_not_list(store):
+def test_the_smoke_test_fails_on_problems_that_an_older_frontend_does_not_list(store):
     """Release 0.4.0 has these facts only in `reason` and in the rows."""
     store.cluster["health"]["problems"] = []
     assert smoke.main(["--seconds", "0"]) == 1
@@ -221,13 +222,13 @@ def test_the_smoke_test_finds_what_an_older_frontend_does_not_list(store):
         {"order-0": {"unlinked": True}, "catalog-2": DEAD},
     ],
 )
-def test_a_start_that_harms_or_cannot_help_is_not_the_first_remedy(store):
+def test_starting_a_replica_is_not_the_first_remedy_if_it_would_harm_or_not_help(store):
     """A catalog replica that starts during a clock offset may expire every hold."""
     assert ["`emporium start" in each["remedy"] for each in store.status()[1]] == [False, True]
 
 
 @pytest.mark.parametrize("changes", [{"catalog-0": ARCHIVE | {"archive_problem": ROLLED_BACK}}])
-def test_a_rolled_back_store_is_referred_to_its_procedure(store):
+def test_the_remedy_for_a_rolled_back_store_refers_to_the_recovery_guide(store):
     """The usual remedy cannot help, because the archiver works."""
     code, (problem,) = store.status()
     assert code == 1 and "recovery.md" in problem["remedy"]
@@ -242,7 +243,7 @@ def test_a_rolled_back_store_is_referred_to_its_procedure(store):
         {"catalog-0": ARCHIVE | {"archive_problem": ROLLED_BACK}},
     ],
 )
-def test_the_cause_of_missing_orders_is_not_guessed(store):
+def test_missing_orders_are_not_blamed_on_a_rollback_and_the_remedy_mentions_a_clone(store):
     """A clone that has written to the archive looks like a rollback."""
     remote = store.status("--url", "http://127.0.0.1:8000")[1]
     for problems in (store.status()[1], remote, store.cluster["health"]["problems"]):
@@ -251,7 +252,9 @@ def test_the_cause_of_missing_orders_is_not_guessed(store):
 
 @pytest.mark.parametrize("changes", [dict.fromkeys(CATALOG + ORDER, DEAD)])
 @pytest.mark.parametrize(("free", "is_full"), [(0, True), (4096, True), (2**29, False)])
-def test_status_measures_the_disk_of_dead_replicas(store, monkeypatch, free, is_full):
+def test_status_recommends_freeing_space_if_the_disk_of_dead_replicas_is_full(
+    store, monkeypatch, free, is_full
+):
     """A full disk has lost nothing, so the remedy for a lost majority would do harm."""
     monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=free, total=2**32))
     first, *_, last = store.status()[1]
@@ -309,8 +312,9 @@ MISMATCH = {"order-0": {"ledger_mismatch": True}}
         ({"catalog-0": {"clock_offset_seconds": 99}}, ["reset-clock --yes"]),
     ],
 )
-def test_the_remedies_fit_the_cause(store, commands, has_frontend, tmp_path):
-    """Each command names the store's directory."""
+def test_status_recommends_the_commands_that_fit_the_fault_with_the_data_directory(
+    store, commands, has_frontend, tmp_path
+):
     if not has_frontend:
         store.statuses["frontend-0"] = DEAD
     _, problems = store.status("--data", str(tmp_path))

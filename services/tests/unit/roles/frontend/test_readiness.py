@@ -13,8 +13,10 @@ from emporium._roles.frontend.monitor.readiness import DegradedReport, Readiness
     ("minimum", "heard", "ready"),
     [(1, (), True), (2, (), False), (2, (1,), True), (3, (2,), True), (4, (1, 4), False)],
 )
-def test_a_majority_of_frontends_stays(monkeypatch, minimum, heard, ready):
-    """The frontends that an autoscaler may start do not count."""
+def test_without_a_leader_a_frontend_stays_ready_only_if_it_reaches_most_frontends(
+    monkeypatch, minimum, heard, ready
+):
+    """Additional frontends that an autoscaler may start do not count."""
     monkeypatch.setattr(
         "emporium._roles.frontend.monitor.readiness.PROCESS", Mock(shutting_down=False)
     )

@@ -21,20 +21,22 @@ def cluster():
     return ClusterClient(shop.frontend.view, FakeConnections(FakeStore()))
 
 
-def test_a_switchover_fails_at_once_and_names_the_leader(cluster):
+def test_a_switchover_fails_and_names_the_leader_if_the_leader_is_unreachable(cluster):
     """Followers do not forward it."""
     with pytest.raises(errors.NotServing, match="order-0"):
         Controls(cluster, None).switchover("order", 1)
 
 
-def test_finalizing_fails_at_once_and_names_the_leader(cluster, monkeypatch):
+def test_finalizing_an_upgrade_fails_and_names_the_leader_if_the_leader_is_unreachable(
+    cluster, monkeypatch
+):
     """Followers do not forward it."""
     monkeypatch.setattr(Upgrade, "level", lambda _: 1)
     with pytest.raises(errors.NotServing, match="catalog-0"):
         Upgrade(cluster, dict).finalize()
 
 
-def test_a_write_is_not_sent_to_the_unreachable_leader(cluster):
+def test_a_call_to_the_unreachable_leader_fails_with_a_definite_error(cluster):
     """Its target may have been chosen just before the route changed."""
     deadline = cluster.now_ms() + 5_000
     with pytest.raises(errors.Unreachable) as raised:

@@ -31,8 +31,7 @@ def buy(
             raise error
 
 
-def test_a_second_has_its_purchases_and_their_latencies() -> None:
-    """Counted once it is over."""
+def test_the_counts_and_latencies_of_a_second_are_reported_once_it_has_ended() -> None:
     clock = ManualClock()
     meter = SalesMeter(clock)
     for took in (10, 10, 80):
@@ -50,8 +49,8 @@ def test_a_second_has_its_purchases_and_their_latencies() -> None:
     assert percentile(dict(second.latencies), 0.99) == pytest.approx(80, rel=0.1)
 
 
-def test_every_outcome_of_a_purchase_is_counted_with_its_reason() -> None:
-    """A request that was malformed says nothing about the store."""
+def test_every_purchase_outcome_except_a_bad_request_is_counted_with_its_reason() -> None:
+    """A malformed request says nothing about the store."""
     clock, found = ManualClock(), list[tuple[str, str, float]]()
     meter = SalesMeter(clock, lambda *each: found.append(each))
     buy(meter, clock, 20)
@@ -70,8 +69,7 @@ def test_every_outcome_of_a_purchase_is_counted_with_its_reason() -> None:
     ]
 
 
-def test_reports_repeat_a_few_seconds_and_no_more() -> None:
-    """So a lost report loses nothing, and memory is bounded."""
+def test_the_meter_keeps_a_bounded_number_of_seconds() -> None:
     clock = ManualClock()
     meter = SalesMeter(clock)
     for _ in range(100):
@@ -89,8 +87,8 @@ def store(*meters: SalesMeter) -> SalesRecord:
     return record
 
 
-def test_a_gap_is_exact_though_few_decisions_are_reported() -> None:
-    """Ten thousand decisions a second would be too many to send."""
+def test_downtime_is_exact_although_only_a_sample_of_purchase_times_is_reported() -> None:
+    """Ten thousand timestamps per second would be too many to send."""
     clock = ManualClock()
     meter = SalesMeter(clock)
     for _ in range(100):
@@ -104,8 +102,7 @@ def test_a_gap_is_exact_though_few_decisions_are_reported() -> None:
     assert list(store(meter).gaps) == [Gap(T + 300, T + 772)]
 
 
-def test_nobody_asks_is_no_gap() -> None:
-    """A shop without customers isn't broken."""
+def test_idle_time_between_purchases_is_not_downtime() -> None:
     clock = ManualClock()
     meter = SalesMeter(clock)
     buy(meter, clock, 3)
@@ -115,8 +112,7 @@ def test_nobody_asks_is_no_gap() -> None:
     assert list(store(meter).gaps) == []
 
 
-def test_who_can_buy_at_another_frontend_ends_the_gap() -> None:
-    """The store sells as long as one frontend does."""
+def test_a_slow_purchase_is_not_downtime_while_another_frontend_sells() -> None:
     first, second = ManualClock(), ManualClock()
     stuck, sells = SalesMeter(first), SalesMeter(second)
     buy(stuck, first, 3)
@@ -130,8 +126,10 @@ def test_who_can_buy_at_another_frontend_ends_the_gap() -> None:
 
 
 @pytest.mark.parametrize("before_ms", [100, 535])
-def test_a_new_purchase_that_ends_a_gap_does_not_hide_it(before_ms: int) -> None:
-    """It overtakes a purchase that waits at another frontend, perhaps into the next second."""
+def test_downtime_is_recorded_when_a_fast_purchase_at_another_frontend_ends_it(
+    before_ms: int,
+) -> None:
+    """The fast purchase overtakes the waiting purchase, possibly in the next second."""
     first, second = ManualClock(), ManualClock()
     stuck, lucky = SalesMeter(first), SalesMeter(second)
     buy(stuck, first, before_ms)
@@ -144,8 +142,7 @@ def test_a_new_purchase_that_ends_a_gap_does_not_hide_it(before_ms: int) -> None
     assert list(store(stuck, lucky).gaps) == [Gap(T + before_ms + 20, T + before_ms + 450)]
 
 
-def test_a_gap_begins_with_the_longest_wait_at_any_frontend() -> None:
-    """It is reported once, although both frontends have waited."""
+def test_overlapping_waits_at_two_frontends_are_one_downtime_from_the_earlier_start() -> None:
     first, second = ManualClock(), ManualClock()
     early, late = SalesMeter(first), SalesMeter(second)
     buy(early, first, 100)
@@ -157,8 +154,7 @@ def test_a_gap_begins_with_the_longest_wait_at_any_frontend() -> None:
     assert list(store(early, late).gaps) == [Gap(T + 100, T + 550)]
 
 
-def test_a_stuck_purchase_does_not_turn_idle_times_into_gaps() -> None:
-    """The other frontend sells to each of its few customers at once."""
+def test_a_stuck_purchase_does_not_turn_the_idle_time_of_another_frontend_into_downtime() -> None:
     first, second = ManualClock(), ManualClock()
     stuck, sells = SalesMeter(first), SalesMeter(second)
     buy(stuck, first, 2_120)
@@ -170,8 +166,7 @@ def test_a_stuck_purchase_does_not_turn_idle_times_into_gaps() -> None:
     assert list(store(stuck, sells).gaps) == []
 
 
-def test_failed_purchases_belong_to_the_gap_that_they_suffer() -> None:
-    """The customer has tried since the first of them."""
+def test_downtime_lasts_from_the_first_failed_purchase_to_the_next_success() -> None:
     clock = ManualClock()
     meter = SalesMeter(clock)
     buy(meter, clock, 3)
@@ -185,8 +180,7 @@ def test_failed_purchases_belong_to_the_gap_that_they_suffer() -> None:
     assert list(store(meter).gaps) == [Gap(T + 100, T + 410)]
 
 
-def test_an_old_failure_says_nothing_about_now() -> None:
-    """Nobody has tried since. While somebody tries again and again, it counts."""
+def test_a_failed_purchase_stops_counting_as_downtime_if_no_attempt_follows_soon() -> None:
     clock = ManualClock()
     meter = SalesMeter(clock)
     for _ in range(3):
@@ -201,8 +195,7 @@ def test_an_old_failure_says_nothing_about_now() -> None:
     assert meter.seconds()[-1].decided == ((began + 20, began),)
 
 
-def test_every_second_is_closed_once_and_late_reports_change_none() -> None:
-    """All frontends close the same figures."""
+def test_each_second_is_closed_once_and_a_late_report_does_not_reopen_it() -> None:
     record = SalesRecord()
     record.close(T + 10_000)
     late = SalesSecond(T + 7_000, 5, 0, 0, 0, (), ())
@@ -213,16 +206,14 @@ def test_every_second_is_closed_once_and_late_reports_change_none() -> None:
 
 
 @pytest.mark.parametrize("took", [0.0, 0.1, 1.0, 250.0, 1e9])
-def test_buckets_are_a_tenth_wide(took: float) -> None:
-    """And bounded at both ends."""
+def test_a_latency_bucket_overestimates_by_at_most_11_percent_within_its_range(took: float) -> None:
     shown = percentile({bucket_of(took): 1}, 0.5)
     assert shown is not None
     assert took <= 0.1 or took > 1e5 or took <= shown <= 1.11 * took
     assert percentile({}, 0.5) is None
 
 
-def test_a_long_gap_is_one_though_its_purchases_were_slow() -> None:
-    """They waited for its end."""
+def test_downtime_that_spans_several_seconds_is_recorded_as_one_interval() -> None:
     clock = ManualClock()
     meter, record = SalesMeter(clock), SalesRecord()
     record.close(T)

@@ -63,16 +63,15 @@ def _no_timers(monkeypatch):
 
 
 @pytest.mark.parametrize("path", [LOOK, "/v1/items/a", "/v1/items?topic=x", "/v1/items?q=a"])
-def test_readers_behind_a_request_share_the_next(path):
-    """More readers than the queue has room for cost two calls, and another key does not wait."""
+def test_identical_reads_that_arrive_during_a_call_share_the_next_call(path):
+    """They may outnumber the queue's slots, and a read of another key does not wait for them."""
     with SlowResponses() as server:
         clients = [server.get(path) for _ in range(300)] + [server.get("/v1/items/b")]
         assert server.calls == 2
         assert (server.statuses(clients), server.calls) == ({200}, 3)
 
 
-def test_an_error_reaches_every_reader_and_is_not_kept():
-    """The next reader starts afresh."""
+def test_an_error_reaches_every_reader_and_is_not_cached():
     with SlowResponses() as server:
         server.rule = lambda *_: Malformed("items", "injected")
         assert server.statuses([server.get(LOOK) for _ in range(4)]) == {400}
@@ -80,8 +79,7 @@ def test_an_error_reaches_every_reader_and_is_not_kept():
         assert server.statuses([server.get(LOOK)]) == {200}
 
 
-def test_a_stalled_request_is_overtaken(monkeypatch):
-    """Later readers do not wait for its timeout."""
+def test_a_later_read_does_not_wait_for_a_stalled_identical_read(monkeypatch):
     monkeypatch.setattr(shared_reads, "MAX_WAIT_MS", 1.0)
     with SlowResponses() as server:
         stalled, later = server.get(LOOK), server.get(LOOK)
@@ -120,7 +118,7 @@ def random_history(mode):
 
 
 @pytest.mark.parametrize("mode", sampled(CACHE_MODES))
-def test_the_checker_notices_a_reader_that_joins_a_sent_request(mode, monkeypatch):
+def test_the_checker_finds_a_stale_read_if_readers_may_join_a_call_already_sent(mode, monkeypatch):
     """The same schedule passes without the injected bug."""
     finding = random_history(mode)
     assert finding.passed, finding.detail

@@ -31,7 +31,7 @@ def failing_at_first(
 
 
 @pytest.mark.parametrize("sent", [False, True])
-def test_without_any_replica_a_purchase_fails_at_once(monkeypatch, sent):
+def test_a_stopping_frontend_without_replicas_fails_a_purchase_after_one_attempt(monkeypatch, sent):
     """The failure is definite only if no attempt can have taken effect."""
     shop = failing_at_first(monkeypatch, stopping=True, connected=set(), sent=sent)
     response = shop.client.post("/v1/orders", json=PURCHASE, headers=KEY)
@@ -40,8 +40,7 @@ def test_without_any_replica_a_purchase_fails_at_once(monkeypatch, sent):
     assert len(shop.connections.calls) == 1
 
 
-def test_without_any_replica_a_read_fails_at_once(monkeypatch):
-    """It gets 503 after one round over the replicas."""
+def test_a_stopping_frontend_without_replicas_fails_a_read_with_503(monkeypatch):
     shop = failing_at_first(monkeypatch, stopping=True, connected=set())
     assert shop.client.get("/v1/items/1").status_code == 503
 
@@ -50,8 +49,10 @@ def test_without_any_replica_a_read_fails_at_once(monkeypatch):
     ("stopping", "connected"), [(True, {("order", 2)}), (True, {("catalog", 1)}), (False, set())]
 )
 @pytest.mark.parametrize("method", ["GET", "POST"])
-def test_otherwise_requests_outlast_an_outage(monkeypatch, stopping, connected, method):
-    """An election or a restart fails no request, even with a single replica left."""
+def test_requests_are_retried_unless_the_frontend_is_stopping_and_has_no_replica(
+    monkeypatch, stopping, connected, method
+):
+    """An election or a restart must not fail a request, even with a single replica left."""
     shop = failing_at_first(monkeypatch, stopping=stopping, connected=connected)
     if method == "GET":
         assert shop.client.get("/v1/items/1").status_code == 200

@@ -33,15 +33,16 @@ def replicas_respond(shop: Frontend, response: FaultsInForce) -> list[tuple[str,
     return requests
 
 
-def test_only_the_target_is_slowed(shop: Frontend) -> None:
-    """The cluster document offers the action."""
+def test_the_slow_disk_action_is_offered_and_is_sent_only_to_its_target(shop: Frontend) -> None:
     requests = replicas_respond(shop, DiskAndLinkFaults("order", 1, (), 0))
     assert post(shop, action="slow-disk", target="order-1", ms=400).status_code == 202
     assert requests == [("order-1", SlowDisk(400))]
     assert "slow-disk" in shop.client.get("/v1/cluster").get_json()["controls"]["actions"]
 
 
-def test_an_older_replica_never_gets_the_request(shop: Frontend) -> None:
+def test_slowing_the_disk_of_an_older_replica_gets_409_and_the_request_is_not_sent(
+    shop: Frontend,
+) -> None:
     """An unknown record would close its stream."""
     requests = replicas_respond(shop, FaultsInForce("order", 1, ()))
     assert post(shop, action="slow-disk", target="order-1").status_code == 409
@@ -60,14 +61,15 @@ def test_an_older_replica_never_gets_the_request(shop: Frontend) -> None:
         ({"target": "order-1", "ms": MAX_DISK_DELAY_MS + 1}, "ms"),
     ],
 )
-def test_a_bad_request_names_its_field(shop: Frontend, wanted: dict[str, Any], field: str) -> None:
-    """No disk is slowed."""
+def test_a_bad_slow_disk_request_gets_400_names_the_field_and_slows_no_disk(
+    shop: Frontend, wanted: dict[str, Any], field: str
+) -> None:
     requests = replicas_respond(shop, DiskAndLinkFaults("order", 1, (), 0))
     response = post(shop, action="slow-disk", **wanted)
     assert (response.status_code, response.get_json()["field"], requests) == (400, field, [])
 
 
-def test_a_heal_outlasts_the_writes_of_a_slow_replica(
+def test_healing_a_slow_disk_is_retried_with_a_timeout_that_covers_several_writes(
     shop: Frontend, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The replica responds after several writes, and appears silent in the meantime."""
@@ -86,8 +88,7 @@ def test_a_heal_outlasts_the_writes_of_a_slow_replica(
     assert attempts[-1] > 2 * 2_000
 
 
-def test_a_slow_disk_is_listed_and_is_in_the_history(shop: Frontend) -> None:
-    """Repeated reports are a single change."""
+def test_a_slow_disk_is_listed_while_it_lasts_and_enters_the_history_once(shop: Frontend) -> None:
 
     def faults_after(delay_ms: float) -> dict[tuple[str, int], object]:
         shop.connections.tell(1, DiskAndLinkFaults("order", 1, (), delay_ms))
@@ -101,8 +102,7 @@ def test_a_slow_disk_is_listed_and_is_in_the_history(shop: Frontend) -> None:
     assert [each["what"] for each in changes if each["number"]] == ["slow-disk", "heal"]
 
 
-def test_a_slow_disk_stays_listed_between_its_delayed_reports() -> None:
-    """It still expires when the replica stops reporting."""
+def test_a_slow_disk_stays_listed_between_delayed_reports_and_expires_without_them() -> None:
     clock = ManualClock()
     watch = FaultWatch(lambda _changes: None, 1_000, clock)
     watch.received("order", 1, DiskAndLinkFaults("order", 1, (), 2_000))

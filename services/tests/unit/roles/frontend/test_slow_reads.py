@@ -39,13 +39,12 @@ def test_a_read_that_times_out_does_not_reach_every_replica(query, count):
     assert len(asked_replicas(query, None, errors.NotServing)) == count
 
 
-def test_a_search_that_a_replica_rejects_is_not_repeated():
-    """The client gets the definite 503."""
+def test_a_search_that_an_overloaded_replica_rejects_is_not_retried():
     assert len(asked_replicas(SEARCH, Overloaded(), errors.Overloaded)) == 1
 
 
-def test_audits_run_one_at_a_time():
-    """Outside the worker, a second one cannot be queued."""
+def test_a_second_audit_is_rejected_while_the_first_is_running():
+    """Outside the worker, the second audit cannot be queued."""
     audits = OneAtATime(1_000)
     with audits.slot(selling=0), pytest.raises(errors.Overloaded), audits.slot(selling=0):
         pass

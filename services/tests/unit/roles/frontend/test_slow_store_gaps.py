@@ -9,10 +9,9 @@ from tests.unit.roles.frontend.test_cluster_history import World
 
 
 @pytest.mark.parametrize(("took_ms", "stopped"), [(3_000, False), (5_000, True)])
-def test_only_a_wait_beyond_the_delay_is_downtime(
+def test_only_a_wait_beyond_the_simulated_store_delay_counts_as_downtime(
     monkeypatch: pytest.MonkeyPatch, took_ms: int, *, stopped: bool
 ) -> None:
-    """Both while the customer waits, and afterwards in the history."""
     monkeypatch.setattr(ClusterClient, "store_delay_ms", 3_000)
     world = World(0, 1)
     world.run(3_000)

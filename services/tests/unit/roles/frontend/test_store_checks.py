@@ -39,8 +39,8 @@ def verdict(shop: Frontend) -> tuple[int | None, int | None, int | None, bool | 
     return found.lost, found.double, found.oversold, found.replicas_equal
 
 
-def test_a_sound_store_keeps_its_promises() -> None:
-    """However many pages of orders it has."""
+def test_a_correct_store_with_300_orders_passes_all_checks() -> None:
+    """The orders span several pages."""
     shop = sold(300)
     assert verdict(shop) == (0, 0, 0, True)
     assert shop.checks.auditor.last.good
@@ -58,24 +58,25 @@ def swap(shop: Frontend) -> None:
 
 
 @pytest.mark.parametrize("plant", [lose_last, swap])
-def test_a_lost_purchase_is_counted(plant: Callable[[Frontend], None]) -> None:
-    """It was acknowledged."""
+def test_an_acknowledged_order_that_is_missing_or_replaced_is_counted_as_lost(
+    plant: Callable[[Frontend], None],
+) -> None:
     shop = sold(5)
     plant(shop)
     assert verdict(shop)[0] == 1
 
 
-def test_a_purchase_is_compared_though_its_number_was_read_before() -> None:
-    """Its customer was told late that he has the number of another one's order."""
+def test_a_late_acknowledgement_with_the_number_of_another_order_is_counted_as_lost() -> None:
+    """The checks have already read that order number when the acknowledgement arrives."""
     shop = sold(5)
     shop.checks.acknowledged(replace(shop.store.sales[-1], request_id="late-customer-0001"))
     assert verdict(shop)[0] == 1
 
 
-def test_a_ledger_that_is_read_anew_has_lost_nothing_meanwhile(
+def test_an_unfinished_reread_of_the_ledger_keeps_the_previous_verdict(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """A check that doesn't come to its end says nothing."""
+    """Orders that have not been read again yet must not count as lost."""
     shop = sold(50)
     shop.clock.advance(LATE_MS + 1)
     before = shop.checks.verdict
@@ -89,30 +90,27 @@ def test_a_ledger_that_is_read_anew_has_lost_nothing_meanwhile(
     assert verdict(shop)[0] == 0
 
 
-def test_a_double_order_is_counted() -> None:
-    """One request id, two orders: the customer has paid twice."""
+def test_two_orders_with_the_same_idempotency_key_are_counted_as_a_double_order() -> None:
     shop = sold(5)
     last = shop.store.sales[-1]
     shop.store.sales.append(replace(last, number=last.number + 1))
     assert verdict(shop)[1] == 1
 
 
-def test_an_order_that_fills_a_page_hides_no_later_order(monkeypatch):
-    """A large cart does that."""
+def test_orders_that_each_fill_a_page_are_not_counted_as_lost(monkeypatch):
+    """A large cart can fill a page."""
     monkeypatch.setattr("tests.support.fakes.fake_store.PAGE_ORDERS", 1)
     assert verdict(sold(5)) == (0, 0, 0, True)
 
 
-def test_an_oversold_item_is_counted() -> None:
-    """Its stock is below zero."""
+def test_an_item_with_negative_stock_is_counted_as_oversold() -> None:
     shop = sold(5)
     shop.store.items["2"] = replace(shop.store.items["2"], stock=-1)
     assert verdict(shop)[2] == 1
     assert not shop.checks.auditor.last.good
 
 
-def test_a_replica_that_differs_is_found() -> None:
-    """At the same index it has another digest."""
+def test_replicas_with_different_digests_at_the_same_index_are_reported_as_unequal() -> None:
     shop = sold(5)
     rule = shop.connections.rule
 
@@ -126,8 +124,7 @@ def test_a_replica_that_differs_is_found() -> None:
     assert verdict(shop)[3] is False
 
 
-def test_stock_and_orders_that_contradict_each_other_are_found() -> None:
-    """The orders say that more was sold than the catalog says."""
+def test_the_audit_fails_if_the_orders_show_more_sales_than_the_catalog() -> None:
     shop = sold(5)
     rule = shop.connections.rule
 
@@ -163,8 +160,7 @@ def audited(shop: Frontend) -> Any:
     return shop.client.get("/v1/audit").json
 
 
-def test_a_lone_answer_is_equal_to_nothing() -> None:
-    """One order replica answers: there is nothing to compare it with."""
+def test_the_audit_is_inconclusive_if_only_one_order_replica_responds() -> None:
     audit = audited(without(sold(5), ("order", 1), ("order", 2)))
     assert (audit["good"], audit["replicas_equal"]) == (None, None)
     equal = {f"{each['role']}-{each['id']}": each["equal"] for each in audit["replicas"]}
@@ -173,14 +169,13 @@ def test_a_lone_answer_is_equal_to_nothing() -> None:
     )
 
 
-def test_stock_without_orders_isnt_said_to_add_up() -> None:
-    """No order replica answers: the stock is compared with nothing."""
+def test_the_audit_is_inconclusive_if_no_order_replica_responds() -> None:
     audit = audited(without(sold(5), *(("order", replica) for replica in range(3))))
     assert (audit["good"], audit["replicas_equal"]) == (None, None)
 
 
-def test_replicas_that_are_never_asked_at_one_index_are_compared_over_time() -> None:
-    """Under load each answers at a later index."""
+def test_replicas_that_respond_at_different_indexes_are_compared_across_rounds() -> None:
+    """Under load, each replica responds at a later index than the previous replica."""
     shop, asked = sold(5), itertools.count()
     rule = shop.connections.rule
 
@@ -196,16 +191,15 @@ def test_replicas_that_are_never_asked_at_one_index_are_compared_over_time() -> 
     assert (audit["good"], audit["replicas_equal"]) == (True, True)
 
 
-def test_nothing_is_known_before_the_first_check() -> None:
-    """Zeros would say that nothing was lost."""
+def test_all_check_results_are_null_before_the_first_check() -> None:
+    """Zeros would claim that nothing was lost."""
     shop = make_frontend()
     unknown = dict.fromkeys(("lost", "double", "oversold", "replicas_equal", "at"))
     cluster: Any = shop.client.get("/v1/cluster").json
     assert cluster["checks"] == unknown
 
 
-def test_checks_that_fail_leave_the_old_time() -> None:
-    """Without a catalog nobody knows whether something is oversold."""
+def test_without_a_catalog_the_check_keeps_its_last_verdict_and_the_audit_gets_503() -> None:
     shop = sold(5)
     before = shop.checks.verdict
     without(shop, *(("catalog", replica) for replica in range(3)))
@@ -216,8 +210,7 @@ def test_checks_that_fail_leave_the_old_time() -> None:
     assert shop.client.get("/v1/audit").status_code == 503
 
 
-def test_an_old_ledger_isnt_read_whole() -> None:
-    """The checks begin with the newest orders, and then follow."""
+def test_the_first_check_of_a_long_ledger_skips_the_old_orders() -> None:
     shop = make_frontend()
     asked: list[int] = []
 

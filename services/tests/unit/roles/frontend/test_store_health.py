@@ -22,23 +22,22 @@ def health_of(shop):
     return shop.client.get("/v1/cluster").json["health"]
 
 
-def test_a_healthy_store_sells(shop):
-    """Both leaders are reached directly."""
+def test_a_healthy_store_is_reported_as_selling_with_no_problems_or_relays(shop):
     direct = {"catalog": None, "order": None}
     assert health_of(shop) == {"selling": True, "reason": "", "problems": [], "via": direct}
 
 
 @pytest.mark.parametrize("role", ["catalog", "order"])
-def test_a_store_without_a_leader_does_not_sell(shop, role):
-    """The reason names the group."""
+def test_a_group_without_a_leader_is_reported_as_the_reason_for_not_selling(shop, role):
     shop.connections.heartbeat(role, 0, leading=False)
     health = health_of(shop)
     assert health["selling"] is False
     assert role in health["reason"]
 
 
-def test_a_degraded_store_sells_and_lists_its_problems(shop, monkeypatch):
-    """The text of each problem names its processes."""
+def test_a_degraded_store_is_reported_as_selling_with_its_problems_and_their_processes(
+    shop, monkeypatch
+):
     monkeypatch.setattr(shop.cluster, "problems", lambda: PROBLEMS)
     health = health_of(shop)
     assert health["selling"] is True
@@ -48,23 +47,24 @@ def test_a_degraded_store_sells_and_lists_its_problems(shop, monkeypatch):
         assert all(name in shown["text"] for name in problem.processes)
 
 
-def test_the_follower_that_relays_to_a_leader_is_named(shop, monkeypatch):
-    """Replica 0 is a valid relay."""
+def test_health_reports_the_follower_through_which_a_leader_is_reached(shop, monkeypatch):
+    """The relay is replica 0, which must not be mistaken for no relay."""
     leaders = {"catalog": None, "order": ObservedLeader(1, 2, via=0)}
     monkeypatch.setattr(shop.cluster, "leaders", lambda: leaders)
     assert health_of(shop)["via"] == {"catalog": None, "order": 0}
 
 
 @pytest.mark.parametrize(("replica", "selling"), [("order-0", False), ("order-1", True)])
-def test_only_the_leaders_ledger_mismatch_stops_sales(shop, replica, selling):
+def test_a_ledger_mismatch_is_reported_as_not_selling_only_if_it_is_the_leaders(
+    shop, replica, selling
+):
     """The report of a former leader may be stale."""
     health = assess(shop.cluster, Divergence(ledger_mismatch=(replica,)))
     assert health.selling is selling
     assert (replica in health.reason) is not selling
 
 
-def test_a_problem_has_a_series_only_while_it_lasts():
-    """The labels name the processes, and times are in seconds."""
+def test_a_problem_has_a_metric_series_only_while_it_lasts():
     problems = list(PROBLEMS)
     metrics = FrontendMetrics(1)
     metrics.registry.register(ProblemCollector(lambda: problems, 1))

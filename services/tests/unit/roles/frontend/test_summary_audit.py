@@ -64,8 +64,7 @@ def store(request):
     return found
 
 
-def test_a_sound_store_passes(store, monkeypatch):
-    """Without a limit, the response has the items of all pages."""
+def test_a_correct_store_passes_the_audit_and_the_items_of_all_pages_are_listed(store, monkeypatch):
     monkeypatch.setattr("emporium._roles.catalog.items.inventory.MAX_PAGE_ITEMS", 2)
     audit = store.audit().json
     assert (audit["good"], audit["item_count"], audit["next"]) == (True, 5, None)
@@ -73,23 +72,20 @@ def test_a_sound_store_passes(store, monkeypatch):
 
 
 @pytest.mark.parametrize("amounts", [(1, 0, 0), (0, 1, 0), (0, 0, 1)])
-def test_a_wrong_total_is_found_outside_the_page(store, amounts):
-    """The verdict covers all items."""
+def test_a_wrong_total_outside_the_requested_page_fails_the_audit(store, amounts):
     store.pairs[1].order.totals.add("4", *amounts)
     store.pairs[1].order.totals.add("3", *(-each for each in amounts))
     assert store.audit("?limit=1").json["good"] is False
 
 
-def test_a_diverged_replica_is_found(store):
-    """Its totals are right, but a price is not."""
+def test_a_replica_that_differs_only_in_a_price_is_reported_as_unequal(store):
     inventory = store.pairs[2].catalog.inventory
     inventory.change(inventory["4"], 1, None)
     assert store.audit().json["replicas_equal"] is False
 
 
 @pytest.mark.parametrize("cached", ["", "?limit=1"])
-def test_items_are_paged(cached):
-    """Pages are the same whether or not a complete audit is cached."""
+def test_audit_pages_are_the_same_whether_or_not_a_complete_audit_is_cached(cached):
     store = Store()
     store.audit(cached)
     for after, expected in (("0", (["1", "2"], "2")), ("2", (["3", "4"], None))):
@@ -99,8 +95,8 @@ def test_items_are_paged(cached):
 
 
 @pytest.mark.parametrize("role", ["catalog", "order"])
-def test_the_digest_route_returns_all_pages(monkeypatch, role):
-    """Its items are JSON text, under both released names."""
+def test_the_digest_route_returns_the_items_of_all_pages(monkeypatch, role):
+    """The items are JSON text, under both released field names."""
     monkeypatch.setattr("emporium._core.ledger.columns.PAGE_RECORDS", 2)
     pair = Store().pairs[0]
     with Flask(__name__).test_request_context():
@@ -132,15 +128,15 @@ def stalled(server):
     return client
 
 
-def test_a_long_audit_is_the_same_document(served):
-    """In a pipeline, after HEAD, over HTTP/1.0, and on another WSGI server."""
+def test_a_streamed_audit_has_the_same_body_as_a_single_page_audit(served):
+    """This holds in a pipeline, after HEAD, over HTTP/1.0, and on another WSGI server."""
     client = served.connect(AUDIT.replace(b"GET", b"HEAD") + AUDIT + AUDIT.replace(b"1.1", b"1.0"))
     assert [each.body for each in client.responses(head=True)] == [b"", served.whole, served.whole]
     assert served.store.audit().data == served.whole
 
 
-def test_later_pages_are_read_when_the_client_is_ready(served):
-    """A wrong item in any page decides the verdict."""
+def test_later_audit_pages_are_read_only_when_the_client_is_ready(served):
+    """The stock is corrupted while the client stalls, so only a later read can fail the audit."""
     client = stalled(served)
     for pair in served.store.pairs:
         pair.catalog.inventory["2"].stock += 1
@@ -148,8 +144,7 @@ def test_later_pages_are_read_when_the_client_is_ready(served):
     assert client.responses()[0].json["good"] is False
 
 
-def test_an_audit_that_fails_halfway_is_visibly_incomplete(served):
-    """It has neither a verdict nor a last chunk."""
+def test_an_audit_that_fails_halfway_ends_with_a_truncated_response(served):
     client = stalled(served)
     served.store.shop.connections.rule = lambda *_: AskSummary()
     client.protocol.resume_writing()
@@ -158,8 +153,10 @@ def test_an_audit_that_fails_halfway_is_visibly_incomplete(served):
     assert client.ended
 
 
-def test_concurrent_long_audits_are_limited(served, monkeypatch):
-    """Pages stay available, and a client that leaves frees its slot."""
+def test_a_streamed_audit_above_the_concurrency_limit_gets_503_until_a_slot_is_free(
+    served, monkeypatch
+):
+    """Requests for a single page are still served."""
     monkeypatch.setattr("emporium._core.http.server.long_bodies.MAX_BODIES", 1)
     client = stalled(served)
     assert served.ask(AUDIT).status == 503

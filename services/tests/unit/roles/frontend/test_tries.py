@@ -27,8 +27,7 @@ class View:
         return self.known
 
 
-def test_it_goes_to_the_leader_or_to_a_newer_one_that_a_replica_names_once() -> None:
-    """A hint is good for one try, and only where it is newer than what the view knows."""
+def test_an_attempt_goes_to_the_leader_and_a_hint_to_a_newer_leader_is_used_once() -> None:
     view = View(ObservedLeader(0, 3))
     tries = Tries(view, "order", in_turn=False)
     assert tries.target() == 0
@@ -44,8 +43,7 @@ def test_it_goes_to_the_leader_or_to_a_newer_one_that_a_replica_names_once() -> 
     assert tries.target() == 1
 
 
-def test_in_turn_each_is_asked_before_one_is_asked_again() -> None:
-    """Without a known replica there is no target."""
+def test_round_robin_tries_every_serving_replica_before_repeating_one() -> None:
     tries = Tries(View(serving=(0, 2)), "order", in_turn=True)
     asked = []
     for _ in range(3):
@@ -65,10 +63,9 @@ SURE = [errors.Unreachable(sent=False), errors.NotServing("no"), errors.Misdirec
 
 
 @pytest.mark.parametrize("unsure", UNSURE, ids=lambda error: type(error).__name__)
-def test_after_a_try_that_may_have_done_it_no_error_says_surely_not(
+def test_after_an_indefinite_attempt_the_outcome_stays_unknown_despite_definite_errors(
     unsure: errors.ServiceError,
 ) -> None:
-    """Not even by later answers that are sure of themselves."""
     tries = Tries(View(), "order", in_turn=False)
     tries.failed(0, SURE[0])
     tries.failed(0, unsure)
@@ -79,8 +76,7 @@ def test_after_a_try_that_may_have_done_it_no_error_says_surely_not(
     assert told.request_id == "mine"
 
 
-def test_what_surely_did_nothing_is_told_so_with_the_last_reason() -> None:
-    """Every try was definite."""
+def test_if_all_attempts_fail_definitely_the_error_is_not_serving_with_the_last_reason() -> None:
     tries = Tries(View(), "order", in_turn=False)
     assert tries.given_up("mine").definite
     for error in SURE:
@@ -92,24 +88,23 @@ def test_what_surely_did_nothing_is_told_so_with_the_last_reason() -> None:
 
 
 @pytest.mark.parametrize("final", [errors.Overloaded(5), errors.BadRequest("item")])
-def test_no_further_try_is_made_where_it_is_no_use(final: errors.EmporiumError) -> None:
-    """The client gets the error as it is."""
+def test_overloaded_and_bad_request_errors_are_raised_without_a_retry(
+    final: errors.EmporiumError,
+) -> None:
     tries = Tries(View(), "order", in_turn=False)
     with pytest.raises(type(final)) as raised:
         tries.failed(0, final)
     assert raised.value is final
 
 
-def test_a_fault_of_this_process_is_not_tried_again() -> None:
-    """Whatever may have been done."""
+def test_a_fatal_error_is_raised_without_a_retry_even_after_an_indefinite_attempt() -> None:
     tries = Tries(View(), "order", in_turn=False)
     tries.failed(0, errors.TimedOut())
     with pytest.raises(errors.FatalError):
         tries.failed(0, errors.FatalError("x"))
 
 
-def test_pauses_double_up_to_a_bound() -> None:
-    """In ms."""
+def test_the_pause_between_attempts_doubles_up_to_a_maximum() -> None:
     tries = Tries(View(), "order", in_turn=False)
     pauses = [tries.pause_ms() for _ in range(6)]
     assert pauses == [10, 20, 40, 80, 160, LONGEST_PAUSE_MS]

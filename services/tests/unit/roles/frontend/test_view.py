@@ -45,8 +45,7 @@ def full_view(first: int = 0) -> ClusterView:
     return view
 
 
-def test_before_the_first_heartbeat_no_replica_is_healthy() -> None:
-    """And every configured replica is shown all the same."""
+def test_before_the_first_heartbeat_every_replica_is_listed_as_unhealthy() -> None:
     view = ClusterView(ADDRESSES, TIMEOUT)
     assert view.leader("catalog") is None
     assert view.choose("catalog") == -1
@@ -55,15 +54,13 @@ def test_before_the_first_heartbeat_no_replica_is_healthy() -> None:
     assert all(row["healthy"] is False for row in rows)
 
 
-def test_a_stranger_is_ignored() -> None:
-    """Neither an unknown role nor an unknown id."""
+def test_a_heartbeat_with_an_unknown_role_or_replica_id_is_ignored() -> None:
     view = ClusterView(ADDRESSES, TIMEOUT)
     assert view.observe(heartbeat("catalog", 3), 0) == []
     assert view.observe(heartbeat("cache", 0), 0) == []
 
 
-def test_the_newest_epoch_leads() -> None:
-    """An older leader that goes on saying so counts no more."""
+def test_the_leader_of_the_newest_epoch_wins_over_a_stale_leader() -> None:
     view = full_view()
     assert view.leader("catalog") == ObservedLeader(0, 1)
     changes = view.observe(heartbeat(replica=1, epoch=2, leading=True), 10)
@@ -72,8 +69,8 @@ def test_the_newest_epoch_leads() -> None:
     assert view.leader("catalog") == ObservedLeader(1, 2)
 
 
-def test_a_silent_replica_or_one_without_a_majority_doesnt_lead() -> None:
-    """Its purchases would only wait."""
+def test_a_leader_that_is_silent_or_lacks_a_majority_is_not_treated_as_the_leader() -> None:
+    """Purchases sent to it would only wait."""
     view = full_view()
     view.observe(heartbeat(leading=True, reaches_majority=False), 10)
     assert view.leader("catalog") is None
@@ -84,8 +81,7 @@ def test_a_silent_replica_or_one_without_a_majority_doesnt_lead() -> None:
     assert view.leader("catalog") is None
 
 
-def test_choices_over_any_stretch_differ_by_at_most_one() -> None:
-    """Exact evenness, wherever the round begins."""
+def test_replicas_are_chosen_evenly_from_any_starting_offset() -> None:
     for first in range(4):
         view = full_view(first)
         counts = Counter[int]()
@@ -95,8 +91,7 @@ def test_choices_over_any_stretch_differ_by_at_most_one() -> None:
         assert view.choose("order") == first % 3
 
 
-def test_a_silent_or_late_replica_is_never_chosen() -> None:
-    """Only a healthy replica that is caught up and reaches a majority serves."""
+def test_a_replica_that_is_silent_lags_or_lacks_a_majority_is_not_chosen() -> None:
     view = full_view()
     view.observe(heartbeat(replica=1, caught_up=False), 500)
     assert view.serving("catalog") == (0, 2)
@@ -108,15 +103,14 @@ def test_a_silent_or_late_replica_is_never_chosen() -> None:
     assert view.choose("catalog") == -1
 
 
-def test_those_that_failed_already_are_left_out() -> None:
-    """A read goes to each replica once before it begins again."""
+def test_excluded_replicas_are_not_chosen() -> None:
+    """A read tries each replica once before it repeats any."""
     view = full_view()
     assert view.choose("catalog", without=frozenset({0, 2})) == 1
     assert view.choose("catalog", without=frozenset({0, 1, 2})) == -1
 
 
-def test_a_returning_replica_serves_again() -> None:
-    """A heartbeat is enough."""
+def test_a_silent_replica_serves_again_after_one_heartbeat() -> None:
     view = full_view()
     view.tick(TIMEOUT + 1)
     assert view.serving("catalog") == ()
@@ -125,8 +119,8 @@ def test_a_returning_replica_serves_again() -> None:
     assert view.serving("catalog") == (1,)
 
 
-def test_changes_are_numbered_and_bounded() -> None:
-    """A watcher that comes back gets those after the last it saw."""
+def test_changes_are_numbered_consecutively_and_only_the_latest_are_kept() -> None:
+    """A watcher that reconnects asks for the changes after the last number that it saw."""
     view = full_view()
     seen = view.last_change
     for turn in range(200):
@@ -138,8 +132,7 @@ def test_changes_are_numbered_and_bounded() -> None:
     assert numbers == list(range(numbers[0], view.last_change + 1))
 
 
-def test_leaving_a_new_incarnation_and_voting_are_told() -> None:
-    """What people want to watch."""
+def test_a_leader_transfer_a_new_incarnation_and_a_promotion_are_reported_as_changes() -> None:
     view = full_view()
     told = [
         *view.observe(heartbeat(transferring=True, leading=True), 1),
@@ -151,8 +144,7 @@ def test_leaving_a_new_incarnation_and_voting_are_told() -> None:
     ]
 
 
-def test_a_replica_with_another_revision_was_upgraded() -> None:
-    """One that names its revision for the first time was not."""
+def test_a_changed_revision_is_reported_as_an_upgrade_but_the_first_revision_is_not() -> None:
     view = full_view()
     told = [
         change.what
@@ -162,8 +154,7 @@ def test_a_replica_with_another_revision_was_upgraded() -> None:
     assert told == ["upgrade"]
 
 
-def test_rows_say_lag_and_age() -> None:
-    """As `/v1/cluster` shows them."""
+def test_replica_rows_show_the_lag_heartbeat_age_address_and_leadership() -> None:
     view = full_view()
     view.observe(heartbeat(replica=2, commit=9), 100)
     row = view.rows(150)[1]
@@ -172,9 +163,8 @@ def test_rows_say_lag_and_age() -> None:
     assert view.leaders() == {"catalog": ObservedLeader(0, 1), "order": ObservedLeader(0, 1)}
 
 
-def test_a_restored_group_is_another_leader_and_has_its_own_lag() -> None:
-    """Its epochs and indexes begin anew, perhaps with the very numbers of the old one's; a replica
-    that stays silent is no measure for it."""
+def test_the_leader_of_a_restored_group_counts_as_newer_and_its_lag_ignores_the_old_group() -> None:
+    """A restore restarts epochs and indexes, so they may equal those of the old group."""
     view = full_view()
     view.observe(heartbeat(replica=2, commit=50_000), 100)
     old = view.leader("catalog")
@@ -190,8 +180,7 @@ def test_a_restored_group_is_another_leader_and_has_its_own_lag() -> None:
     assert view.rows(200)[0]["lag"] == 0
 
 
-def test_a_calm_view_is_checked_again_before_any_timeout():
-    """The view is never calm once a replica is silent."""
+def test_the_next_check_is_due_before_any_heartbeat_timeout_and_at_once_after_one():
     view = full_view()
     for now in range(0, int(TIMEOUT), 70):
         assert not view.tick(now)
