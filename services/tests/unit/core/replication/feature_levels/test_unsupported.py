@@ -76,8 +76,10 @@ def run(group):
         (OrderState, wire.encode(RecordSales((FIRST,))).replace("]]]", ",1]]]")),
     ],
 )
-def test_an_unknown_command_changes_nothing_and_the_error_names_its_index(make, command):
-    """The error message is one short line."""
+def test_a_state_machine_rejects_an_unknown_command_with_its_index_and_stays_unchanged(
+    make, command
+):
+    """The error message must be one short line."""
     state = make()
     before = state.head()
     with pytest.raises(Unsupported, match=r"\A.*4711.{,250}\Z"):
@@ -104,7 +106,7 @@ def test_an_unknown_command_changes_nothing_and_the_error_names_its_index(make, 
         (OrderState, {"pieces": {"1": [0, 0, 7]}}),
     ],
 )
-def test_a_snapshot_with_unknown_contents_is_rejected(make, changes):
+def test_a_state_machine_rejects_a_snapshot_with_unknown_contents(make, changes):
     """This holds for a restart, a restored group and the check of a backup."""
     state = make()
     head = json.dumps(json.loads(state.head()) | changes)
@@ -125,14 +127,14 @@ def test_a_snapshot_with_unknown_contents_is_rejected(make, changes):
         (OrderState, {"tax": 1}),
     ],
 )
-def test_a_data_set_with_an_unknown_key_is_rejected_with_the_keys_name(make, data):
+def test_a_state_machine_rejects_initial_data_with_an_unknown_key_and_names_the_key(make, data):
     """Dropping a key would give replicas different initial states."""
     with pytest.raises(Unsupported, match="tax"):
         make().start(json.dumps(data))
 
 
 @pytest.mark.parametrize("row", [row_of(4, RENTED), row_of(4, SECOND)[:-1] + ",7]"])
-def test_a_transferred_row_of_a_newer_release_is_unsupported_rather_than_corrupt(row):
+def test_the_ledger_reports_a_transferred_row_of_a_newer_release_as_unsupported_not_corrupt(row):
     """A ValueError would make the receiver retry forever."""
     with pytest.raises(Unsupported, match="sale 2"):
         keys_of_rows(row_of(3, FIRST), [row])
@@ -148,7 +150,7 @@ def test_a_transferred_row_of_a_newer_release_is_unsupported_rather_than_corrupt
         (m.COMMAND, '["SetLevel",99]'),
     ],
 )
-def test_a_follower_stops_before_it_acknowledges_an_unknown_core_entry(kind, command):
+def test_a_follower_stops_at_an_unknown_consensus_entry_before_the_entry_commits(kind, command):
     """Such an entry might change the quorum before it commits."""
     group = Group("order", "")
     leader = leader_of(group).core.replica
@@ -158,8 +160,7 @@ def test_a_follower_stops_before_it_acknowledges_an_unknown_core_entry(kind, com
     assert leader.commit < entry.index
 
 
-def test_an_empty_replica_does_not_join_through_an_unknown_bootstrap_entry():
-    """The error names the key."""
+def test_an_empty_replica_rejects_a_bootstrap_entry_with_an_unknown_key_and_names_the_key():
     leader = leader_of(Group("order", ""))
     command = leader.core.replica.bootstrap.command[:-1] + ',"quorum":1}'
     entry = m.Entry(0, 1, m.BOOTSTRAP, command, chain_hash("", 0, 1, m.BOOTSTRAP, command))
@@ -167,8 +168,7 @@ def test_an_empty_replica_does_not_join_through_an_unknown_bootstrap_entry():
         Member("order", 2, "").step([fx.Received(leader.wrap(m.ShowBootstrapEntry(entry)))], 0.0)
 
 
-def test_a_transferred_snapshot_with_an_unknown_key_is_not_stored():
-    """The error names the index and the key."""
+def test_the_applier_rejects_a_transferred_snapshot_with_an_unknown_key_and_persists_nothing():
     core = Group("order", "").members[2].core
     snapshot = core.applier.snapshot()
     core.outbox.begin()
@@ -189,7 +189,7 @@ def test_a_transferred_snapshot_with_an_unknown_key_is_not_stored():
         fx.Pushed("order", 0, (RequestTake(1, take_stock("r", side="rent")),)),
     ],
 )
-def test_a_leader_does_not_append_a_command_that_replicas_could_not_apply(event):
+def test_the_catalog_leader_does_not_append_a_command_that_replicas_could_not_apply(event):
     group = Group("catalog", DATA)
     leader = leader_of(group)
     last = leader.core.replica.log.last_index
@@ -197,7 +197,7 @@ def test_a_leader_does_not_append_a_command_that_replicas_could_not_apply(event)
     assert leader.core.replica.log.last_index == last
 
 
-def test_a_restock_with_an_out_of_range_stamp_is_not_proposed():
+def test_the_catalog_service_proposes_no_restock_when_cluster_time_is_out_of_range():
     """A peer's heartbeat can advance the cluster time arbitrarily."""
     state = open_catalog()
     service = CatalogService(state, restock=RestockPlan(1, 10, 100.0))
@@ -207,7 +207,7 @@ def test_a_restock_with_an_out_of_range_stamp_is_not_proposed():
     assert not replica.context.proposed
 
 
-def test_a_sale_with_an_unknown_side_is_neither_acknowledged_nor_proposed():
+def test_the_order_sequencer_rejects_a_sale_with_an_unknown_side_and_buffers_nothing():
     """The sale has a valid hash, so it comes from a newer catalog."""
     sequencer = SaleSequencer(1, FIRST.chain)
     with pytest.raises(Unsupported, match="rent"):

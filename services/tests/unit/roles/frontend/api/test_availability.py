@@ -35,15 +35,14 @@ def look(store, item="b"):
     return units, found["reason"], found["may_return"]
 
 
-def test_items_are_listed_in_the_order_of_the_request(store):
-    """A repeated item is listed once, and used items only if they are named."""
+def test_availability_lists_each_requested_item_once_in_request_order(store):
     for names, expected in (("b,a,b", [("b", 2, 250), ("a", 5, 100)]), ("b", [("b", 2, 250)])):
         items = store.client.get(f"/v1/availability?items={names}").json["items"]
         assert [(each["item"], each["available"], each["price"]) for each in items] == expected
 
 
-def test_held_units_may_return_until_they_are_confirmed(store):
-    """Orders of the used item count, too."""
+def test_a_sold_out_item_reports_may_return_only_while_enough_units_are_held(store):
+    """The holds are on item `a`, whose units item `b` uses."""
     assert look(store) == (2, None, False)
     store.shop.ask(cart(("a", 4), hold_seconds=60))
     assert look(store) == (0, "out_of_stock", True)
@@ -55,14 +54,14 @@ def test_held_units_may_return_until_they_are_confirmed(store):
     assert look(store) == (2, None, False)
 
 
-def test_only_the_ordered_item_must_be_on_sale(store):
-    """A hall is usually not on sale itself."""
+def test_an_item_stays_available_when_the_item_that_it_uses_is_not_on_sale(store):
+    """A ticket uses the units of a hall, which is usually not on sale itself."""
     configure(store, "a", on_sale=False, sale_ends_at=1)
     assert (look(store, "a"), look(store)) == ((0, "not_on_sale", False), (2, None, False))
 
 
-def test_the_window_follows_cluster_time_to_the_millisecond(store):
-    """No write marks either end, and the frontend's wall clock is years off."""
+def test_a_sale_window_opens_and_closes_by_cluster_time_to_the_millisecond(store):
+    """No write marks the start or the end, and the frontend's wall clock is years off."""
     now = store.shop.catalog.context.clock
     configure(store, "b", sale_starts_at=now + 60_000, sale_ends_at=now + 120_000)
     reasons = []
@@ -72,7 +71,7 @@ def test_the_window_follows_cluster_time_to_the_millisecond(store):
     assert reasons == [*["sale_not_started"] * 2, *[None] * 3, *["sale_ended"] * 2]
 
 
-def test_a_new_leader_is_asked_for_the_time(store):
+def test_availability_uses_the_new_leaders_cluster_time_after_a_failover(store):
     """Cluster time can jump at a failover."""
     configure(store, "b", sale_starts_at=store.shop.catalog.context.clock + 60_000)
     assert look(store)[0] == 0
@@ -84,8 +83,8 @@ def test_a_new_leader_is_asked_for_the_time(store):
 @pytest.mark.parametrize(
     ("store", "calls"), [("frontend", []), ("server", ["cache"])], indirect=["store"]
 )
-def test_a_repeated_read_is_one_cache_lookup(store, calls):
-    """It shares its entries with item reads, also if there is a window."""
+def test_a_repeated_availability_read_is_a_cache_hit_and_calls_no_replica(store, calls):
+    """Availability shares its cache entries with item reads, even if there is a sale window."""
     configure(store, "b", sale_starts_at=1)
     store.client.get("/v1/availability?items=b")
     for path in ("/v1/availability?items=a,b", "/v1/items/a"):
@@ -94,15 +93,15 @@ def test_a_repeated_read_is_one_cache_lookup(store, calls):
         assert store.take_calls() == calls
 
 
-def test_a_used_item_that_a_recovery_lost_closes_the_sale(store):
-    """Orders are rejected for the same reason."""
+def test_an_item_is_not_on_sale_when_an_item_that_it_uses_is_missing(store):
+    """A recovery can lose the used item."""
     inventory = store.shop.state.inventory
     inventory.edit(inventory["b"], editing(shop.ItemEdit("b"), {"uses": (("lost", 1),)}))
     assert look(store) == (0, "not_on_sale", False)
 
 
-def test_invalid_and_unknown_items_are_errors(store):
-    """Neither looks like a sold-out item."""
+def test_an_invalid_item_list_returns_400_and_an_unknown_item_returns_404(store):
+    """Neither error may look like a sold-out item."""
     for query in ("", "?items=", "?items=a,", "?items=a&items=b", "?items=a" + ",a" * 25):
         response = store.client.get(f"/v1/availability{query}")
         assert (response.status_code, response.json["field"]) == (400, "items")

@@ -21,8 +21,8 @@ JSON = {"Content-Type": "application/json"}
         *(b'{"\\ud800":1,"\\ud800":2}', b'{"item":{"a":[]},"quantity":1}'),
     ],
 )
-def test_no_body_breaks_a_route(body: bytes) -> None:
-    """With a problem document that says that nothing was done."""
+def test_a_malformed_order_or_item_edit_body_returns_a_definite_400(body: bytes) -> None:
+    """A definite error guarantees that the request had no effect."""
     client = make_frontend().client
     for path, method, headers in (("/v1/orders", "POST", KEY), ("/v1/items/1", "PATCH", OPERATOR)):
         answer = client.open(path, method=method, data=body, headers={**JSON, **headers})
@@ -30,15 +30,13 @@ def test_no_body_breaks_a_route(body: bytes) -> None:
         assert answer.get_json()["definite"] is True
 
 
-def test_the_name_of_a_field_comes_back_as_it_was_said() -> None:
-    """Half a surrogate as the escape that it was."""
+def test_a_lone_surrogate_in_a_field_name_stays_escaped_in_the_error() -> None:
     client = make_frontend().client
     answer = client.post("/v1/orders", data=b'{"\\ud800":1}', headers={**JSON, **KEY})
     assert b'"field":"\\ud800"' in answer.get_data()
 
 
-def test_a_compressed_body_is_not_for_us() -> None:
-    """415, not a guess."""
+def test_a_gzip_encoded_body_returns_a_definite_415() -> None:
     headers = {**JSON, **KEY, "Content-Encoding": "gzip"}
     answer = make_frontend().client.post("/v1/orders", data=b"\x1f\x8b", headers=headers)
     assert answer.status_code == 415

@@ -36,8 +36,8 @@ def store():
     return wired
 
 
-def test_every_view_has_the_capacity_and_its_occupied_units(store):
-    """Zero is a value of both, and other items have neither."""
+def test_item_reads_lists_and_events_show_the_capacity_and_the_occupied_units(store):
+    """Zero is a valid value of both fields. An item without a capacity has neither field."""
     assert units(send(store, "PATCH /v1/items/hall", capacity=0)) == (0, 3, 0)
     for occupied in (3, 0):
         listed = send(store, "GET /v1/items")["items"]
@@ -63,15 +63,16 @@ def test_every_view_has_the_capacity_and_its_occupied_units(store):
         ("PATCH /v1/items", {"items": [{"item": "hall", "stock": 3}]}, "items[0].stock"),
     ],
 )
-def test_an_invalid_request_names_its_field(store, route, body, field):
-    """It changes nothing."""
+def test_an_invalid_capacity_or_stock_returns_400_with_the_field_and_changes_nothing(
+    store, route, body, field
+):
     problem = send(store, route, **body)
     assert (problem["status"], problem["field"]) == (400, field)
     assert units(send(store, "GET /v1/items")["items"][-1]) == (3, 3, 0)
 
 
-def test_moved_holds_may_return_unless_the_room_stays_full_without_them(store):
-    """They took no unit of the room."""
+def test_availability_reports_may_return_only_if_releasing_holds_would_free_capacity(store):
+    """The hold predates the item's move into the hall, so it deducted none of the hall's stock."""
 
     def may_return(capacity):
         send(store, "PATCH /v1/items/hall", capacity=capacity)
@@ -83,14 +84,13 @@ def test_moved_holds_may_return_unless_the_room_stays_full_without_them(store):
 
 
 @pytest.mark.parametrize(("stock", "good"), [(0, True), (1, False)])
-def test_the_audit_fails_a_full_room_that_has_stock(stock, good):
-    """Its stock movements add up in both cases."""
+def test_the_audit_fails_an_item_that_is_at_capacity_but_still_has_stock(stock, good):
+    """The item's stock movements add up in both cases."""
     assert ItemAudit("hall", 3, stock, 3, 0, stock, capacity=3, occupied=3).good == good
 
 
 @pytest.mark.parametrize("schema", ["NewItem", "ItemChange"])
-def test_the_openapi_document_allows_the_same_quantities_as_the_route(store, schema):
-    """Each of the fields is absent, null or a number."""
+def test_the_openapi_schema_and_the_route_accept_the_same_stock_and_capacity_fields(store, schema):
     schemas = document.document(find_edition("shop"))["components"]["schemas"]
     validator = jsonschema.Draft202012Validator(
         schemas[schema] | {"components": {"schemas": schemas}}

@@ -61,8 +61,9 @@ def unused():
         ("PATCH items/1", {"title": ""}, "title", "500"),
     ],
 )
-def test_invalid_input_names_the_field_and_reaches_no_replica(unused, route, body, field, limit):
-    """The detail states the limit."""
+def test_an_invalid_cart_or_item_returns_400_with_the_field_and_reaches_no_replica(
+    unused, route, body, field, limit
+):
     method, path = route.split()
     response = unused.client.open(f"/v1/{path}", method=method, json=body, headers=OPERATOR | KEY)
     assert (response.status_code, response.json["field"]) == (400, field)
@@ -71,7 +72,7 @@ def test_invalid_input_names_the_field_and_reaches_no_replica(unused, route, bod
 
 
 @pytest.mark.parametrize("reason", ["", *shop.ALL_REASONS])
-def test_the_fast_path_and_flask_return_the_same_body(reason):
+def test_the_fast_path_and_flask_return_the_same_status_and_body_for_a_cart(reason):
     """A Content-Encoding header bypasses the fast path."""
     frontend = cart_frontend()
     if reason:
@@ -84,8 +85,7 @@ def test_the_fast_path_and_flask_return_the_same_body(reason):
     assert (fast.json["request_id"], fast.json.get("reason", "")) == (CART_KEY, reason)
 
 
-def test_the_rate_limit_counts_carts():
-    """The second key within a minute exceeds a rate of 1."""
+def test_a_cart_over_the_purchase_rate_limit_returns_429():
     client = cart_frontend(purchases=1).client
     responses = [
         client.post("/v1/orders", json={"lines": [LINE]}, headers={"Idempotency-Key": key * 16})
@@ -94,7 +94,7 @@ def test_the_rate_limit_counts_carts():
     assert [each.status_code for each in responses] == [201, 429]
 
 
-def test_carts_are_metered_and_recorded_as_acknowledged():
+def test_every_cart_is_metered_but_only_a_successful_cart_is_noted_as_acknowledged():
     """The check for lost orders depends on the acknowledgements."""
     frontend, count, acknowledged = cart_frontend(), Mock(), []
     gate, meter = RequestPermits(1).line(), SalesMeter(count=count)
@@ -118,16 +118,18 @@ def test_carts_are_metered_and_recorded_as_acknowledged():
         (SALE, Scope.PUBLIC, CART_KEY, True, (CART_KEY, None, True)),
     ],
 )
-def test_only_a_secret_key_proves_ownership(order, scope, key, keys_private, expected):
-    """A caller who cannot cancel an order never sees a key that can."""
+def test_an_orders_key_customer_and_ownership_depend_on_the_callers_scope_and_key(
+    order, scope, key, keys_private, expected
+):
+    """Only a secret key proves ownership. A caller who cannot cancel an order must never see a
+    key that can."""
     viewer = Viewer(scope, (key,), keys_private)
     shown = viewer.view(order)
     assert (shown.request_id, shown.customer, viewer.owns(order)) == expected
 
 
 @pytest.mark.parametrize("longest_page", [1, 3, 100])
-def test_short_pages_skip_no_order(longest_page):
-    """Both directions list every order once."""
+def test_paging_in_either_direction_lists_every_order_once_even_with_short_pages(longest_page):
     frontend = cart_frontend()
     frontend.store.sales = [replace(CART, number=number) for number in range(1, 18)]
     frontend.store.longest_page = longest_page
@@ -141,8 +143,8 @@ def test_short_pages_skip_no_order(longest_page):
 
 
 @pytest.mark.parametrize("route", ["GET orders/1", "GET ledger", "POST orders/1/confirm"])
-def test_a_request_with_several_calls_takes_one_permit(route, monkeypatch):
-    """The permit is never returned here, so a second one is unavailable."""
+def test_a_request_with_several_replica_calls_takes_one_concurrency_permit(route, monkeypatch):
+    """The only permit is never released here, so the request could not take a second permit."""
     method, path = route.split()
     monkeypatch.setattr(RequestPermits, "release", release := Mock())
     client = cart_frontend(waiters=1).client
@@ -159,8 +161,7 @@ def outdated_frontend():
 
 @pytest.mark.parametrize("make", [cart_frontend, outdated_frontend])
 @pytest.mark.parametrize("route", ["POST orders/1/cancel", "GET orders?customer=alice"])
-def test_a_replica_that_lags_behind_the_level_is_retried(make, route):
-    """One LevelTooLow does not become a 409."""
+def test_a_request_is_retried_when_a_replica_lags_behind_the_feature_level(make, route):
     frontend, failures = make(), [LevelTooLow(3)]
     frontend.connections.rule = lambda *call: failures.pop() if failures else frontend.store(*call)
     method, path = route.split()
@@ -168,8 +169,9 @@ def test_a_replica_that_lags_behind_the_level_is_retried(make, route):
 
 
 @pytest.mark.parametrize("catalog_replays", [False, True])
-def test_outdated_heartbeats_never_make_a_cancelled_order_confirmed(catalog_replays, monkeypatch):
-    """The state is current or absent."""
+def test_a_frontend_with_an_outdated_feature_level_never_shows_a_cancelled_order_as_confirmed(
+    catalog_replays, monkeypatch
+):
     monkeypatch.setattr(order_reader, "STATE_TIMEOUT_MS", 20)
     frontend = outdated_frontend()
     frontend.store.sales = [SALE]
@@ -186,8 +188,9 @@ def test_outdated_heartbeats_never_make_a_cancelled_order_confirmed(catalog_repl
         assert "confirmed" not in response.text
 
 
-def test_without_the_catalog_a_purchase_has_no_state_and_a_cart_is_unavailable(monkeypatch):
-    """A local read still returns a state."""
+def test_without_a_catalog_majority_a_cart_read_returns_503_and_a_purchase_omits_its_state(
+    monkeypatch,
+):
     monkeypatch.setattr(order_reader, "STATE_TIMEOUT_MS", 20)
     monkeypatch.setattr("emporium._roles.frontend.routing.reading.MOST_TRIES", 3)
     frontend = cart_frontend()
@@ -207,8 +210,8 @@ def test_without_the_catalog_a_purchase_has_no_state_and_a_cart_is_unavailable(m
         "emporium._core.http.web.request_log.add",
     ],
 )
-def test_an_error_in_telemetry_is_logged_and_fails_no_order(broken, monkeypatch, caplog):
-    """The order has already been sold."""
+def test_a_telemetry_error_is_logged_and_the_order_still_succeeds(broken, monkeypatch, caplog):
+    """The sale has already been committed when the error occurs."""
     caplog.set_level("INFO", "emporium")
     monkeypatch.setattr(broken, Mock(side_effect=KeyError))
     request = {"json": {"lines": [LINE]}, "headers": {"Idempotency-Key": CART_KEY}}
@@ -216,8 +219,8 @@ def test_an_error_in_telemetry_is_logged_and_fails_no_order(broken, monkeypatch,
     assert any(each.exc_info for each in caplog.records)
 
 
-def test_an_order_ends_although_its_metric_and_its_check_fail():
-    """It would otherwise count as downtime."""
+def test_an_order_succeeds_and_stops_counting_as_waiting_when_its_callbacks_raise():
+    """An order that kept waiting would count as write downtime."""
     meter = SalesMeter(count=(broken := Mock(side_effect=KeyError)))
     writer = Writer(cart_frontend().cluster, RequestPermits(1).line(), 30_000, meter, broken)
     assert writer.place(shop.PlaceOrder(CART_KEY, ()))[0].order == CART

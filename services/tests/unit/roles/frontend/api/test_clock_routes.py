@@ -7,7 +7,7 @@ from tests.support.in_memory.frontend import OPERATOR
 from tests.support.in_memory.upgrading_frontend import finalized_frontend
 
 
-def test_the_response_outlasts_every_reading_of_the_old_time(monkeypatch):
+def test_a_clock_reset_responds_only_after_cached_cluster_times_have_expired(monkeypatch):
     """Availability that is read afterwards therefore uses the new time."""
     shop = finalized_frontend(ClockReport(9_000, 2_000, 0, 0, (), 0, ()))
     monkeypatch.setattr(SYSTEM, "sleep_ms", shop.clock.sleep_ms)
@@ -16,8 +16,8 @@ def test_the_response_outlasts_every_reading_of_the_old_time(monkeypatch):
     assert shop.clock.now_ms() - started > MAX_AGE_MS
 
 
-def test_clocks_that_disagree_are_named():
-    """The operator can see which machine is wrong."""
+def test_a_clock_reset_returns_409_with_a_replicas_time_when_the_clocks_disagree():
+    """The operator needs to see which machine's clock is wrong."""
     client = finalized_frontend(ClocksDiffer(((0, 0), (2, 3_600_000)))).client
     response = client.post("/v1/cluster/clock", headers=OPERATOR)
     assert response.status_code == 409

@@ -15,8 +15,7 @@ def stream(shop, after):
     return changes, json.loads(events[-1]["data"])
 
 
-def test_the_document_and_the_stream_have_the_old_fields(shop):
-    """Each replica's aliases follow its own heartbeat."""
+def test_the_cluster_status_and_its_event_stream_include_the_deprecated_fields(shop):
     shop.connections.heartbeat("catalog", 0, leading=False, reaches_majority=False)
     shop.connections.heartbeat("catalog", 1, epoch=2, leading=True, transferring=True)
     shop.connections.heartbeat("catalog", 2, shutting_down=True)
@@ -37,8 +36,10 @@ def test_the_document_and_the_stream_have_the_old_fields(shop):
         ("shutting_down", "shutting_down", "leaving"),
     ],
 )
-def test_a_renamed_change_is_repeated_only_in_the_stream(shop, flag, new, old):
-    """A viewer that resumes after the change does not receive the copy again."""
+def test_a_renamed_change_is_repeated_under_its_old_name_in_the_stream_but_not_the_history(
+    shop, flag, new, old
+):
+    """A client that resumes after the change does not receive the duplicate again."""
     shop.connections.heartbeat("catalog", 1, epoch=2, **{flag: True})
     ((event_id, change), copy), _ = stream(shop, 0)
     assert change["what"] == new
@@ -47,8 +48,7 @@ def test_a_renamed_change_is_repeated_only_in_the_stream(shop, flag, new, old):
     assert shop.client.get("/v1/cluster/history").get_json()["changes"][-1] == change
 
 
-def test_openapi_marks_the_aliases_as_deprecated(shop):
-    """No current field is marked."""
+def test_openapi_marks_only_the_old_cluster_and_replica_fields_as_deprecated(shop):
     schemas = shop.client.get("/v1/openapi.json").get_json()["components"]["schemas"]
     assert {
         name

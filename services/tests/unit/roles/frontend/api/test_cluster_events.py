@@ -20,8 +20,10 @@ def told(answer: Any) -> str:
     return str(next(answer.response).decode())
 
 
-def test_events_begin_with_the_cluster_and_replay_what_was_missed(shop: Frontend) -> None:
-    """Server-sent; `Last-Event-ID` is the number of the last change."""
+def test_a_resumed_stream_replays_the_missed_changes_and_then_sends_the_cluster_status(
+    shop: Frontend,
+) -> None:
+    """`Last-Event-ID` is the number of the last change that the client received."""
     shop.connections.heartbeat("catalog", 1, epoch=2, leading=True)
     shop.live.gather()
     shop.connections.heartbeat("catalog", 2, epoch=3, leading=True)
@@ -35,8 +37,9 @@ def test_events_begin_with_the_cluster_and_replay_what_was_missed(shop: Frontend
     assert events[-1] == ""
 
 
-def test_a_new_watcher_gets_the_whole_at_once_and_then_changes(shop: Frontend) -> None:
-    """As they happen."""
+def test_a_new_stream_sends_the_cluster_status_at_once_and_then_live_changes(
+    shop: Frontend,
+) -> None:
     with shop.client.get("/v1/cluster/events") as answer:
         assert told(answer).startswith("retry: 1000\n\nevent: cluster\ndata: {")
         with pytest.raises(Follows) as follows:
@@ -52,8 +55,7 @@ def test_a_new_watcher_gets_the_whole_at_once_and_then_changes(shop: Frontend) -
     assert shop.live.feed.viewers == 0
 
 
-def test_the_state_is_made_once_and_only_for_viewers() -> None:
-    """While there are viewers, the publisher's thread makes it."""
+def test_the_feed_builds_its_state_once_per_publication_and_only_if_it_has_viewers() -> None:
     feed, make = Feed(2), Mock(return_value=b"state")
     feed.publish_lazily([], make)
     assert make.call_count == 0
@@ -63,8 +65,7 @@ def test_the_state_is_made_once_and_only_for_viewers() -> None:
     assert make.call_count == 2
 
 
-def test_viewers_are_bounded(shop: Frontend) -> None:
-    """503 for one too many, with the time to come back, and a place is free again afterwards."""
+def test_a_stream_over_the_viewer_limit_returns_503_until_a_viewer_leaves(shop: Frontend) -> None:
     with shop.client.get("/v1/cluster/events"):
         answer = shop.client.get("/v1/cluster/events")
         assert is_problem(answer, 503, "overloaded")
@@ -74,10 +75,10 @@ def test_viewers_are_bounded(shop: Frontend) -> None:
         assert again.status_code == 200
 
 
-def test_a_frontend_is_shown_from_the_time_that_an_autoscaler_has_started_it(
+def test_an_autoscaled_frontend_is_listed_only_while_it_is_connected(
     shop: Frontend,
 ) -> None:
-    """One that always runs is shown as silent instead."""
+    """A frontend within the autoscaler's minimum is listed as unhealthy instead."""
 
     def frontends() -> list[tuple[int, bool]]:
         rows = shop.client.get("/v1/cluster").get_json()["frontends"]

@@ -218,8 +218,9 @@ OF_ONE_EDITION = {"bookstore": of_the_bookstore, "shop": lambda _: None}
 
 
 @pytest.mark.parametrize("edition", sampled(OURS))
-def test_every_documented_answer_comes(edition: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """None is promised that never is, and no header."""
+def test_the_app_returns_exactly_the_documented_statuses_and_every_documented_header(
+    edition: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     seen: set[tuple[str, int]] = set()
     headers: set[tuple[str, str]] = set()
     monkeypatch.setattr(contract.CheckedClient, "seen", seen)
@@ -248,15 +249,16 @@ def test_every_documented_answer_comes(edition: str, monkeypatch: pytest.MonkeyP
 
 
 @pytest.mark.parametrize("controls", [False, True])
-def test_the_served_document_lists_exactly_the_registered_routes(controls):
+def test_the_served_openapi_document_lists_exactly_the_registered_routes(controls):
     """A shop has the fault, load and scenario routes only under `--faults`."""
     client = make_frontend(edition="shop", controls=controls).client
     routes = {contract.as_path(rule.rule) for rule in client.application.url_map.iter_rules()}
     assert set(client.get("/v1/openapi.json").json["paths"]) == routes
 
 
-def test_an_answer_that_isnt_documented_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Status, kind, header and field."""
+def test_the_test_client_raises_on_a_response_that_violates_the_openapi_document(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     client = make_frontend().client
     answers = [
         Response(b"{}", 418, content_type="application/json"),
@@ -273,14 +275,15 @@ def test_an_answer_that_isnt_documented_is_noticed(monkeypatch: pytest.MonkeyPat
 @pytest.mark.parametrize(
     "text", ["travel", "東京\u3000", "a\nb", "\x85", "\u2028", "\U0001f600", ""]
 )
-def test_a_topic_is_documented_as_it_is_taken(text: str) -> None:
-    """The pattern is the code's rule."""
+def test_the_openapi_schema_and_the_text_validator_accept_the_same_topics(text: str) -> None:
     schema = openapi.document(find_edition("bookstore"))["components"]["schemas"]["TopicName"]
     assert jsonschema.Draft202012Validator(schema).is_valid(text) is is_text(text, 200)
 
 
 @pytest.mark.parametrize(("used", "valid"), [("hall", True), ("a hall", False)])
-def test_used_items_are_documented_as_item_ids(used: str, valid: bool) -> None:
+def test_the_openapi_schema_accepts_only_valid_item_ids_in_the_uses_field(
+    used: str, valid: bool
+) -> None:
     """The patterns must also work in JavaScript, which has no anchors but ^ and $."""
     document = openapi.document(find_edition("shop"))
     validator = jsonschema.Draft202012Validator(document["components"]["schemas"]["ItemChange"])
@@ -288,8 +291,9 @@ def test_used_items_are_documented_as_item_ids(used: str, valid: bool) -> None:
     assert not re.findall(r"\\[AZ]", json.dumps(document))
 
 
-def test_the_document_lists_every_problem_type() -> None:
-    """Also those that only the HTTP server sends. Errors that end a process are no responses."""
+def test_the_openapi_document_lists_every_problem_type_except_fatal_errors() -> None:
+    """The list includes the types that only the HTTP server sends. A fatal error ends the process
+    and never becomes a response."""
     schema = openapi.document(find_edition("shop"))["components"]["schemas"]["Problem"]
     listed = {each.rpartition(":")[2] for each in schema["properties"]["type"]["enum"]}
     source = "".join(module.text for module in package_modules())
@@ -300,8 +304,7 @@ def test_the_document_lists_every_problem_type() -> None:
     assert listed >= {"malformed-request", "method-not-allowed", "unsupported-media-type"}
 
 
-def test_the_links_of_an_order_lead_to_it() -> None:
-    """By the members that they name."""
+def test_following_the_openapi_links_of_a_new_order_returns_200() -> None:
     shop = make_frontend()
     placed = ask(shop.client, "placeOrder").get_json()
     document = openapi.document(find_edition("bookstore"))

@@ -31,8 +31,9 @@ def rules(shop: Frontend) -> dict[str, tuple[StreamFault, ...]]:
     }
 
 
-def test_a_cut_link_is_cut_in_both_directions(shop: Frontend) -> None:
-    """Each end drops what it would send."""
+def test_partitioning_two_replicas_tells_each_to_drop_its_messages_to_the_other(
+    shop: Frontend,
+) -> None:
     assert post(shop, action="cut", target="order-2", **{"from": "order-0"}).status_code == 202
     assert rules(shop) == {
         "order-2": (StreamFault("order-0", cut=True, delay_ms=0),),
@@ -40,8 +41,9 @@ def test_a_cut_link_is_cut_in_both_directions(shop: Frontend) -> None:
     }
 
 
-def test_a_replica_is_cut_off_from_everybody(shop: Frontend) -> None:
-    """And everybody from it."""
+def test_isolating_a_replica_partitions_it_from_all_others_in_both_directions(
+    shop: Frontend,
+) -> None:
     assert post(shop, action="cut", target="order-2").status_code == 202
     told = rules(shop)
     assert told.pop("order-2") == (StreamFault("*", cut=True, delay_ms=0),)
@@ -49,8 +51,9 @@ def test_a_replica_is_cut_off_from_everybody(shop: Frontend) -> None:
     assert set(told.values()) == {(StreamFault("order-2", cut=True, delay_ms=0),)}
 
 
-def test_to_heal_one_replica_leaves_the_faults_of_others(shop: Frontend) -> None:
-    """Only the rules about it end; without a target all do."""
+def test_healing_clears_the_faults_of_the_target_or_all_faults_if_there_is_no_target(
+    shop: Frontend,
+) -> None:
     assert post(shop, action="heal", target="order-2").status_code == 202
     told = rules(shop)
     assert told.pop("order-2") == ()
@@ -70,16 +73,17 @@ def test_to_heal_one_replica_leaves_the_faults_of_others(shop: Frontend) -> None
         ({"action": "kill", "target": "order-1"}, 409, None),
     ],
 )
-def test_what_cant_be_done_is_refused(
+def test_an_invalid_fault_returns_400_and_a_kill_without_a_supervisor_returns_409(
     shop: Frontend, wanted: dict[str, Any], status: int, field: str | None
 ) -> None:
-    """With the field that is wrong; a kill needs `emporium up`."""
+    """Only the supervisor of `emporium up` can kill a process."""
     answer = post(shop, **wanted)
     assert (answer.status_code, answer.get_json().get("field")) == (status, field)
 
 
-def test_faults_are_shown_and_are_in_the_history(shop: Frontend) -> None:
-    """As the replicas report them."""
+def test_faults_that_a_replica_reports_appear_in_the_cluster_status_and_history(
+    shop: Frontend,
+) -> None:
     shop.connections.tell(1, FaultsInForce("order", 1, (StreamFault("*", cut=True, delay_ms=0),)))
     shop.live.gather()
     rows = shop.client.get("/v1/cluster").get_json()["replicas"]
@@ -108,15 +112,15 @@ def takes_over(shop: Frontend, replica: int) -> None:
     shop.connections.rule = rule
 
 
-def test_an_operator_chooses_the_leader_of_a_group(shop: Frontend) -> None:
-    """The answer comes when it leads."""
+def test_a_switchover_returns_the_chosen_leader_and_its_epoch(shop: Frontend) -> None:
     takes_over(shop, 2)
     done = choose(shop, 2)
     assert (done.status_code, done.get_json()) == (200, {"role": "catalog", "id": 2, "epoch": 7})
 
 
-def test_a_switchover_that_fails_says_why(shop: Frontend) -> None:
-    """The leader refuses, there is no such replica, or another one takes over."""
+def test_a_switchover_fails_if_the_target_is_unknown_or_no_voter_or_another_replica_wins(
+    shop: Frontend,
+) -> None:
     refused = choose(shop, 1)
     assert is_problem(refused, 409, "switchover-refused")
     assert refused.get_json()["detail"] == "replica 1 is no voter"
@@ -125,8 +129,7 @@ def test_a_switchover_that_fails_says_why(shop: Frontend) -> None:
     assert is_problem(choose(shop, 2), 409, "switchover-refused")
 
 
-def test_the_load_belongs_to_the_supervisor() -> None:
-    """Without one there is none."""
+def test_the_load_generator_and_the_kill_action_require_a_supervisor() -> None:
     for supervised, status in ((True, 202), (False, 409)):
         shop = make_frontend(supervised=supervised)
         answer = shop.client.post("/v1/cluster/load", json={"clients": 4}, headers=OPERATOR)
@@ -136,15 +139,13 @@ def test_the_load_belongs_to_the_supervisor() -> None:
         assert ("kill" in shown["controls"]["actions"]) is supervised
 
 
-def test_on_kubernetes_the_line_that_kills_a_pod_is_shown() -> None:
-    """From the address of a replica."""
+def test_the_kubectl_delete_command_is_derived_only_from_a_kubernetes_address() -> None:
     address = "shop-catalog-0.shop-catalog-headless.demo.svc.cluster.local:8001"
     assert kubectl(address) == "kubectl -n demo delete pod shop-{role}-{id}"
     assert kubectl("127.0.0.1:8001") is None
 
 
-def test_the_ledger_has_the_newest_orders_first(shop: Frontend) -> None:
-    """Page by page."""
+def test_the_ledger_pages_through_orders_newest_first(shop: Frontend) -> None:
     for number in range(3):
         headers = {"Idempotency-Key": f"customer-{number:08}"}
         shop.client.post("/v1/orders", json={"item": "1", "quantity": 1}, headers=headers)

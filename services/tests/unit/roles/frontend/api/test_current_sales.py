@@ -37,8 +37,8 @@ def listed(frontend, query="select=current"):
     return [each["item"]["item"] for each in sales["items"]], sales.get("open_items")
 
 
-def test_a_new_event_and_its_overfull_hall_precede_the_best_sellers(frontend):
-    """The default selection stays as released, and the hall outlasts its event."""
+def test_overbooked_and_open_items_are_listed_before_the_best_sellers(frontend):
+    """The default selection is unchanged, and the hall stays listed after its event closes."""
     shop = frontend.shop
     assert listed(frontend) == (OLD[:10], 0)
     create(shop, hall=(2, CLOSED), gig=(9, {}))
@@ -52,8 +52,8 @@ def test_a_new_event_and_its_overfull_hall_precede_the_best_sellers(frontend):
     assert listed(frontend) == (["hall", *OLD[:10]], 0)
 
 
-def test_a_window_opens_and_ends_without_an_edit(frontend):
-    """A scheduled sale is listed, but is not counted as open."""
+def test_an_item_counts_as_open_only_during_its_sale_window(frontend):
+    """A scheduled sale is already listed before its window opens."""
     now = frontend.shop.catalog.context.clock
     window = {"sale_starts_at": now + 100, "sale_ends_at": now + 200}
     create(frontend.shop, gig=(9, window))
@@ -63,8 +63,8 @@ def test_a_window_opens_and_ends_without_an_edit(frontend):
         frontend.wait(100)
 
 
-def test_long_lists_keep_the_overfull_and_the_newest_items(frontend):
-    """Thirty halls have uncounted units, and only the oldest of them is overfull."""
+def test_a_truncated_list_keeps_the_overbooked_item_and_the_newest_open_items(frontend):
+    """Thirty halls have uncounted units, and only the oldest hall is overbooked."""
     shop, gigs = frontend.shop, [f"gig-{number}" for number in range(30)]
     create(shop, **{f"hall-{name}": (place, CLOSED) for place, name in enumerate(gigs)})
     create(shop, **dict.fromkeys(gigs, (9, {})))
@@ -75,8 +75,8 @@ def test_long_lists_keep_the_overfull_and_the_newest_items(frontend):
     assert [name for name in names if name in gigs] == gigs[:9:-1]
 
 
-def test_only_an_edited_block_is_read_again(frontend):
-    """Each block takes a step of its own, and orders cost none."""
+def test_the_current_sales_scan_rereads_only_blocks_with_an_edited_item(frontend):
+    """The scan takes one step for each block of items that it reads."""
     shop = frontend.shop
 
     def steps():
@@ -90,14 +90,14 @@ def test_only_an_edited_block_is_read_again(frontend):
 
 
 @pytest.mark.parametrize("query", ["select=all", "select=current&items=a"])
-def test_the_selection_is_validated(frontend, query):
-    """It excludes `items`."""
+def test_select_is_rejected_if_it_is_unknown_or_combined_with_items(frontend, query):
     assert frontend.client.get(f"/v1/sales?{query}", headers=OPERATOR).json["field"] == "select"
 
 
 @pytest.mark.parametrize(("level", "occupied"), [(6, None), (7, 2)])
-def test_a_room_without_a_capacity_reports_its_guests(level, occupied):
-    """Three have moved out and two in. Staff see this before they convert the room."""
+def test_an_item_without_a_capacity_reports_its_occupied_units_from_level_7(level, occupied):
+    """Three units have moved out of the hall and two have moved in. Staff need the number before
+    they give the hall a capacity."""
     frontend = WiredFrontend(level=level)
     create(frontend.shop, hall=(9, CLOSED), gig=(9, {"uses": HALL}))
     frontend.shop.ask(cart(("gig", 3), ("a", 2)))

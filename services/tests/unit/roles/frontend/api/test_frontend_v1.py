@@ -42,8 +42,8 @@ def is_problem(answer: Any, status: int, slug: str, field: str = "") -> bool:
 # --- items ---
 
 
-def test_an_item_has_its_fields_and_says_where_it_came_from(shop: Frontend) -> None:
-    """As docs/reference/http.md shows it."""
+def test_an_item_read_returns_its_fields_with_timing_and_cache_headers(shop: Frontend) -> None:
+    """The fields are documented in docs/reference/http.md."""
     answer = shop.client.get("/v1/items/2")
     assert answer.get_json() == {
         "item": "2",
@@ -61,8 +61,7 @@ def test_an_item_has_its_fields_and_says_where_it_came_from(shop: Frontend) -> N
     assert answer.headers["Cache-Status"] == "emporium; fwd=bypass"
 
 
-def test_a_long_list_comes_in_pages(shop: Frontend) -> None:
-    """`next` and Link lead from one to the next; what was asked for is kept."""
+def test_a_long_item_list_is_paginated_with_links_that_keep_the_query(shop: Frontend) -> None:
     shop.store.longest_page = 2
     found, path = [], "/v1/items?read=primary"
     while path:
@@ -93,13 +92,13 @@ def test_a_long_list_comes_in_pages(shop: Frontend) -> None:
         ("topic=travel&after=1", "after"),
     ],
 )
-def test_a_page_that_isnt_there_is_refused(shop: Frontend, query: str, field: str) -> None:
-    """With the field."""
+def test_an_invalid_limit_or_cursor_returns_400_and_names_the_field(
+    shop: Frontend, query: str, field: str
+) -> None:
     assert is_problem(shop.client.get(f"/v1/items?{query}"), 400, "bad-request", field)
 
 
-def test_lists_are_exact_by_topic(shop: Frontend) -> None:
-    """All items without one, none of an unknown one."""
+def test_the_topic_filter_lists_only_items_whose_topic_matches_exactly(shop: Frontend) -> None:
     numbers = {
         path: [item["item"] for item in shop.client.get(path).get_json()["items"]]
         for path in (
@@ -148,10 +147,9 @@ def test_lists_are_exact_by_topic(shop: Frontend) -> None:
         ("/v1/openapi.json?x=1", 400, "bad-request", "x"),
     ],
 )
-def test_a_bad_get_names_what_is_wrong(
+def test_a_bad_get_returns_the_matching_4xx_problem_and_field(
     shop: Frontend, path: str, status: int, slug: str, field: str
 ) -> None:
-    """Every route, every field."""
     assert is_problem(shop.client.get(path), status, slug, field)
     assert shop.store.sales == []
 
@@ -166,8 +164,9 @@ def test_a_bad_get_names_what_is_wrong(
         *[("POST", path) for path in ("/buy?item_number=1", "/buy/1")],
     ],
 )
-def test_another_method_is_refused_and_does_nothing(shop: Frontend, method: str, path: str) -> None:
-    """405 with Allow, as a problem."""
+def test_an_unsupported_method_returns_405_and_sells_nothing(
+    shop: Frontend, method: str, path: str
+) -> None:
     answer = shop.client.open(path, method=method)
     assert answer.status_code == 405
     assert method not in answer.headers["Allow"].split(", ")
@@ -178,8 +177,9 @@ def test_another_method_is_refused_and_does_nothing(shop: Frontend, method: str,
 # --- orders ---
 
 
-def test_an_order_is_made_once_and_repeated_with_the_same_body(shop: Frontend) -> None:
-    """201 with Location, then 200."""
+def test_a_new_order_returns_201_and_its_retry_returns_200_with_the_same_body(
+    shop: Frontend,
+) -> None:
     body = {"item": "1", "quantity": 2, "side": "buy"}
     first, second = order(shop.client, body), order(shop.client, body)
     assert (first.status_code, second.status_code) == (201, 200)
@@ -207,8 +207,7 @@ def test_an_order_is_made_once_and_repeated_with_the_same_body(shop: Frontend) -
     }
 
 
-def test_v1_goes_straight_to_the_leader(shop: Frontend) -> None:
-    """No hop more than needed."""
+def test_orders_are_sent_directly_to_the_order_leader(shop: Frontend) -> None:
     for number in range(3):
         order(shop.client, {"item": "1", "quantity": 1}, f"{KEY}{number}")
     assert [replica for role, replica, _ in shop.connections.calls if role == "order"] == [0, 0, 0]
@@ -221,24 +220,22 @@ def test_v1_goes_straight_to_the_leader(shop: Frontend) -> None:
         ({"item": "99", "quantity": 1}, 404, "not-found", "refused"),
     ],
 )
-def test_a_refusal_is_definite_and_remembered(
+def test_a_rejected_order_returns_a_definite_error_and_its_key_keeps_the_outcome(
     shop: Frontend, body: object, status: int, slug: str, state: str
 ) -> None:
-    """The request id keeps its outcome."""
     answer = order(shop.client, body)
     assert is_problem(answer, status, slug)
     assert answer.get_json()["definite"] is True
     assert shop.client.get(f"/v1/purchases/{KEY}").get_json()["state"] == state
 
 
-def test_another_body_under_the_same_key_is_a_conflict(shop: Frontend) -> None:
-    """422."""
+def test_reusing_an_idempotency_key_with_another_body_returns_422(shop: Frontend) -> None:
     order(shop.client, {"item": "1", "quantity": 1})
     assert is_problem(order(shop.client, {"item": "1", "quantity": 2}), 422, "conflict")
 
 
-def test_a_plain_purchase_is_answered_as_any_other() -> None:
-    """It goes the short way, without Flask; one that names a charset doesn't."""
+def test_the_fast_path_and_flask_return_the_same_responses_to_single_item_orders() -> None:
+    """A charset in the Content-Type header bypasses the fast path."""
     book = {"item": "2", "quantity": 1}
     bodies = (book, book, {**book, "quantity": 2}, {**book, "side": "rent"}, "{")
     told = []
@@ -296,10 +293,9 @@ def test_a_plain_purchase_is_answered_as_any_other() -> None:
         ({"item": "1", "quantity": 1, "price": 1}, "price"),
     ],
 )
-def test_a_bad_order_names_the_field_and_calls_no_replica(
+def test_an_invalid_order_returns_400_with_the_field_and_calls_no_replica(
     shop: Frontend, body: object, field: str
 ) -> None:
-    """Every field of the body."""
     assert is_problem(order(shop.client, body), 400, "bad-request", field)
     assert shop.connections.calls == []
 
@@ -307,29 +303,33 @@ def test_a_bad_order_names_the_field_and_calls_no_replica(
 @pytest.mark.parametrize(
     "key", [None, "", "k" * 15, "k" * 129, "k" * 15 + " ", "k" * 15 + "é", "k" * 15 + "/"]
 )
-def test_a_key_is_needed_and_has_a_form(shop: Frontend, key: str | None) -> None:
-    """16 to 128 characters of a stated alphabet; none: 400."""
+def test_a_missing_or_malformed_idempotency_key_returns_400_and_calls_no_replica(
+    shop: Frontend, key: str | None
+) -> None:
+    """A key has 16 to 128 characters from a restricted alphabet."""
     answer = order(shop.client, {"item": "1", "quantity": 1}, key)
     assert is_problem(answer, 400, "bad-request", "Idempotency-Key")
     assert shop.connections.calls == []
 
 
-def test_the_longest_key_is_allowed(shop: Frontend) -> None:
-    """With every kind of character."""
+def test_a_128_character_idempotency_key_with_every_character_class_is_accepted(
+    shop: Frontend,
+) -> None:
     key = "aZ09._:-" * 16
     assert order(shop.client, {"item": "1", "quantity": 1}, key).status_code == 201
 
 
-def test_other_media_types_and_long_bodies_are_refused(shop: Frontend) -> None:
-    """415 and 413."""
+def test_a_form_body_returns_415_and_an_oversized_body_returns_413(shop: Frontend) -> None:
     answer = shop.client.post("/v1/orders", data={"item": "1"}, headers={"Idempotency-Key": KEY})
     assert is_problem(answer, 415, "unsupported-media-type")
     long = {"item": "1", "quantity": 1, "side": "x" * 3_000}
     assert is_problem(order(shop.client, long), 413, "too-large")
 
 
-def test_a_body_without_a_length_is_not_cut(shop: Frontend) -> None:
-    """Chunked: too long is 413, whatever its beginning looks like; short enough is read whole."""
+def test_a_chunked_body_is_accepted_within_the_size_limit_and_returns_413_above_it(
+    shop: Frontend,
+) -> None:
+    """Truncating the long body would leave a valid order."""
     begun = json.dumps({"item": "1", "quantity": 1}).encode()
 
     def send(body: bytes) -> Any:
@@ -347,14 +347,12 @@ def test_a_body_without_a_length_is_not_cut(shop: Frontend) -> None:
     assert send(begun).status_code == 201
 
 
-def test_a_query_on_an_order_is_refused(shop: Frontend) -> None:
-    """The body says it all."""
+def test_an_order_with_a_query_parameter_returns_400(shop: Frontend) -> None:
     answer = shop.client.post("/v1/orders?item=1", headers={"Idempotency-Key": KEY})
     assert is_problem(answer, 400, "bad-request", "item")
 
 
-def test_private_orders_need_their_request_id_or_an_operator() -> None:
-    """By number alone they aren't there."""
+def test_a_private_order_returns_404_without_its_key_or_the_operator_token() -> None:
     shop = make_frontend(private=True)
     order(shop.client, {"item": "1", "quantity": 1})
     other = "o" * 16
@@ -366,8 +364,9 @@ def test_private_orders_need_their_request_id_or_an_operator() -> None:
     assert shop.client.get("/v1/orders/1", headers=OPERATOR).status_code == 200
 
 
-def test_an_operator_reads_all_orders(shop: Frontend) -> None:
-    """In the order of their numbers."""
+def test_an_operator_can_list_orders_after_a_cursor_and_bad_parameters_return_400(
+    shop: Frontend,
+) -> None:
     for number in range(2):
         order(shop.client, {"item": "1", "quantity": 1}, f"{KEY}{number}")
     page = shop.client.get("/v1/orders?after=1", headers=OPERATOR).get_json()
@@ -386,8 +385,9 @@ def change(client: FlaskClient, body: object, headers: dict[str, str], item: str
     return client.patch(f"/v1/items/{item}", json=body, headers=headers)
 
 
-def test_an_operator_changes_price_and_stock(shop: Frontend) -> None:
-    """Through the leader of the catalog, under a request id that the answer names."""
+def test_an_item_edit_changes_price_and_stock_and_returns_a_generated_idempotency_key(
+    shop: Frontend,
+) -> None:
     answer = change(shop.client, {"price": 999, "restock": 5}, OPERATOR)
     assert (answer.get_json()["price"], answer.get_json()["stock"]) == (999, 8)
     assert len(answer.headers["Idempotency-Key"]) == 32
@@ -410,10 +410,9 @@ def test_an_operator_changes_price_and_stock(shop: Frontend) -> None:
         ({"restock": 1}, "a b", 400, "bad-request", "item"),
     ],
 )
-def test_a_bad_change_names_the_field(
+def test_a_bad_item_edit_returns_the_matching_4xx_problem_and_field(
     shop: Frontend, body: object, item: str, status: int, slug: str, field: str
 ) -> None:
-    """Every field."""
     assert is_problem(change(shop.client, body, OPERATOR, item), status, slug, field)
 
 
@@ -427,16 +426,17 @@ def test_a_bad_change_names_the_field(
         {"Authorization": "Bearer é"},
     ],
 )
-def test_only_an_operator_may(shop: Frontend, headers: dict[str, str]) -> None:
-    """401, and it says how."""
+def test_an_item_edit_without_the_operator_token_returns_401_and_calls_no_replica(
+    shop: Frontend, headers: dict[str, str]
+) -> None:
     answer = change(shop.client, {"restock": 1}, headers)
     assert is_problem(answer, 401, "unauthorized")
     assert answer.headers["WWW-Authenticate"].startswith("Bearer")
     assert shop.connections.calls == []
 
 
-def test_faults_open_the_operators_routes() -> None:
-    """For the seeds' own programs."""
+def test_an_item_edit_needs_no_token_when_fault_injection_is_enabled() -> None:
+    """The programs of the original course designs send no token."""
     shop = make_frontend(faults=True)
     assert change(shop.client, {"restock": 1}, {}).status_code == 200
 
@@ -444,8 +444,7 @@ def test_faults_open_the_operators_routes() -> None:
 # --- cluster ---
 
 
-def test_the_cluster_is_shown_with_every_replica(shop: Frontend) -> None:
-    """Role, id, leader, epoch, voter, commit index, lag, last heartbeat, address."""
+def test_the_cluster_status_lists_every_replica_and_both_leaders(shop: Frontend) -> None:
     told = shop.client.get("/v1/cluster").get_json()
     assert len(told["replicas"]) == 7
     first = told["replicas"][0]
@@ -459,8 +458,7 @@ def test_the_cluster_is_shown_with_every_replica(shop: Frontend) -> None:
 
 
 @pytest.mark.parametrize("number", ["x", "-1", "1.5", "9" * 20])
-def test_a_bad_last_event_id_is_refused(shop: Frontend, number: str) -> None:
-    """It is a number of ours or none."""
+def test_an_invalid_last_event_id_returns_400(shop: Frontend, number: str) -> None:
     answer = shop.client.get("/v1/cluster/events", headers={"Last-Event-ID": number})
     assert is_problem(answer, 400, "bad-request", "Last-Event-ID")
 
@@ -468,9 +466,7 @@ def test_a_bad_last_event_id_is_refused(shop: Frontend, number: str) -> None:
 # --- traces, page, document ---
 
 
-def test_a_trace_comes_back_and_a_bad_one_is_replaced(shop: Frontend) -> None:
-    """X-Request-Id in and out."""
-
+def test_a_valid_x_request_id_is_echoed_and_an_invalid_value_is_replaced(shop: Frontend) -> None:
     def traced(value: str) -> str:
         return shop.client.get("/v1/items", headers={"X-Request-Id": value}).headers["X-Request-Id"]
 
@@ -480,15 +476,13 @@ def test_a_trace_comes_back_and_a_bad_one_is_replaced(shop: Frontend) -> None:
 
 
 @pytest.mark.acceptance
-def test_the_document_is_valid_and_is_served(shop: Frontend) -> None:
-    """OpenAPI 3.1."""
+def test_the_served_document_is_valid_openapi_3_1(shop: Frontend) -> None:
     told = shop.client.get("/v1/openapi.json").get_json()
     assert told["openapi"] == "3.1.0"
     validate(told)
 
 
-def test_the_document_and_the_routes_are_the_same() -> None:
-    """No route is undocumented, no documented one is missing."""
+def test_the_openapi_document_lists_exactly_the_registered_paths_and_methods() -> None:
     routes = {
         (_as_path(rule.rule), method.lower())
         for rule in make_frontend().client.application.url_map.iter_rules()

@@ -30,8 +30,8 @@ def confirm(store, number, named="", header="", token=None):
 
 
 @pytest.mark.parametrize("private", [False, True])
-def test_the_catalog_decides_as_the_frontend_does_below_level_6(private):
-    """For every combination of order, keys and token."""
+def test_a_confirmation_has_the_same_result_at_feature_levels_5_and_6(private):
+    """Below level 6 the frontend checks the order's key, and from level 6 the catalog does."""
     old, new = selling(5, private=private), selling(6, private=private)
     statuses = set()
     for token in (None, OPERATOR):
@@ -45,23 +45,23 @@ def test_the_catalog_decides_as_the_frontend_does_below_level_6(private):
 
 
 @pytest.mark.parametrize("proof", [(HOLD,), ("", HOLD), (HOLD, WRONG, OPERATOR)])
-def test_it_takes_one_call(proof):
-    """The order is not read first."""
+def test_a_confirmation_with_the_orders_key_takes_one_replica_call(proof):
+    """The frontend does not read the order first."""
     store = selling(6)
     assert confirm(store, 1, *proof)[1]["state"] == "confirmed"
     assert store.take_calls() == ["order"]
 
 
-def test_a_wrong_key_is_not_logged():
-    """Otherwise anyone could fill the log."""
+def test_a_confirmation_with_a_wrong_key_returns_401_and_adds_no_log_entry():
+    """Otherwise anyone could fill the replicated log."""
     store = selling(6)
     applied = store.shop.catalog.context.applied
     assert confirm(store, 1, WRONG)[0] == 401
     assert store.shop.catalog.context.applied == applied
 
 
-def test_apply_compares_the_key():
-    """The result does not depend on the leader's earlier check."""
+def test_the_catalog_state_machine_rejects_a_confirmation_with_a_wrong_key():
+    """The result must not depend on the leader's earlier check."""
     store = WiredShop()
     store.ask(cart(("a", 1), hold_seconds=60))
     request = shop.KeyedConfirmation("label", 1, "confirmed", order_key=WRONG)

@@ -46,8 +46,7 @@ def purchases(shop):
     return [replica for _, replica, each in shop.connections.calls if isinstance(each, Purchase)]
 
 
-def test_many_more_orders_than_threads_are_in_flight(serve):
-    """Flask routes are served meanwhile."""
+def test_flask_routes_are_served_while_more_orders_than_threads_are_in_flight(serve):
     shop, count = make_frontend(), 50 * THREADS
     server, shop.connections.held = serve(shop), []
     keys = [f"{number:020}" for number in range(count)]
@@ -70,7 +69,7 @@ WRITES = [("", ORDER), ("/1/confirm", b""), ("/1/cancel", b"")]
 
 @pytest.mark.parametrize(("path", "body"), WRITES)
 def test_a_write_is_routed_authorized_and_admitted_once(serve, monkeypatch, path, body):
-    """Also if it makes several calls, and a rate limit exempts some tokens."""
+    """This holds even if the write makes several calls and the rate limit exempts some tokens."""
     shop = cart_frontend(purchases=9, sell_token="s", ordering_needs_token=True)
     server, headers = serve(shop), JSON | {"Authorization": "Bearer s"}
     assert server.ask(request("POST /v1/orders", headers, ORDER)).status == 201
@@ -83,8 +82,8 @@ def test_a_write_is_routed_authorized_and_admitted_once(serve, monkeypatch, path
     assert [getattr(owner, name).call_count for owner, name in steps] == [1, 1, 1]
 
 
-def test_a_full_queue_rejects_writes_before_they_are_parsed(serve):
-    """A caller who may not order takes no place in it, and reads have their own permits."""
+def test_a_full_write_queue_returns_503_before_parsing_and_does_not_block_reads(serve):
+    """An unauthorized caller takes no slot in the queue, and reads have their own permits."""
     shop = make_frontend(ordering_needs_token=True)
     server, shop.connections.held = serve(shop), []
     for _ in range(LOOP_PERMITS + frontends.MAX_WAITING):
@@ -126,8 +125,7 @@ REQUESTS = [
 ]
 
 
-def test_the_loop_and_flask_give_the_same_responses(serve):
-    """Only the timings differ."""
+def test_the_event_loop_and_flask_return_the_same_responses_except_for_timings(serve):
     shops = [make_frontend(hosts=frozenset({"localhost"})) for _ in range(2)]
     del shops[1].client.application.extensions[LOOP_ROUTES]
     servers, statuses = [serve(shop) for shop in shops], set()
@@ -141,15 +139,14 @@ def test_the_loop_and_flask_give_the_same_responses(serve):
     assert statuses >= {200, 201, 400, 401, 403, 404, 415}
 
 
-def test_pipelined_requests_do_not_share_a_trace(serve):
-    """A caller's trace id applies only to its own request."""
+def test_pipelined_requests_do_not_share_a_trace_id(serve):
     traced = request("GET /v1/items/1", {"traceparent": f"00-{TRACE}-b7ad6b7169203331-01"})
     first, second = serve(make_frontend()).connect(traced + request("GET /v1/items/1")).responses()
     assert first.headers["X-Request-Id"] == TRACE != second.headers["X-Request-Id"]
 
 
 def test_an_unanswered_order_times_out_with_an_unknown_outcome(serve):
-    """The replica may have recorded it."""
+    """The replica may have recorded the order."""
     shop = make_frontend(timeout_ms=20)
     shop.connections.held = []
     problem = serve(shop).ask(request("POST /v1/orders", JSON, ORDER)).json
@@ -170,7 +167,6 @@ def test_an_unanswered_order_is_retried_at_the_new_leader(serve):
 
 
 def test_a_read_that_times_out_is_retried_at_another_replica(serve):
-    """The loop's timer ends the first call."""
     shop = make_frontend()
     server, shop.connections.held = serve(shop), []
     client = server.connect(request("GET /v1/items/1"))
@@ -181,8 +177,8 @@ def test_a_read_that_times_out_is_retried_at_another_replica(serve):
     assert first != second
 
 
-def test_a_known_edition_read_fails_in_the_editions_form(serve):
-    """The loop repeats the read without the edition's Flask route."""
+def test_a_repeated_edition_read_bypasses_flask_and_keeps_the_editions_error_format(serve):
+    """An edition adds its own routes, such as `/products/1`, and its own error format."""
     shop = make_frontend(edition="toys", timeout_ms=20)
     server, read = serve(shop), request("GET /products/1")
     assert server.ask(read).status == 200
@@ -193,7 +189,7 @@ def test_a_known_edition_read_fails_in_the_editions_form(serve):
     assert response.headers["Content-Type"] == "application/json"
 
 
-def test_an_event_stream_frees_its_viewer_when_the_client_leaves(serve):
+def test_an_event_stream_frees_its_viewer_slot_when_the_client_disconnects(serve):
     """An HTTP/1.0 client gets the events without chunked encoding."""
     server, watch = serve(make_frontend()), request("GET /v1/cluster/events")
     first = server.connect(watch.replace(b"1.1", b"1.0"))
@@ -205,15 +201,14 @@ def test_an_event_stream_frees_its_viewer_when_the_client_leaves(serve):
     assert server.until(lambda: second.output).startswith(b"HTTP/1.1 200 ")
 
 
-def test_a_head_request_for_events_does_not_wait_in_a_thread(serve, monkeypatch):
+def test_a_head_request_for_events_returns_200_without_long_polling(serve, monkeypatch):
     """Flask serves HEAD, so a few long polls would take all threads."""
     monkeypatch.setattr("emporium._roles.frontend.events.watcher.FeedWatcher.add", lambda *_: None)
     server = serve(Bench(None).frontend)
     assert server.ask(request(f"HEAD /v1/events?after={END}&wait=60", OPERATOR)).status == 200
 
 
-def test_the_deprecated_shortcut_still_places_plain_orders(monkeypatch):
-    """It leaves an invalid order to the route."""
+def test_the_deprecated_fast_path_places_valid_orders_and_passes_on_malformed_bodies(monkeypatch):
     built = []
     monkeypatch.setattr(
         frontends, "create_app", lambda each: built.append(each) or create_app(each)

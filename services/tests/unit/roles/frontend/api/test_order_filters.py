@@ -65,8 +65,8 @@ def download(store, query="", between_pages=lambda: None):
 
 @pytest.mark.usefixtures("short_scans")
 @pytest.mark.parametrize("level", sampled([7, 6, pytest.param(5, marks=pytest.mark.long)]))
-def test_every_list_has_exactly_the_matching_orders(level):
-    """In both directions, wherever its pages end."""
+def test_filtered_order_lists_and_the_csv_export_contain_exactly_the_matching_orders(level):
+    """This holds in both directions and wherever the pages end."""
     store = busy_store(level)
     [everything] = pages(store, "orders", "after")
     for item, state, customer in product(["", "b", "b,x,a"], ["", *ORDER_STATES], ["", "b"]):
@@ -87,8 +87,7 @@ def test_every_list_has_exactly_the_matching_orders(level):
 
 
 @pytest.mark.usefixtures("short_scans")
-def test_a_request_without_matches_ends_early():
-    """The pages of a file still show one instant."""
+def test_a_filtered_scan_is_split_into_pages_and_the_csv_export_ignores_concurrent_writes():
     store = busy_store()
     assert len(list(pages(store, "orders", "after", item="x"))) >= 3
     numbers = iter(range(24, 0, -1))
@@ -106,8 +105,8 @@ def numbers_in(store, route, cursor, **query):
 
 @pytest.mark.usefixtures("short_scans")
 @pytest.mark.parametrize(("route", "cursor", "step"), DIRECTIONS)
-def test_orders_from_before_an_item_are_not_read(route, cursor, step, monkeypatch):
-    """Not even by a replica that has loaded a snapshot since. A room has no orders of its own."""
+def test_an_item_filter_skips_the_orders_that_predate_the_item(route, cursor, step, monkeypatch):
+    """This holds even after a snapshot has been loaded. The hall has no orders of its own."""
     store, read = WiredFrontend(), set()
     shop, rows = store.shop, store.shop.order_state.rows
     shop.operate(edit("a", stock=99))
@@ -132,8 +131,9 @@ def test_orders_from_before_an_item_are_not_read(route, cursor, step, monkeypatc
 
 
 @pytest.mark.usefixtures("short_scans")
-def test_no_order_is_skipped_while_items_are_created():
-    """Queries also name future items, and abandon their search. An edit is no creation."""
+def test_an_item_filter_misses_no_order_while_items_are_being_created():
+    """Some queries name items that do not exist yet, and some abandon their search. An edit must
+    not count as a creation."""
     store, draw = WiredFrontend(), random.Random(2)
     names, ordered = ["a", "created", "c", "d", "e", "f"], []
     store.shop.operate(edit("a", stock=99))
@@ -152,8 +152,8 @@ def test_no_order_is_skipped_while_items_are_created():
 
 
 @pytest.mark.parametrize("route", ["orders", "ledger", "orders.csv"])
-def test_filters_are_checked_and_need_a_token(route):
-    """An empty value does not select everything."""
+def test_an_invalid_order_filter_returns_400_and_filtering_without_a_token_returns_401(route):
+    """An empty value must not select everything."""
     client = WiredFrontend().client
     for query in ("state=paid", "state=", "item=", "item=a,"):
         problem = client.get(f"/v1/{route}?{query}", headers=OPERATOR).json
@@ -162,8 +162,8 @@ def test_filters_are_checked_and_need_a_token(route):
     assert client.get(f"/v1/{route}?item=a", headers=OPERATOR).status_code == 200
 
 
-def test_sales_from_before_the_event_ledger_are_found():
-    """Their rows have another layout."""
+def test_an_item_filter_finds_orders_written_at_feature_level_2():
+    """Rows from before the event ledger have another layout."""
     store = WiredFrontend(level=2)
     for item in "aba":
         body = {"item": item, "quantity": 1}
@@ -175,8 +175,8 @@ def test_sales_from_before_the_event_ledger_are_found():
 
 
 @pytest.mark.parametrize("level", [6, 7])
-def test_the_file_dates_payments_and_refunds(level):
-    """A released hold has no payment. A store that cannot tell says so."""
+def test_the_csv_export_has_confirmation_and_cancellation_times_from_level_7(level):
+    """A cancelled hold has no confirmation time. Below level 7 both columns say "unknown"."""
     store = WiredFrontend(level=level)
     store.shop.race(cart(("a", 1)), *[cart(("a", 1), hold_seconds=60) for _ in range(4)])
     for change in confirm(2), confirm(3), cancel(1), cancel(2), cancel(4):

@@ -38,8 +38,11 @@ def writes(frontend):
         (1, OTHER_KEY, {}, 401),
     ],
 )
-def test_the_parameter_must_name_the_order(action, number, parameter, headers, status):
-    """After a restore, the number may belong to another customer. The header is free-form."""
+def test_confirm_and_cancel_fail_if_the_request_id_parameter_is_not_the_orders_key(
+    action, number, parameter, headers, status
+):
+    """After a restore, the order number may belong to another customer. The Idempotency-Key
+    header need not match the order."""
     frontend = cart_frontend()
     response = frontend.client.post(
         f"/v1/orders/{number}/{action}", query_string={"request_id": parameter}, headers=headers
@@ -48,7 +51,7 @@ def test_the_parameter_must_name_the_order(action, number, parameter, headers, s
     assert len(writes(frontend)) == (status == 200)
 
 
-def test_a_confirmation_is_rejected_only_if_no_attempt_can_have_succeeded():
+def test_a_confirmation_returns_a_definite_409_only_if_no_attempt_can_have_succeeded():
     """The first attempt's outcome is unknown, and the second finds the hold cancelled."""
     frontend, unknown = cart_frontend(), [OutcomeUnknown("")]
     cancelled = frontend.store.respond("order", 0, shop.SettleOrder("", 1, "cancelled"))
@@ -68,8 +71,11 @@ def test_a_confirmation_is_rejected_only_if_no_attempt_can_have_succeeded():
         ("toys", "PATCH /v1/items/1", {"price": -1}),
     ],
 )
-def test_a_cart_key_is_never_logged(edition, route, body, outcome, caplog):
-    """It cancels the order, also if it is retried in a form whose keys are public."""
+def test_the_request_log_identifies_a_cart_by_a_hash_of_its_secret_key(
+    edition, route, body, outcome, caplog
+):
+    """The key can cancel the order, so it stays secret even if the order is retried in a form
+    whose keys are public."""
     frontend = cart_frontend(edition=edition, timeout_ms=20)
     frontend.store.responses[Purchase] = outcome
     assert logged_key(frontend, route, body, caplog).startswith("sha256:")
@@ -83,8 +89,10 @@ def test_a_cart_key_is_never_logged(edition, route, body, outcome, caplog):
         ("toys", "POST /orders", {"name": "1", "quantity": 1}),
     ],
 )
-def test_the_public_key_of_a_purchase_is_logged(edition, route, body, caplog):
-    """Anyone can read it in the order."""
+def test_the_request_log_identifies_a_plain_purchase_by_its_public_key(
+    edition, route, body, caplog
+):
+    """Anyone can read this key in the order."""
     frontend = cart_frontend(edition=edition)
     frontend.store.sales.clear()
     assert logged_key(frontend, route, body, caplog) == CART_KEY
@@ -135,7 +143,7 @@ def nulls(*names):
         ),
     ],
 )
-def test_null_means_absent(route, schema, body, with_nulls):
+def test_a_null_optional_field_is_treated_as_absent(route, schema, body, with_nulls):
     """Go sends a nil pointer as null. The OpenAPI document allows it for a schema's own fields."""
     status, expected = sent(route, body)
     assert (status < 300, len(expected)) == (True, 1)
@@ -145,8 +153,8 @@ def test_null_means_absent(route, schema, body, with_nulls):
         jsonschema.validate(with_nulls, document | {"$ref": f"#/components/schemas/{schema}"})
 
 
-def test_null_still_removes_a_limit():
-    """That is its documented meaning, also beside other nulls."""
+def test_a_null_limit_per_customer_removes_the_limit():
+    """This is the documented meaning of null for this field, even alongside other nulls."""
     _, (write,) = sent("PATCH items/1", nulls("limit_per_customer", "title"))
     assert write.items == (shop.ItemEdit("1", limit_per_customer=0),)
 
@@ -162,6 +170,5 @@ def test_null_still_removes_a_limit():
         ("POST cluster/faults", {"action": "cut", "target": None}),
     ],
 )
-def test_null_is_no_substitute_for_a_required_field(route, body):
-    """Nor does it hide an unknown one."""
+def test_a_null_required_or_unknown_field_returns_400_and_writes_nothing(route, body):
     assert sent(route, body) == (400, [])

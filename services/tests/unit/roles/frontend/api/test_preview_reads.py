@@ -47,12 +47,13 @@ def tickets(prefix, count):
         {"item": "hall", "title": "Main hall"},
     ],
 )
-def test_a_change_that_affects_no_other_seat_reads_none(change):
-    """A large room takes as many calls as a room with one seat."""
+def test_previewing_a_change_that_affects_no_other_item_takes_as_many_calls_for_300_seats_as_1(
+    change,
+):
     assert Store(300).calls(change) == Store(1).calls(change)
 
 
-def test_a_change_of_the_room_still_reaches_every_seat():
+def test_previewing_the_removal_of_a_halls_stock_shows_every_seat_as_sold_out():
     """The batch begins with a change that needs no other seat."""
     changes = [{"item": "seat0", "price": 5}, {"item": "hall", "restock": -300}]
     available = Store(300).preview(change=changes).json["available"]
@@ -62,8 +63,8 @@ def test_a_change_of_the_room_still_reaches_every_seat():
     }
 
 
-def test_the_largest_batches_have_a_preview():
-    """Both bodies exceed the usual limit."""
+def test_a_preview_accepts_batches_of_1000_creations_or_edits():
+    """Both bodies exceed the usual size limit."""
     store, new = Store(1), tickets("new", 1000)
     assert len(store.preview(create=new).json["changes"]) == 1000
     assert store.post("/v1/items", items=new).status_code == 201
@@ -73,7 +74,7 @@ def test_the_largest_batches_have_a_preview():
 
 @pytest.mark.parametrize("level", [5, levels.NEWEST])
 @pytest.mark.parametrize("name", ["hall", "seat0"])
-def test_an_existing_id_cannot_be_created(level, name):
+def test_previewing_the_creation_of_an_existing_item_returns_400_and_names_the_item(level, name):
     """The write would be rejected, even if the rest of its batch is new."""
     store, goods = Store(1, level), {"price": 1, "stock": 1}
     new = [{"item": f"new{number}", **goods} for number in range(150)]

@@ -47,8 +47,10 @@ def preview():
         ({"item": "id-lunch", "stock": 50}, ["Lunch"]),
     ],
 )
-def test_texts_have_titles_and_every_id_has_one(preview, change, titles):
-    """A page needs no other request to show the preview without ids."""
+def test_preview_texts_name_items_by_title_and_the_response_maps_every_id_to_a_title(
+    preview, change, titles
+):
+    """The web UI needs no other request to show the preview without ids."""
     shown = preview(change)
     texts = " ".join(each["text"] for each in shown["effects"])
     texts = re.sub(r"Adult\W+id-[ab]", "Adult", texts)  # two items have this title
@@ -56,7 +58,7 @@ def test_texts_have_titles_and_every_id_has_one(preview, change, titles):
     assert {*re.findall(r"id-\w+", json.dumps(shown))} == shown["titles"].keys()
 
 
-def test_equal_titles_are_told_apart_by_their_ids(preview):
+def test_a_preview_text_adds_the_item_id_when_two_items_share_a_title(preview):
     """Otherwise two warnings of one import could not be traced to their rows."""
     [effect] = preview({"item": "id-a", "price": 0}, {"item": "id-b", "price": 8})["effects"]
     assert effect["items"] == ["id-a"]

@@ -37,7 +37,7 @@ class Store(WiredFrontend):
         return [(each["number"], each["state"], each.get("reference")) for each in orders]
 
 
-def test_a_reference_is_shown_exactly_where_the_customer_is():
+def test_a_reference_is_visible_exactly_where_the_customer_name_is_visible():
     """A token or the order's key shows both, and anyone else sees neither."""
     store, own = Store(), new_request_id()
     assert store.place(own, customer="ann", reference="r-1").json["reference"] == "r-1"
@@ -50,8 +50,8 @@ def test_a_reference_is_shown_exactly_where_the_customer_is():
     assert shown == {True, False}
 
 
-def test_every_event_of_an_order_has_its_reference():
-    """That includes holds that expire together, and an order without one has no such field."""
+def test_an_orders_confirmation_cancellation_and_expiry_events_carry_its_reference():
+    """This includes holds that expire together. An order without a reference has no such field."""
     store = Store()
     for reference in ("paid", "late", "later"):
         store.place(reference=reference, hold_seconds=1)
@@ -67,8 +67,8 @@ def test_every_event_of_an_order_has_its_reference():
 
 
 @pytest.mark.parametrize("wait_ms", [0, 2_000])
-def test_a_replacement_keeps_the_reference_unless_it_sets_another(wait_ms):
-    """The replaced order keeps its own, whether it is cancelled or has expired."""
+def test_a_replacement_order_inherits_the_reference_unless_it_sets_its_own(wait_ms):
+    """The replaced order keeps its reference, whether it is cancelled or has expired."""
     store, own = Store(), new_request_id()
     store.place(reference="first", hold_seconds=1)
     store.wait(wait_ms)
@@ -85,8 +85,7 @@ def test_a_replacement_keeps_the_reference_unless_it_sets_another(wait_ms):
 
 
 @pytest.mark.parametrize(("first", "second"), [("x", "y"), ("x", None), (None, "x")])
-def test_a_retry_with_another_reference_is_a_conflict(first, second):
-    """The first order stays as it is."""
+def test_a_retry_with_another_reference_returns_422_and_leaves_the_order_unchanged(first, second):
     store, own = Store(), new_request_id()
     store.place(own, customer="ann", reference=first)
     assert store.place(own, customer="ann", reference=second).status_code == 422
@@ -94,8 +93,8 @@ def test_a_retry_with_another_reference_is_a_conflict(first, second):
     assert store.events() == [(1, "confirmed", first)]
 
 
-def test_a_reference_needs_level_8():
-    """The rejected request succeeds with the same key once the store is finalized."""
+def test_an_order_with_a_reference_returns_409_until_feature_level_8():
+    """The rejected request succeeds with the same key once the upgrade is finalized."""
     store, own = Store(level=7), new_request_id()
     response = store.place(own, reference="x")
     assert response.status_code == 409
@@ -108,14 +107,13 @@ def test_a_reference_needs_level_8():
 
 
 @pytest.mark.parametrize("reference", ["", "x" * 129, "two\nlines", "\ud800", 7, ["x"]])
-def test_a_reference_is_one_short_line_of_text(reference):
-    """The error names the field."""
+def test_a_reference_that_is_not_one_short_line_of_text_returns_400(reference):
     response = Store().place(reference=reference)
     assert (response.status_code, response.json["field"]) == (400, "reference")
 
 
-def test_a_reference_stays_text_in_the_orders_file():
-    """A spreadsheet reads neither a formula nor a number."""
+def test_the_csv_export_escapes_references_that_look_like_formulas_or_numbers():
+    """A spreadsheet must read every reference as text."""
     store = Store()
     for reference in ("=1+1", "007", 'Zoë, "x"', None):
         store.place(customer="ann", reference=reference)
@@ -123,8 +121,7 @@ def test_a_reference_stays_text_in_the_orders_file():
 
 
 @pytest.mark.parametrize("path", ["orders/1", "orders", "ledger", "events"])
-def test_reading_a_reference_is_audited(tmp_path, path):
-    """That holds for an order without a customer too."""
+def test_reading_a_reference_is_audited_even_if_the_order_has_no_customer(tmp_path, path):
     log = AuditLog("frontend", 0, str(tmp_path))
     store = Store(audit=log)
     store.place(reference="r-1")

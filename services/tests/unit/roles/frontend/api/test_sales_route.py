@@ -34,23 +34,23 @@ def count(shop, kind):
     return sum(isinstance(payload, kind) for _, _, payload in shop.store.asked)
 
 
-def test_one_report_names_and_sums_the_best_sellers(shop):
-    """The first items of the catalog fill the list."""
+def test_the_sales_route_lists_best_sellers_first_with_one_sales_query(shop):
+    """The first items of the catalog fill the rest of the list."""
     items = shop.client.get("/v1/sales", headers=OPERATOR).json["items"]
     rows = [(each["item"]["item"], each["revenue"]) for each in items]
     assert rows == [("29", 300), *((str(n), 0) for n in range(9))]
     assert count(shop, ReadSales) == 1
 
 
-def test_named_items_are_reported_without_a_listing(shop):
-    """The Items page polls this."""
+def test_sales_of_named_items_are_reported_without_listing_the_catalog(shop):
+    """The Items page of the web UI polls this route."""
     items = shop.client.get("/v1/sales?items=29,2", headers=OPERATOR).json["items"]
     assert [each["sold"] for each in items] == [3, 0]
     assert (count(shop, QueryTopic), count(shop, ReadSales)) == (0, 1)
 
 
-def test_a_used_item_that_a_recovery_lost_is_omitted(shop):
-    """It is an error only if the request names it."""
+def test_a_missing_used_item_returns_404_only_if_the_request_names_it(shop):
+    """A recovery can lose an item that another item uses."""
     ticket = with_item_values(ItemState("0", "A", "", 100, 5), {"uses": (("hall", 1),)})
     shop.store.items["0"] = details_of(ticket, 7)
     for items, status in (("0", 200), ("0,hall", 404)):

@@ -60,8 +60,8 @@ class Shop:
 
 @every_route
 @pytest.mark.parametrize("unset", [UNSET_0_3, UNSET_0_4, UNSET], ids=["0.3", "0.4", "0.5"])
-def test_a_change_that_would_lose_rules_is_rejected(route, unset):
-    """That includes a change of a rule, and nothing in the batch is written."""
+def test_an_edit_whose_unset_nulls_would_remove_rules_returns_400_and_writes_nothing(route, unset):
+    """This also holds for an edit that sets one of the rules."""
     shop = Shop(**RULES)
     before = shop.items()
     for given in ({}, {"price": 150}, {"limit_per_customer": 3}, {"capacity": 5}, WINDOW):
@@ -73,22 +73,23 @@ def test_a_change_that_would_lose_rules_is_rejected(route, unset):
 
 
 @every_route
-def test_a_room_keeps_its_capacity_and_a_ticket_its_room(route):
-    """Each would lose a single rule. The ticket's own limit is set to the value that it has."""
+def test_an_edit_whose_unset_nulls_would_remove_a_single_rule_returns_400(route):
+    """The hall would lose its capacity, and the ticket its `uses`. The ticket's own capacity is
+    set to its current value."""
     shop = Shop(capacity=8, uses={"hall": 1})
     assert shop.change(route, "hall", UNSET | {"title": "Hall"}).status_code == 400
     assert shop.change(route, "early", UNSET | {"capacity": 8}).status_code == 400
 
 
-def test_a_sale_window_that_is_sent_again_keeps_the_room():
-    """A script sets both times on every run, and knows nothing of the room."""
+def test_resending_a_sale_window_returns_400_if_unset_nulls_would_remove_uses():
+    """A script may set both times on every run and know nothing of the hall."""
     shop = Shop(uses={"hall": 1}, **WINDOW)
     assert shop.change("single", "early", UNSET | WINDOW).status_code == 400
 
 
 @pytest.mark.parametrize("level", [5, 6])
-def test_rules_are_kept_before_an_upgrade_is_finalized(level):
-    """Such a store reads items in another way."""
+def test_unset_nulls_do_not_remove_rules_at_feature_levels_5_and_6(level):
+    """Before the upgrade is finalized, the frontend reads items in another way."""
     shop = Shop(level, **OLD_RULES)
     assert shop.change("single", "early", UNSET | {"price": 150}).status_code == 400
     assert shop.change("single", "b", UNSET_0_3 | {"price": 150}).status_code == 200
@@ -96,8 +97,8 @@ def test_rules_are_kept_before_an_upgrade_is_finalized(level):
 
 
 @every_route
-def test_nulls_that_remove_nothing_are_accepted(route):
-    """The item has no rules, or the change repeats those that it has."""
+def test_unset_nulls_that_remove_no_rule_are_accepted(route):
+    """The item has no rules, or the edit repeats the item's rules."""
     shop = Shop(capacity=8, uses={"hall": 1})
     for item, rules in (("b", {}), ("early", shop.rules())):
         assert shop.change(route, item, UNSET | rules | {"price": 150}).status_code == 200
@@ -116,7 +117,7 @@ def test_nulls_that_remove_nothing_are_accepted(route):
         *((UNSET | RULES | {name: None}, [name]) for name in RULES),
     ],
 )
-def test_a_deliberate_removal_works(route, body, removed):
+def test_an_edit_that_deliberately_removes_rules_is_accepted(route, body, removed):
     """The last cases are from a client that sends every field, and has copied the other rules."""
     shop = Shop(**RULES)
     assert shop.change(route, "early", body).status_code == 200
@@ -124,14 +125,13 @@ def test_a_deliberate_removal_works(route, body, removed):
 
 
 @every_route
-def test_an_unknown_item_is_not_found(route):
-    """It has no rules to lose."""
+def test_an_edit_of_an_unknown_item_with_unset_nulls_returns_404(route):
     assert Shop().change(route, "none", UNSET | {"price": 1}).status_code == 404
 
 
 @pytest.mark.parametrize("name", OURS)
-def test_the_document_suits_oapi_codegen(name):
-    """`make test-go` runs the generator itself, but CI does not."""
+def test_the_openapi_document_has_no_name_clashes_and_marks_edit_fields_omitempty(name):
+    """The Go generator oapi-codegen needs both. `make test-go` runs it, but CI does not."""
     parts = document(find_edition(name))["components"]
     assert not parts["schemas"].keys() & parts["parameters"].keys()
     for schema in map(parts["schemas"].get, ("ItemChange", "BatchedItemChange")):
@@ -139,8 +139,8 @@ def test_the_document_suits_oapi_codegen(name):
         assert omitted == schema["properties"].keys() - {"item"}
 
 
-def test_an_edition_may_refer_to_the_former_parameter(monkeypatch):
-    """The document of 0.6.0 named it `Item`."""
+def test_an_editions_reference_to_the_old_openapi_parameter_name_still_resolves(monkeypatch):
+    """The document of 0.6.0 named the parameter `Item`."""
     text = """paths: {"/x/{item}": {get: {responses: {},
       parameters: [{$ref: "#/components/parameters/Item"}]}}}"""
     edition = find_edition("shop")

@@ -15,8 +15,7 @@ from tests.support.in_memory.frontend import OPERATOR
 from tests.support.in_memory.upgrading_frontend import upgrading_frontend
 
 
-def test_only_an_operators_post_raises_the_level():
-    """Finalizing is safe to repeat."""
+def test_finalizing_needs_the_operator_token_and_raises_the_feature_level_idempotently():
     client = upgrading_frontend().client
     assert client.post("/v1/cluster/finalize").status_code == 401
     assert client.get("/v1/cluster/upgrade", headers=OPERATOR).json["feature_level"] == 1
@@ -24,8 +23,7 @@ def test_only_an_operators_post_raises_the_level():
         assert client.post("/v1/cluster/finalize", headers=OPERATOR).json["feature_level"] == NEWEST
 
 
-def test_the_order_group_can_block_the_catalog():
-    """The error names every blocker, and the level stays."""
+def test_finalizing_returns_409_and_keeps_the_level_when_order_replicas_block_it():
     client = upgrading_frontend(order=LevelChecked(("order-3",), ("order-1",))).client
     response = client.post("/v1/cluster/finalize", headers=OPERATOR)
     assert response.status_code == 409
@@ -33,8 +31,8 @@ def test_the_order_group_can_block_the_catalog():
     assert client.get("/v1/cluster").json["feature_level"] == 1
 
 
-def test_a_starting_store_reports_no_level():
-    """Its replicas announce level 1 until they commit the first entry."""
+def test_the_cluster_status_has_no_feature_level_before_the_first_commit():
+    """Replicas announce level 1 until they commit the first entry."""
     frontend = upgrading_frontend()
     for callback in frontend.connections.heartbeat_callbacks:
         for replica in range(3):
@@ -42,8 +40,8 @@ def test_a_starting_store_reports_no_level():
     assert frontend.client.get("/v1/cluster").json["feature_level"] is None
 
 
-def test_the_level_waits_for_the_count_of_every_replica():
-    """Except for a replica of 0.5.0, which cannot be asked."""
+def test_finalizing_waits_until_every_catalog_replica_has_finished_its_preparatory_count():
+    """A replica of 0.5.0 cannot be asked for its progress, so it is skipped."""
     frontend, percents = upgrading_frontend(), {1: 40, 2: COMPLETE}
     frontend.cluster._clock, raise_level = frontend.clock, frontend.connections.rule
     raise_level("catalog", 0, RaiseLevel(6, dry_run=False))
